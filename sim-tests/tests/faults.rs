@@ -52,6 +52,12 @@ impl Events {
         boots.iter().map(|event| seconds(event)).find(|at| *at > stop).map_or(0.0, |at| at - stop)
     }
 
+    /// How often a node started until the end of the faults. The later checks restart nodes too.
+    fn starts(&self, node: u64) -> usize {
+        let disturbed = self.0.iter().take_while(|event| event["kind"] != "phase" || event["detail"] != "heal");
+        disturbed.filter(|event| event["kind"] == "boot" && event["node"] == node).count()
+    }
+
     fn says(&self, kind: &str, what: &str) -> bool {
         self.of(kind).any(|event| event["detail"].as_str().is_some_and(|detail| detail.contains(what)))
     }
@@ -199,12 +205,11 @@ fn processes_end_stand_still_and_come_back() {
     does(vec![fault(one(), 2_000, What::StoreLoss { how: StoreLoss::DoesNotOpen })], |events| {
         events.says("power-loss", "does not open")
     });
-    // Each node starts at least twice: at the beginning, and after the final power loss.
     does(vec![fault(one(), 2_000, What::RestartStorm { life_ms: 100 })], |events| {
-        events.of_node(1, "boot").len() > 5 && events.of_node(2, "boot").len() == 2
+        events.starts(1) > 5 && events.starts(2) == 1
     });
     does(vec![fault(Who::All, 4_000, What::RollingRestart { every_ms: 1_000, down_ms: 300 })], |events| {
-        (1..=3).all(|node| events.of_node(node, "boot").len() >= 3)
+        (1..=3).all(|node| events.starts(node) >= 2)
     });
     does(vec![fault(one(), 2_000, What::Pause)], |events| {
         events.of_node(1, "pause").len() == 1 && events.of_node(1, "resume").len() == 1
