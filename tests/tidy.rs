@@ -45,6 +45,8 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("model", &[]),
     ("host", &[]),
     ("base", &[]),
+    // A package of its own.
+    ("base2histogram", &[]),
 ];
 
 /// Modules whose tests may import anything. The tests of `host` run its fakes with the code that is built on `host`.

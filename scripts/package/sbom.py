@@ -23,7 +23,9 @@ def sbom(root, commit, epoch):
     built_in = {tuple(line.split()[:2]) for line in tree.splitlines() if line}
     metadata = _run(root, "cargo", "metadata", "--locked", "--format-version", "1", "--filter-platform", host)
     metadata = json.loads(metadata)
-    packages = {one["id"]: one for one in metadata["packages"] if (one["name"], "v" + one["version"]) in built_in}
+    # Our own packages are parts of the program.
+    listed = [one for one in metadata["packages"] if one["source"] or one["name"] == "confman"]
+    packages = {one["id"]: one for one in listed if (one["name"], "v" + one["version"]) in built_in}
     with open(f"{root}/Cargo.lock", encoding="utf-8") as file:
         locked = re.findall(r'^name = "(.*)"\nversion = "(.*)"\nsource = .*\nchecksum = "(.*)"$', file.read(), re.M)
     checksums = {(name, version): checksum for name, version, checksum in locked}
