@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::SocketAddr;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -171,17 +172,15 @@ async fn a_damaged_store_says_so_and_can_be_removed() {
         store.commit(put("k", "v")).unwrap();
     }
     drop((store, host));
-    let journal = temp.path().join("stores/main/engine/0.jnl");
     drop(open_once_closed(temp.path()).await);
-    let mut bytes = fs::read(&journal).unwrap();
+    let mut tables = fs::read_dir(temp.path().join("stores/main/engine/keyspaces/1/tables")).unwrap();
+    let table = tables.next().expect("closing writes a table").unwrap().path();
+    let mut bytes = fs::read(&table).unwrap();
     bytes[40] ^= 0x10;
-    fs::write(&journal, bytes).unwrap();
+    fs::write(&table, bytes).unwrap();
     let (host, _) = open_once_closed(temp.path()).await;
-    match host.stores.open("main").await {
-        Err(error) => assert!(error.to_string().starts_with("store main: "), "{error}"),
-        // The engine may also truncate its journal there. Rows are then missing, but none is wrong.
-        Ok(store) => assert!(store.view().get(b"k").unwrap().is_none_or(|value| value == "v")),
-    }
+    let error = host.stores.open("main").await.and_then(|store| store.view().get(b"k")).unwrap_err();
+    assert!(error.to_string().starts_with("store main: "), "{error}");
     host.stores.remove("main").await.unwrap();
     let all = KeyRange { start: Bytes::new(), end: Bytes::from_static(&[0xFF]) };
     let fresh = host.stores.open("main").await.unwrap();
@@ -264,15 +263,15 @@ async fn a_store_that_met_a_full_disk_goes_on_once_it_is_opened_again() {
     assert!(failures > 0, "the disk was never full");
 }
 
-/// The journal has everything that is not in a table yet. It stays small if tables are written in time.
+/// Each row is overwritten three times. If tables were written or merged too late, the old values would fill the disk.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_store_under_load_writes_its_tables_in_time() {
     let temp = tempfile::tempdir().unwrap();
     let (host, _) = open(temp.path()).await;
     let store = host.stores.open("busy").await.unwrap();
-    let written = store.clone();
+    let (written, folder) = (store.clone(), temp.path().join("stores/busy/engine"));
     let write = move || {
-        // Many small commits, which overwrite each other, so that there is much to compact.
+        // Many small commits, which overwrite each other, so that there is much to merge.
         for number in 0..60_000_u32 {
             let mut batch = Batch::default();
             let key = number.wrapping_mul(2_654_435_761) % 20_000;
@@ -281,16 +280,24 @@ async fn a_store_under_load_writes_its_tables_in_time() {
         }
     };
     host.offload(Work::Apply, write).await;
-    let journals = || -> u64 {
-        let files = fs::read_dir(temp.path().join("stores/busy/engine")).unwrap().map(Result::unwrap);
-        let journals = files.filter(|file| file.path().extension().is_some_and(|end| end == "jnl"));
-        journals.map(|file| file.metadata().unwrap().len()).sum()
-    };
     let begun = Instant::now();
-    while journals() > 140 << 20 {
-        assert!(begun.elapsed() < LONG, "{} bytes of journals", journals());
-        sleep(Duration::from_millis(50)).await;
+    while bytes_in(&folder) > 100 << 20 {
+        assert!(begun.elapsed() < LONG, "{} bytes on disk", bytes_in(&folder));
+        sleep(Duration::from_millis(200)).await;
+        // Merged tables are deleted when later ones are written.
+        let store = store.clone();
+        host.offload(Work::Apply, move || store.commit(put("k", "v")).and_then(|()| store.persist())).await.unwrap();
     }
     let view = store.view();
     assert!(host.offload(Work::Read, move || view.get(&0_u32.to_be_bytes())).await.unwrap().is_some());
+}
+
+/// The space on disk. A file may disappear at any time, because tables are merged.
+fn bytes_in(folder: &Path) -> u64 {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let bytes = entries.map(|entry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => bytes_in(&entry.path()),
+        metadata => metadata.map_or(0, |metadata| metadata.blocks() * 512),
+    });
+    bytes.sum()
 }

@@ -216,7 +216,12 @@ impl World {
                 process.alive.store(false, Ordering::Relaxed);
             }
             match how {
-                Stop::Crash => machine.disk.crash(),
+                Stop::Crash => {
+                    machine.disk.crash();
+                    if machine.shelf.crash() > 0 {
+                        self.trace.sometimes(coverage::Point::StoreLostItsMemory);
+                    }
+                }
                 Stop::PowerLoss => {
                     machine.powered = false;
                     let lost = machine.disk.power_loss();

@@ -36,7 +36,7 @@ pub struct ApplyEntry {
 pub enum ApplyPayload {
     /// A new leader's first entry.
     Blank,
-    Command(Command),
+    Command(Arc<Command>),
     /// A membership, in Raft's own encoding.
     Membership(Bytes),
 }
@@ -112,7 +112,8 @@ impl ApplyHandle {
         let (status_sender, status) = watch::channel(summary_status(summary, None));
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
         let time_waiters = Waiters::new(Some(summary.log_time));
-        let published = Arc::new(Mutex::new(Published { state: machine.state(), is_closed: false, membership }));
+        let (state, store) = (machine.state(), Some(machine.store().clone()));
+        let published = Arc::new(Mutex::new(Published { state, store, membership }));
         let handle = ApplyHandle {
             group,
             inbox: sender,
@@ -212,7 +213,7 @@ impl ApplyHandle {
     pub fn snapshot_view(&self) -> Result<(SnapshotMetaParts, Arc<dyn StoreView>, KeyRange), ApplyError> {
         let (view, membership) = {
             let published = lock(&self.published);
-            if published.is_closed {
+            if published.store.is_none() {
                 return Err(ApplyError::Reopening);
             }
             (published.state.clone(), published.membership.clone())
@@ -223,6 +224,15 @@ impl ApplyHandle {
         let damage = Arc::new(OnceLock::new());
         let checked = CheckedView::new(self.group, &view, damage.clone());
         Ok((SnapshotMetaParts { last, membership_at, membership, store, damage }, Arc::new(checked), everything()))
+    }
+
+    /// Writes the state to disk. Otherwise the next start may have to apply the last log entries again, or to install a
+    /// snapshot if the log no longer has them.
+    pub async fn persist(&self, host: &Host) -> Result<(), StoreError> {
+        let store = lock(&self.published).store.clone();
+        // A closed store is opened again after a failure. Its last entries are still in the log.
+        let Some(store) = store else { return Ok(()) };
+        host.offload(Work::Read, move || store.store.persist()).await
     }
 
     /// Replaces the whole state with a snapshot: fills a new store, checks it against its state hash, and makes it the
@@ -302,8 +312,8 @@ enum Msg {
 /// State that handles read without a message. Replaced after each commit. The lock is held only for a moment.
 struct Published {
     state: StateView,
-    /// The store is closed, and `state` contains only what is in memory.
-    is_closed: bool,
+    /// `None` if the store is closed. Then `state` contains only what is in memory.
+    store: Option<Arc<OpenStore>>,
     membership: Option<(LogId, Bytes)>,
 }
 
@@ -478,7 +488,7 @@ impl Actor {
         let closed = StoreError::closed(store, "it is being reopened because it accepted no more commits");
         self.catching_up_to = self.catching_up_to.max(published.state.applied());
         published.state = published.state.without_store(closed);
-        published.is_closed = true;
+        published.store = None;
     }
 
     async fn scrub(&mut self) -> bool {
@@ -547,18 +557,18 @@ impl Actor {
             return;
         }
         self.catching_up_to = None;
-        let state = machine.state();
+        let (state, store) = (machine.state(), machine.store().clone());
         let mut published = lock(&self.published);
         if membership.is_some() {
             published.membership = membership;
         }
         let before = std::mem::replace(&mut published.state, state);
-        published.is_closed = false;
+        let store_before = published.store.replace(store);
         drop(published);
         self.status.send_replace(summary_status(summary, self.alarm.clone()));
         self.waiters.reach(summary.applied.map(|applied| applied.index));
         self.time_waiters.reach(Some(summary.log_time));
-        drop(before);
+        drop((before, store_before));
     }
 }
 

@@ -114,6 +114,7 @@ impl Copying {
     fn end(mut self) -> Result<u128, Failed> {
         self.meta.into_iter().for_each(|(key, value)| self.batch.put(key, value));
         self.store.store.commit(self.batch).map_err(Failed::Store)?;
+        self.store.store.persist().map_err(Failed::Store)?;
         Ok(self.state_hash)
     }
 }

@@ -129,6 +129,10 @@ impl Machine {
         let mut api_keys = self.api_keys.clone();
         api_keys.change(self.group, &batch);
         self.store.store.commit(batch).map_err(Failed::Commit)?;
+        // After a crash too, the store must show that the node had a log, and which version can read its data.
+        if self.summary.applied.is_none() || summary.level != self.summary.level {
+            self.store.store.persist().map_err(Failed::Commit)?;
+        }
         self.api_keys = api_keys;
         self.summary = summary;
         self.limit_memory();

@@ -1,5 +1,6 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use bytes::Bytes;
 
@@ -44,6 +45,7 @@ enum OverlayRow {
 }
 
 /// The hash and the size of a row that is replaced.
+#[derive(Clone, Copy)]
 struct RowDigest {
     hash: u128,
     bytes: usize,
@@ -256,17 +258,19 @@ impl<'a> Overlay<'a> {
     /// Returns the size that the row had before, in the store or in the batch. It does not depend on how the log is
     /// divided into batches.
     fn replace_row(&mut self, key: Bytes, value: Option<Bytes>) -> Result<usize, StoreError> {
-        let digest = |value: &Bytes| RowDigest::new(&key, value);
-        let (stored, bytes) = match self.rows.get_mut().remove(&key) {
-            Some(OverlayRow::Written { stored, now }) => (stored, now.map_or(0, |now| key.len() + now.len())),
-            found => {
-                let stored = if let Some(OverlayRow::Read(stored)) = found { stored } else { self.store.get(&key)? };
-                let stored = stored.as_ref().map(digest);
-                let bytes = stored.as_ref().map_or(0, |stored| stored.bytes);
-                (stored, bytes)
+        let mut entry = match self.rows.get_mut().entry(key) {
+            Entry::Occupied(entry) => entry,
+            Entry::Vacant(entry) => {
+                let stored = self.store.get(entry.key())?;
+                entry.insert_entry(OverlayRow::Read(stored))
             }
         };
-        self.rows.get_mut().insert(key, OverlayRow::Written { stored, now: value });
+        let bytes = entry.get().now().as_ref().map_or(0, |now| entry.key().len() + now.len());
+        let stored = match entry.get() {
+            OverlayRow::Read(stored) => stored.as_ref().map(|stored| RowDigest::new(entry.key(), stored)),
+            OverlayRow::Written { stored, .. } => *stored,
+        };
+        entry.insert(OverlayRow::Written { stored, now: value });
         Ok(bytes)
     }
 

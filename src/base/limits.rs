@@ -83,6 +83,8 @@ limits! {
     /// Longer values are not kept in memory: reading them takes longer than finding them, and a few of them would fill
     /// the memory.
     MEMORY_VALUE_BYTES, "memoryValueBytes", 1 << 10;
+    /// The size of a block of the current rows in memory. A write copies one block. Smaller blocks need more memory.
+    MEMORY_BLOCK_BYTES, "memoryBlockBytes", 3 << 10;
     /// The number of rows that are read from memory on the caller's thread. More would delay the other tasks of that
     /// thread.
     MEMORY_ROWS, "memoryRows", 128;
@@ -106,4 +108,7 @@ limits! {
     LARGE_WRITES_BYTES, "largeWritesBytes", 8 << 20;
     /// The size of the queued frames that are sent to a peer together, in bytes. A single frame may be larger.
     SEND_BYTES, "sendBytes", 1 << 20;
+    /// The memory for the last log entries, in bytes: followers that are up to date get them from there. Older entries
+    /// are read from disk. The entries of the last append may be larger.
+    RECENT_ENTRIES_BYTES, "recentEntriesBytes", 2 << 20;
 }

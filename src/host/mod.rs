@@ -120,13 +120,13 @@ impl Host {
 /// Runs `work` until `deadline`. Returns `None` if it has not completed by then.
 pub async fn until<T>(clock: &dyn Clock, deadline: Monotonic, work: impl Future<Output = T> + Send) -> Option<T> {
     let mut work = std::pin::pin!(work);
-    let mut sleep = clock.sleep_until(deadline);
+    let mut sleep = None;
     std::future::poll_fn(|cx| {
         use std::task::Poll;
         if let Poll::Ready(done) = work.as_mut().poll(cx) {
             return Poll::Ready(Some(done));
         }
-        sleep.as_mut().poll(cx).map(|()| None)
+        sleep.get_or_insert_with(|| clock.sleep_until(deadline)).as_mut().poll(cx).map(|()| None)
     })
     .await
 }

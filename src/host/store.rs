@@ -3,6 +3,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::BoxFuture;
+use crate::base::RowRef;
 
 /// The ordered key-value stores of one node. Their contents can be rebuilt from snapshot and log.
 pub trait Stores: Send + Sync {
@@ -45,22 +46,36 @@ impl Batch {
     pub fn remove(&mut self, key: Bytes) {
         self.puts_and_removals.push((key, None));
     }
+
+    /// The last operation on each key, in the order of the keys.
+    pub fn sorted(&self) -> Vec<RowRef<'_>> {
+        let mut rows = Vec::from_iter(self.puts_and_removals.iter().map(|(key, value)| (&key[..], value.as_deref())));
+        // The sort is stable, and fast for rows that are nearly sorted.
+        rows.sort_by_key(|(key, _)| *key);
+        rows.reverse();
+        rows.dedup_by_key(|(key, _)| *key);
+        rows.reverse();
+        rows
+    }
 }
 
 /// One ordered key-value store.
 ///
-/// A commit, and every read of a view, may wait for the disk for as long as a sync takes. Run them with
-/// [`Host::offload`](super::Host::offload).
+/// Each method except [`Store::view`], and every read of a view, may wait for the disk for as long as a sync takes. Run
+/// them with [`Host::offload`](super::Host::offload).
 pub trait Store: Send + Sync {
     /// The state after the last commit that has returned. It is consistent, later commits do not change it, and taking
     /// it never waits.
     fn view(&self) -> Arc<dyn StoreView>;
-    /// Applies a batch atomically, without a sync. A power loss may remove any suffix of the commits, or the whole
-    /// store.
+    /// Applies a batch atomically. If the process crashes, the store may lose any suffix of the commits since the last
+    /// [`Store::persist`]. In a power loss, it may lose any suffix of all commits, or disappear.
     ///
     /// After an error, no further commit succeeds until all views and handles of the store are dropped and it is opened
     /// again. Then it contains all commits that returned, or it cannot be opened.
     fn commit(&self, batch: Batch) -> Result<(), StoreError>;
+    /// Writes all commits so far to the disk, so that the store still has them after a crash. Further commits can run
+    /// in the meantime. An error has the same effect as that of a commit.
+    fn persist(&self) -> Result<(), StoreError>;
 }
 
 /// A readable state of a store. Reads are short and bounded.

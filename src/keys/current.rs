@@ -1,23 +1,19 @@
 //! The rows of the current state in memory, so that most reads need no disk.
 //!
-//! The map is immutable, and its versions share their nodes. A reader keeps its version, whatever is written in the
+//! The map is immutable, and its versions share their blocks. A reader keeps its version, whatever is written in the
 //! meantime, and uses no memory beyond that.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use imbl::OrdMap;
 
+use super::row_map::RowMap;
 use super::{Space, Steps, space_of};
-use crate::base::GroupId;
 use crate::base::limits::{MEMORY_ROWS, MEMORY_VALUE_BYTES};
+use crate::base::{GroupId, PackedRows};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
-
-/// The memory for a row in addition to its key and value: two allocations, and its share of the nodes.
-const ROW_BYTES: usize = 112;
 
 /// The name of the store in errors of this module.
 const MEMORY: &str = "in memory";
@@ -26,17 +22,14 @@ const MEMORY: &str = "in memory";
 #[derive(Clone)]
 pub struct CurrentRows {
     group: GroupId,
-    rows: OrdMap<Arc<[u8]>, Value>,
-    bytes: usize,
+    /// A value that is only on disk has just its key here.
+    rows: RowMap,
 }
-
-/// `None` for a value that is only on disk.
-type Value = Option<Arc<[u8]>>;
 
 /// The changes of current rows since [`CurrentRows::load`] began. `None` for a removed row.
 pub struct MissedChanges {
     group: GroupId,
-    rows: BTreeMap<Bytes, Option<Value>>,
+    rows: BTreeMap<Bytes, Option<Option<Bytes>>>,
 }
 
 impl MissedChanges {
@@ -47,7 +40,8 @@ impl MissedChanges {
     /// Adds a commit.
     pub fn add(&mut self, batch: &Batch) {
         let current = batch.puts_and_removals.iter().filter(|(key, _)| is_current(self.group, key));
-        self.rows.extend(current.map(|(key, value)| (key.clone(), value.as_ref().map(in_memory))));
+        let copy = |value| in_memory(value).map(Bytes::copy_from_slice);
+        self.rows.extend(current.map(|(key, value)| (key.clone(), value.as_deref().map(copy))));
     }
 }
 
@@ -55,14 +49,14 @@ fn is_current(group: GroupId, key: &[u8]) -> bool {
     space_of(group, key).is_some_and(Space::is_current)
 }
 
-fn in_memory(value: &Bytes) -> Value {
-    (value.len() <= MEMORY_VALUE_BYTES.get()).then(|| Arc::from(&value[..]))
+fn in_memory(value: &[u8]) -> Option<&[u8]> {
+    (value.len() <= MEMORY_VALUE_BYTES.get()).then_some(value)
 }
 
 impl CurrentRows {
     /// Reads the rows from a store. `None` if they need more than `bytes_max` of memory.
     pub fn load(group: GroupId, view: &dyn StoreView, bytes_max: usize) -> Result<Option<CurrentRows>, StoreError> {
-        let mut current = CurrentRows { group, rows: OrdMap::new(), bytes: 0 };
+        let mut current = CurrentRows { group, rows: RowMap::default() };
         for space in Space::ALL.into_iter().filter(|space| space.is_current()) {
             let mut steps = Steps::new(space.range(group));
             loop {
@@ -70,10 +64,9 @@ impl CurrentRows {
                 if rows.is_empty() {
                     break;
                 }
-                for (key, value) in &rows {
-                    current.set(key, Some(in_memory(value)));
-                }
-                if current.bytes > bytes_max {
+                let changes = rows.iter().map(|(key, value)| (&key[..], Some(in_memory(value))));
+                current.rows.change(&Vec::from_iter(changes));
+                if current.bytes() > bytes_max {
                     return Ok(None);
                 }
             }
@@ -83,36 +76,20 @@ impl CurrentRows {
 
     /// The approximate memory usage.
     pub fn bytes(&self) -> usize {
-        self.bytes
+        self.rows.bytes()
     }
 
     /// Applies a commit to the rows in memory.
     pub fn change(&mut self, batch: &Batch) {
-        for (key, value) in &batch.puts_and_removals {
-            if self.holds(key) {
-                self.set(key, value.as_ref().map(in_memory));
-            }
-        }
+        let current = batch.sorted().into_iter().filter(|(key, _)| self.holds(key));
+        let changes = Vec::from_iter(current.map(|(key, value)| (key, value.map(in_memory))));
+        self.rows.change(&changes);
     }
 
     /// Applies the commits that were made while the rows were loaded.
     pub fn catch_up(&mut self, missed: MissedChanges) {
-        for (key, value) in missed.rows {
-            self.set(&key, value);
-        }
-    }
-
-    /// `None` removes the row.
-    fn set(&mut self, key: &Bytes, value: Option<Value>) {
-        let weigh = |value: &Value| ROW_BYTES + key.len() + value.as_ref().map_or(0, |value| value.len());
-        let replaced = match value {
-            Some(value) => {
-                self.bytes += weigh(&value);
-                self.rows.insert(Arc::from(&key[..]), value)
-            }
-            None => self.rows.remove(&key[..]),
-        };
-        self.bytes -= replaced.as_ref().map_or(0, weigh);
+        let changes = missed.rows.iter().map(|(key, value)| (&key[..], value.as_ref().map(Option::as_deref)));
+        self.rows.change(&Vec::from_iter(changes));
     }
 
     fn holds(&self, key: &[u8]) -> bool {
@@ -125,7 +102,7 @@ impl CurrentRows {
     }
 
     fn get(&self, key: &[u8], on_disk: &dyn StoreView) -> Result<Option<Bytes>, StoreError> {
-        match self.rows.get(key) {
+        match self.rows.find(key).map(|(block, position)| block.value(position)) {
             None => Ok(None),
             Some(Some(value)) => Ok(Some(Bytes::copy_from_slice(value))),
             Some(None) => on_disk.get(key),
@@ -142,15 +119,15 @@ impl CurrentRows {
         if range.start >= range.end {
             return Ok(Vec::new());
         }
-        let bounds = (Bound::Included(&range.start[..]), Bound::Excluded(&range.end[..]));
-        let rows = self.rows.range::<_, [u8]>(bounds);
-        let row = |(key, value): (&Arc<[u8]>, &Value)| {
-            let value = match value {
-                Some(value) => Some(Bytes::copy_from_slice(value)),
+        let rows = self.rows.range(range);
+        let row = |(block, position): (&PackedRows, usize)| {
+            let key = block.key(position);
+            let value = match block.value(position) {
+                Some(value) => Some(block.share(value)),
                 None => on_disk.get(key)?,
             };
             let missing = || StoreError::new(MEMORY, "a row in memory is missing in the store");
-            Ok((Bytes::copy_from_slice(key), value.ok_or_else(missing)?))
+            Ok((block.share(key), value.ok_or_else(missing)?))
         };
         match direction {
             Direction::Forward => rows.take(limit).map(row).collect(),

@@ -48,6 +48,7 @@ pub mod namespaces;
 mod past;
 pub mod quotas;
 mod record;
+mod row_map;
 mod scan;
 mod since;
 mod space;

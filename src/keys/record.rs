@@ -41,9 +41,15 @@ impl RowError {
 
 /// Encodes a record, with its format before it.
 pub(super) fn encode(format: u8, record: &impl Serialize) -> Bytes {
-    let mut bytes = Vec::with_capacity(128);
-    bytes.push(format);
-    postcard::to_extend(record, bytes).expect("our records always become postcard").into()
+    // With the exact size, the row needs one allocation.
+    let encode = || {
+        let row = (format, record);
+        let size = postcard::serialize_with_flavor(&row, postcard::ser_flavors::Size::default())?;
+        let mut bytes = vec![0; size];
+        postcard::to_slice(&row, &mut bytes)?;
+        postcard::Result::Ok(bytes)
+    };
+    encode().expect("postcard can encode all records").into()
 }
 
 /// Decodes what [`encode`] wrote. Bytes after the record are an error.

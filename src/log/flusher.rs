@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
@@ -17,6 +18,9 @@ use crate::base::limits::LOG_BATCH_BYTES;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic};
 use crate::host::Host;
 use crate::metrics::Durations;
+
+/// How long a committed id waits for an operation to be written with. A write of its own would delay that operation.
+const COMMITTED_DELAY: Duration = Duration::from_millis(10);
 
 /// Called once an operation is durable, or has failed.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -156,6 +160,7 @@ impl Flusher {
         loop {
             let open = wake.recv().await.is_some();
             loop {
+                self.delay_committed(&mut wake).await;
                 let now = self.shared.host.clock.now();
                 let (batch, committed) = self.shared.lock().take_batch(now);
                 if batch.is_empty() && committed.is_none() {
@@ -173,6 +178,19 @@ impl Flusher {
             if !open {
                 return;
             }
+        }
+    }
+
+    /// If there is only a committed id to write, waits a moment for an operation.
+    async fn delay_committed(&mut self, wake: &mut mpsc::Receiver<()>) {
+        let shared = &*self.shared;
+        let is_alone = || {
+            let state = shared.lock();
+            state.committed_to_write && state.queue.is_empty()
+        };
+        if is_alone() {
+            let queued = async { while is_alone() && wake.recv().await.is_some() {} };
+            shared.host.until(shared.host.clock.now().after(COMMITTED_DELAY), queued).await;
         }
     }
 

@@ -1,4 +1,4 @@
-//! An index of the log in memory: where each entry is, and the payloads of the newest entries.
+//! An index of the log in memory: where each entry is, and the payloads that are not written yet.
 
 use std::collections::VecDeque;
 
@@ -31,8 +31,7 @@ pub enum Source {
     File { seq: u32, offset: u64, payload_bytes: u64 },
 }
 
-/// The entries of the log: a slot for each, and a cache of the newest ones. Entries that are not written yet are always
-/// in the cache.
+/// The entries of the log: a slot for each, and a cache of those that are not written yet.
 pub struct EntryIndex {
     purged: Option<LogId>,
     /// The index of the first slot.
@@ -42,21 +41,17 @@ pub struct EntryIndex {
     bytes_before: u64,
     /// The payloads of the last `cache.len()` slots.
     cache: VecDeque<Cached>,
-    cache_bytes: usize,
-    cache_bytes_max: usize,
 }
 
 impl EntryIndex {
     /// An index without entries, for a log that is purged up to `purged`.
-    pub fn new(purged: Option<LogId>, cache_bytes_max: usize) -> EntryIndex {
+    pub fn new(purged: Option<LogId>) -> EntryIndex {
         EntryIndex {
             purged,
             first: purged.map_or(0, |id| id.index.0.saturating_add(1)),
             slots: VecDeque::new(),
             bytes_before: 0,
             cache: VecDeque::new(),
-            cache_bytes: 0,
-            cache_bytes_max,
         }
     }
 
@@ -116,7 +111,6 @@ impl EntryIndex {
     /// Adds an entry that is not written yet. It must follow the last one: see [`EntryIndex::can_append`].
     pub fn append(&mut self, entry: &LogEntry, ticket: u64) {
         self.push(entry.id, entry.payload.len() as u64, 0, 0);
-        self.cache_bytes += entry.payload.len();
         self.cache.push_back(Cached { ticket, payload: entry.payload.clone() });
     }
 
@@ -136,17 +130,10 @@ impl EntryIndex {
         }
     }
 
-    /// Removes the oldest payloads from the cache until it is within its limit. Keeps those that are not in a file yet.
+    /// Removes the payloads that are in a file from the cache.
     pub fn shrink_cache(&mut self) {
-        while self.cache_bytes > self.cache_bytes_max {
-            let oldest = self.slots.len() - self.cache.len();
-            match self.slots.get(oldest) {
-                Some(slot) if slot.seq != 0 => {}
-                _ => return,
-            }
-            if let Some(cached) = self.cache.pop_front() {
-                self.cache_bytes -= cached.payload.len();
-            }
+        while self.slots.get(self.slots.len() - self.cache.len()).is_some_and(|oldest| oldest.seq != 0) {
+            self.cache.pop_front();
         }
     }
 
@@ -155,9 +142,7 @@ impl EntryIndex {
         let keep = last.map_or(0, |id| id.index.0.saturating_add(1)).saturating_sub(self.first);
         while self.slots.len() as u64 > keep {
             self.slots.pop_back();
-            if let Some(cached) = self.cache.pop_back() {
-                self.cache_bytes -= cached.payload.len();
-            }
+            self.cache.pop_back();
         }
     }
 
@@ -169,10 +154,8 @@ impl EntryIndex {
         let next = upto.index.0.saturating_add(1);
         while let Some(slot) = self.slots.front().filter(|_| self.first < next) {
             self.bytes_before = slot.bytes_end;
-            if self.cache.len() == self.slots.len()
-                && let Some(cached) = self.cache.pop_front()
-            {
-                self.cache_bytes -= cached.payload.len();
+            if self.cache.len() == self.slots.len() {
+                self.cache.pop_front();
             }
             self.slots.pop_front();
             self.first += 1;
@@ -219,7 +202,7 @@ mod tests {
     }
 
     fn filled(count: u64) -> EntryIndex {
-        let mut index = EntryIndex::new(None, 25);
+        let mut index = EntryIndex::new(None);
         for at in 0..count {
             index.append(&entry(1, at, 10), at);
         }
@@ -231,7 +214,7 @@ mod tests {
         let mut index = filled(5);
         index.shrink_cache();
         assert!(index.plan(LogIndex(0), LogIndex(9), 99).iter().all(|(_, s)| matches!(s, Source::Cached(_))));
-        for at in 0..5 {
+        for at in 0..3 {
             index.locate(LogIndex(at), at, 1, 100 + at as u32);
         }
         index.shrink_cache();
@@ -246,7 +229,6 @@ mod tests {
         index.truncate_after(Some(LogId::new(1, 1)));
         index.append(&entry(2, 2, 10), 9);
         index.locate(LogIndex(2), 2, 1, 100);
-        index.cache_bytes_max = 0;
         for at in 0..2 {
             index.locate(LogIndex(at), at, 1, at as u32);
         }
@@ -275,7 +257,7 @@ mod tests {
 
     #[test]
     fn a_purge_before_the_first_entry_keeps_all_entries() {
-        let mut index = EntryIndex::new(None, 25);
+        let mut index = EntryIndex::new(None);
         index.append(&entry(1, 93, 10), 0);
         index.purge(LogId::new(1, 46));
         assert_eq!((index.purged(), index.last()), (Some(LogId::new(1, 46)), Some(LogId::new(1, 93))));

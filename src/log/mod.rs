@@ -28,7 +28,7 @@
 //! segment number. Both detect bytes that were copied or written to the wrong place. *Synced* is the offset up to which
 //! the segment was synced when the record was written. A checkpoint repeats everything in older segments except the
 //! entries. So a segment is removed once it contains only entries whose purge is durable. *Committed* is written with
-//! the next batch, or alone, but never causes a sync.
+//! the next batch, or alone after 10 ms, but never causes a sync.
 //!
 //! A new segment is filled with zeros and synced before it gets its name, and the name is synced before the first
 //! record is written. It is prepared in advance, once the previous segment contains a synced record. A segment is
@@ -103,14 +103,11 @@ pub struct LogEntry {
     pub payload: Bytes,
 }
 
-/// The sizes of the log's files and of its cache.
+/// The sizes of the log's files.
 #[derive(Clone, Debug)]
 pub struct WalSettings {
     /// The length of a segment file, limited to 4 KiB to 1 GiB. A longer record gets a segment of its own length.
     pub segment_bytes: u64,
-    /// Payload bytes of the newest entries that are kept in memory. Entries that are not written yet are kept even
-    /// above this limit.
-    pub cache_bytes: usize,
     /// No new segment is created while less than half of this is free on the disk.
     pub reserve_bytes: u64,
 }

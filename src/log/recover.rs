@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use super::LogError;
 use super::index::EntryIndex;
 use super::record::{LogMeta, Record};
 use super::scan::{Scan, Tail, classify_tail, scan};
 use super::segment::{self, LOG_DIR, SEGMENT_HEADER_BYTES, Segment};
-use super::{LogError, WalSettings};
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Files, Host};
 
@@ -26,16 +26,10 @@ pub struct Recovered {
 }
 
 /// Reads the log of one group. Removes torn records and leftover files. Everything is synced when this returns.
-pub async fn recover(
-    host: &Host,
-    group: GroupId,
-    settings: &WalSettings,
-    applied: Option<LogId>,
-) -> Result<Recovered, LogError> {
+pub async fn recover(host: &Host, group: GroupId, applied: Option<LogId>) -> Result<Recovered, LogError> {
     host.files.create_dir(LOG_DIR).await.map_err(LogError::io(LOG_DIR))?;
     host.files.sync_dir("").await.map_err(LogError::io("data directory"))?;
-    let Survey { leftovers, used, next, next_tail, active_tail, replay } =
-        survey(&*host.files, group, settings.cache_bytes, applied).await?;
+    let Survey { leftovers, used, next, next_tail, active_tail, replay } = survey(&*host.files, group, applied).await?;
     let active = used.last().map(|(segment, _)| segment.clone());
     let (offset, link, synced) = replay.end.as_ref().map_or((0, 0, 0), |end| (end.offset, end.link, end.synced));
 
@@ -79,12 +73,7 @@ pub struct Survey {
 }
 
 /// Reads the log of one group, and classifies its end. `applied` is that of [`recover`].
-pub async fn survey(
-    files: &dyn Files,
-    group: GroupId,
-    cache_bytes: usize,
-    applied: Option<LogId>,
-) -> Result<Survey, LogError> {
+pub async fn survey(files: &dyn Files, group: GroupId, applied: Option<LogId>) -> Result<Survey, LogError> {
     let listed = files.list(LOG_DIR).await.map_err(LogError::io(LOG_DIR))?;
     let mut leftovers: Vec<String> = listed.iter().filter(|name| segment::is_temporary(group, name)).cloned().collect();
     let mut seqs: Vec<u32> = listed.iter().filter_map(|name| segment::parse_name(group, name)).collect();
@@ -94,7 +83,7 @@ pub async fn survey(
     let run_start = (1..seqs.len()).rev().find(|at| seqs[at - 1] + 1 != seqs[*at]).unwrap_or(0);
     leftovers.extend(seqs.drain(..run_start).map(|seq| segment::path(group, seq)[LOG_DIR.len() + 1..].to_owned()));
 
-    let mut replay = Replay::new(cache_bytes);
+    let mut replay = Replay::new();
     let (mut used, mut unused): (Vec<(Segment, Scan)>, Vec<Segment>) = (Vec::new(), Vec::new());
     for seq in seqs {
         let segment = Segment::open(files, group, seq).await?;
@@ -168,7 +157,6 @@ pub struct End {
 pub struct Replay {
     pub meta: LogMeta,
     pub index: EntryIndex,
-    cache_bytes: usize,
     /// The end of the last segment that was read.
     pub end: Option<End>,
     /// The last entry in segments that were removed. All entries up to it must turn out to be purged.
@@ -177,9 +165,9 @@ pub struct Replay {
 }
 
 impl Replay {
-    fn new(cache_bytes: usize) -> Replay {
-        let index = EntryIndex::new(None, cache_bytes);
-        Replay { meta: LogMeta::default(), index, cache_bytes, end: None, missing: None, highest: BTreeMap::new() }
+    fn new() -> Replay {
+        let index = EntryIndex::new(None);
+        Replay { meta: LogMeta::default(), index, end: None, missing: None, highest: BTreeMap::new() }
     }
 
     fn take(&mut self, segment: &Segment, offset: u64, record: Record) -> Result<(), LogError> {
@@ -210,7 +198,7 @@ impl Replay {
                 let to_index = to.map(|id| id.index);
                 if self.missing.is_some_and(|missing| Some(missing.index) > to_index) {
                     self.missing = *to;
-                    self.index = EntryIndex::new(self.meta.last, self.cache_bytes);
+                    self.index = EntryIndex::new(self.meta.last);
                 } else {
                     self.index.truncate_after(*to);
                 }
@@ -230,7 +218,7 @@ impl Replay {
             }
             None => {
                 self.missing = meta.last.filter(|_| meta.last != meta.purged);
-                self.index = EntryIndex::new(meta.last, self.cache_bytes);
+                self.index = EntryIndex::new(meta.last);
                 Ok(())
             }
         }

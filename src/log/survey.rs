@@ -44,7 +44,7 @@ pub struct SegmentContent {
 /// Reads a whole log, checks all checksums, and classifies its end as recovery does. `applied` is the last id that the
 /// store proves to have been synced, as for [`super::Wal::open`].
 pub async fn read(files: &dyn Files, group: GroupId, applied: Option<LogId>) -> Result<LogContent, LogError> {
-    let Survey { leftovers, used, next, next_tail, active_tail, replay } = survey(files, group, 0, applied).await?;
+    let Survey { leftovers, used, next, next_tail, active_tail, replay } = survey(files, group, applied).await?;
     let mut torn = Vec::new();
     if let (Some((segment, scan)), Some(tail)) = (used.last(), active_tail)
         && !tail.clean

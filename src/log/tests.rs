@@ -19,7 +19,7 @@ mod power_loss;
 const GROUP: GroupId = GroupId(4);
 
 fn settings() -> WalSettings {
-    WalSettings { segment_bytes: 8 << 10, cache_bytes: 1000, reserve_bytes: 1 << 20 }
+    WalSettings { segment_bytes: 8 << 10, reserve_bytes: 1 << 20 }
 }
 
 fn entry(term: u64, index: u64, bytes: usize) -> LogEntry {

@@ -42,7 +42,7 @@ impl Wal {
         settings: WalSettings,
         applied: Option<LogId>,
     ) -> Result<Wal, LogError> {
-        let recovered = recover(host, group, &settings, applied).await?;
+        let recovered = recover(host, group, applied).await?;
         let writer = Writer::new(host, group, &settings, &recovered);
         let state = State {
             index: recovered.index,

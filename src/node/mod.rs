@@ -239,10 +239,14 @@ impl Node {
         self.api.end_watches();
     }
 
-    /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it.
+    /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then writes
+    /// the state to disk, so that the next start is quick.
     pub async fn stop(&self) {
         self.end_watches();
         finish_and_transfer(&self.host, self.api.stop(), self.raft.transfer_leadership(TRANSFER_TIMEOUT)).await;
+        if let Err(error) = self.apply.persist(&self.host).await {
+            tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
+        }
     }
 }
 

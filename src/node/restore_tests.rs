@@ -207,7 +207,7 @@ async fn a_node_of_the_old_cluster_and_the_restored_one_refuse_each_other() {
     let old = old_cluster().await;
     let fake = staged(&old).await;
     let node = start(&fake).await;
-    let settings = WalSettings { segment_bytes: 4096, cache_bytes: 0, reserve_bytes: 0 };
+    let settings = WalSettings { segment_bytes: 4096, reserve_bytes: 0 };
     let wal = Wal::open(&fake::host().host, GroupId::MAIN, settings, None).await.expect("an empty log");
     let guard = |of: &Node| {
         let guard = guard_of(NodeId(1), wal.clone());
@@ -238,7 +238,7 @@ async fn a_node_of_the_old_cluster_and_the_restored_one_refuse_each_other() {
 #[tokio::test(start_paused = true)]
 async fn a_new_node_can_be_added_while_it_is_starting() {
     let old = old_cluster().await;
-    let settings = WalSettings { segment_bytes: 4096, cache_bytes: 0, reserve_bytes: 0 };
+    let settings = WalSettings { segment_bytes: 4096, reserve_bytes: 0 };
     let wal = Wal::open(&fake::host().host, GroupId::MAIN, settings, None).await.expect("an empty log");
     let starting = guard_of(NodeId(9), wal);
     let members_at = old.node.raft.status().members_at;

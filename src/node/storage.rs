@@ -10,9 +10,6 @@ use crate::host::Host;
 use crate::log::{LogError, Snapshots, Wal, WalSettings};
 use crate::raft::GroupStorage;
 
-/// The log entries kept in memory for followers that are up to date. Older entries are read from disk.
-const LOG_CACHE_BYTES: usize = 8 << 20;
-
 /// Opens the store, the log and the snapshots. The store can be rebuilt, so it is set aside if it does not match the
 /// durable log and snapshot.
 ///
@@ -35,11 +32,7 @@ pub(super) async fn open<R: AsyncRuntime>(
     let snapshots = Snapshots::open(host, group).await?;
     startup.enter(Stage::Log);
     let restoring = restore::begin::<R>(host, group, &snapshots, apply.status().applied, first_member).await?;
-    let settings = WalSettings {
-        segment_bytes: config.segment_bytes,
-        cache_bytes: LOG_CACHE_BYTES,
-        reserve_bytes: config.reserve_bytes,
-    };
+    let settings = WalSettings { segment_bytes: config.segment_bytes, reserve_bytes: config.reserve_bytes };
     let applied = apply.status().applied;
     let snapshot = snapshots.current().map(|file| file.meta().last);
     // Entries are synced before they are applied, so the log must contain them. Entries from a snapshot may never have

@@ -237,7 +237,7 @@ pub async fn start<R: AsyncRuntime>(
         wal: storage.wal.clone(),
         runtime: std::marker::PhantomData,
     };
-    let log_store = log_store::LogStore::<R>::new(host.clone(), storage.wal.clone());
+    let log_store = log_store::LogStore::new(host.clone(), storage.wal.clone());
     let state_machine = StateMachine::<R>::new(host.clone(), settings.storage.reserve_bytes, storage.clone());
     let raft = openraft::Raft::new(settings.node, Arc::new(config), network, log_store, state_machine)
         .await
@@ -512,7 +512,7 @@ impl<R: AsyncRuntime> Actor<R> {
             };
             response.send(outcome).ok();
         });
-        if let Err(stopped) = self.raft.client_write_ff(command, Some(reply)).await {
+        if let Err(stopped) = self.raft.client_write_ff(Arc::new(command), Some(reply)).await {
             tracing::debug!(%stopped, "cannot propose: consensus has stopped");
         }
     }

@@ -1,51 +1,58 @@
 use std::fmt::Debug;
 use std::io;
-use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend, RaftLogReader};
 
 use super::codec;
+use super::recent::RecentEntries;
 use super::types::{RaftEntry, RaftLogId, Types, Vote, log_id_of, raft_log_id};
 use crate::base::LogIndex;
 use crate::base::limits::APPEND_BYTES;
 use crate::host::Host;
-use crate::log::{LogEntry, Wal};
+use crate::log::Wal;
 
 /// Implements openraft's log storage with the write-ahead log. The log is responsible for order and durability; this
-/// type only converts.
-pub(super) struct LogStore<R> {
+/// type only converts, and keeps the last entries in memory.
+#[derive(Clone)]
+pub(super) struct LogStore {
     host: Host,
     wal: Wal,
-    runtime: PhantomData<fn() -> R>,
+    recent: Arc<RecentEntries>,
 }
 
-impl<R> LogStore<R> {
-    pub(super) fn new(host: Host, wal: Wal) -> LogStore<R> {
-        LogStore { host, wal, runtime: PhantomData }
+impl LogStore {
+    pub(super) fn new(host: Host, wal: Wal) -> LogStore {
+        LogStore { host, wal, recent: Arc::default() }
+    }
+
+    /// The entries from `from` up to but excluding `to`: at most `bytes_max` encoded bytes, but at least one entry if
+    /// there is one.
+    async fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RaftEntry>> {
+        if let Some(entries) = self.recent.read(from, to, bytes_max) {
+            return Ok(entries);
+        }
+        let entries = self.wal.read(LogIndex(from), LogIndex(to), bytes_max).await?;
+        let bytes = entries.iter().map(|entry| entry.payload.len()).sum();
+        self.host.compute(bytes, move || entries.into_iter().map(codec::raft_entry).collect()).await
     }
 }
 
-/// Converts stored entries to openraft's.
-async fn decoded<R: AsyncRuntime>(host: &Host, entries: Vec<LogEntry>) -> io::Result<Vec<RaftEntry<R>>> {
-    let bytes = entries.iter().map(|entry| entry.payload.len()).sum();
-    host.compute(bytes, move || entries.into_iter().map(codec::raft_entry::<R>).collect()).await
-}
-
-impl<R: AsyncRuntime> RaftLogReader<Types<R>> for LogStore<R> {
+impl<R: AsyncRuntime> RaftLogReader<Types<R>> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> io::Result<Vec<RaftEntry<R>>> {
+    ) -> io::Result<Vec<RaftEntry>> {
         let (mut from, to) = bounds(&range);
         let mut entries = Vec::new();
         while from < to {
-            let part = self.wal.read(LogIndex(from), LogIndex(to), usize::MAX).await?;
+            let part = self.read(from, to, usize::MAX).await?;
             let Some(last) = part.last() else { break };
-            from = last.id.index.0 + 1;
-            entries.extend(decoded::<R>(&self.host, part).await?);
+            from = last.log_id.index + 1;
+            entries.extend(part);
         }
         Ok(entries)
     }
@@ -58,35 +65,31 @@ impl<R: AsyncRuntime> RaftLogReader<Types<R>> for LogStore<R> {
     async fn entries_stream<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> impl Stream<Item = io::Result<RaftEntry<R>>> + OptionalSend {
+    ) -> impl Stream<Item = io::Result<RaftEntry>> + OptionalSend {
         let (from, to) = bounds(&range);
-        let begin = (self.host.clone(), self.wal.clone(), from);
-        let pieces = stream::try_unfold(begin, move |(host, wal, from)| async move {
+        let pieces = stream::try_unfold((self.clone(), from), move |(log, from)| async move {
             if from >= to {
                 return Ok(None);
             }
-            let piece = wal.read(LogIndex(from), LogIndex(to), APPEND_BYTES.get()).await?;
-            let next = piece.last().map(|last| last.id.index.0 + 1);
-            let entries = decoded::<R>(&host, piece).await?.into_iter().map(Ok);
-            Ok::<_, io::Error>(next.map(|next| (stream::iter(entries), (host, wal, next))))
+            let piece = log.read(from, to, APPEND_BYTES.get()).await?;
+            let next = piece.last().map(|last| last.log_id.index + 1);
+            Ok::<_, io::Error>(next.map(|next| (stream::iter(piece.into_iter().map(Ok)), (log, next))))
         });
         Box::pin(pieces.try_flatten())
     }
 
     /// Limits an append by bytes as well as by entries.
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<RaftEntry<R>>> {
-        let part = self.wal.read(LogIndex(start), LogIndex(end), APPEND_BYTES.get()).await?;
-        if part.first().is_some_and(|first| first.id.index.0 != start) {
-            // The entry was purged in the meantime. The others must not be sent as if they followed the entry before
-            // `start`.
-            return Ok(Vec::new());
-        }
-        decoded::<R>(&self.host, part).await
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<RaftEntry>> {
+        let part = self.read(start, end, APPEND_BYTES.get()).await?;
+        // The entry may have been purged in the meantime. The others must not be sent as if they followed the entry
+        // before `start`.
+        let is_purged = part.first().is_some_and(|first| first.log_id.index != start);
+        Ok(if is_purged { Vec::new() } else { part })
     }
 }
 
-impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore<R> {
-    type LogReader = LogStore<R>;
+impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore {
+    type LogReader = LogStore;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types<R>>> {
         Ok(LogState {
@@ -95,8 +98,8 @@ impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore<R> {
         })
     }
 
-    async fn get_log_reader(&mut self) -> LogStore<R> {
-        LogStore::new(self.host.clone(), self.wal.clone())
+    async fn get_log_reader(&mut self) -> LogStore {
+        self.clone()
     }
 
     /// A vote overrides the appends before it. It is therefore a record of the same log, which is synced after them.
@@ -117,21 +120,28 @@ impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore<R> {
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types<R>>) -> io::Result<()>
     where
-        I: IntoIterator<Item = RaftEntry<R>> + OptionalSend,
+        I: IntoIterator<Item = RaftEntry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let entries: Vec<_> = entries.into_iter().collect();
-        let bytes = entries.iter().map(codec::value_bytes::<R>).sum();
-        let entries = self.host.compute(bytes, move || entries.iter().map(codec::log_entry::<R>).collect()).await;
-        self.wal.append(entries, Box::new(move |synced| callback.io_completed(synced)));
+        let bytes = entries.iter().map(codec::value_bytes).sum();
+        let encode = move || {
+            let encoded: Vec<_> = entries.iter().map(codec::log_entry).collect();
+            (entries, encoded)
+        };
+        let (entries, encoded) = self.host.compute(bytes, encode).await;
+        self.recent.append(entries.into_iter().zip(encoded.iter().map(|entry| entry.payload.len())));
+        self.wal.append(encoded, Box::new(move |synced| callback.io_completed(synced)));
         Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<RaftLogId>) -> io::Result<()> {
+        self.recent.truncate_from(last.map_or(0, |last| last.index + 1));
         self.wal.truncate_after(last.map(|id| log_id_of(&id))).await
     }
 
     async fn purge(&mut self, upto: RaftLogId) -> io::Result<()> {
+        self.recent.purge_before(upto.index + 1);
         self.wal.purge(log_id_of(&upto)).await
     }
 }

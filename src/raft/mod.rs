@@ -5,7 +5,7 @@
 //! | `types` | openraft's type configuration, generic over the async runtime |
 //! | `codec` | log payloads, votes and memberships as versioned bytes |
 //! | `stored` | stored votes and memberships, for code outside of consensus |
-//! | `log_store` | openraft's log storage on [`crate::log::Wal`] |
+//! | `log_store`, `recent` | openraft's log storage on [`crate::log::Wal`], and its last entries in memory |
 //! | `state_machine` | openraft's state machine on [`crate::apply::ApplyHandle`] and snapshot files |
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
 //! | `server` | passes frames of other nodes to openraft |
@@ -32,6 +32,7 @@ mod publish;
 mod read_index;
 #[cfg(test)]
 mod read_index_tests;
+mod recent;
 mod server;
 #[cfg(test)]
 mod snapshot_tests;

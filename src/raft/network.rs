@@ -190,7 +190,7 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         };
         let indexes = rpc.entries.first().zip(rpc.entries.last());
         let indexes = indexes.map(|(first, last)| (LogIndex(first.log_id.index), LogIndex(last.log_id.index)));
-        let bytes = rpc.entries.iter().map(codec::value_bytes::<R>).sum();
+        let bytes = rpc.entries.iter().map(codec::value_bytes).sum();
         let sent = self.host.clock.now();
         let body = self.host.compute(bytes, move || codec::encode(&rpc)).await;
         let response = self.send(lane, FrameKind::Append, RPCTypes::AppendEntries, body, within).await?;

@@ -31,7 +31,7 @@ const RESERVE: u64 = 8 << 20;
 async fn storage(fake: &FakeHost) -> GroupStorage {
     let apply = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
     let snapshots = Snapshots::open(&fake.host, GROUP).await.unwrap();
-    let settings = WalSettings { segment_bytes: 8 << 10, cache_bytes: 1 << 10, reserve_bytes: 0 };
+    let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
     let wal = Wal::open(&fake.host, GROUP, settings, None).await.unwrap();
     GroupStorage { wal, apply, snapshots }
 }
@@ -50,12 +50,13 @@ fn entries(writes: u64) -> Vec<ApplyEntry> {
     let write = |index: u64| {
         let (namespace, key) = name();
         let value = format!("{index:01024}");
-        ApplyPayload::Command(Command {
+        let command = Command {
             stamp: crate::base::WallTime(index),
             actor: "ann".into(),
             request_id: crate::base::RequestId::parse("r").unwrap(),
             write: Op::Set { namespace, key, content: Content::new(value, ValueType::String) }.into(),
-        })
+        };
+        ApplyPayload::Command(command.into())
     };
     let payload = |index| if index == 0 { ApplyPayload::Membership(nobody.clone()) } else { write(index) };
     (0..=writes).map(|index| ApplyEntry { id: LogId::new(1, index), payload: payload(index) }).collect()
@@ -186,7 +187,7 @@ async fn applying_waits_while_the_disk_is_full() {
     tokio::time::sleep(Duration::from_secs(1)).await;
     fake.files.set_free_bytes(RESERVE / 8 - 1);
     let mut machine = machine(&fake, &storage);
-    let entry = codec::raft_entry::<TokioRuntime>(LogEntry { id: next, payload }).unwrap();
+    let entry = codec::raft_entry(LogEntry { id: next, payload }).unwrap();
     let applying = tokio::spawn(async move { machine.apply(futures_util::stream::iter([Ok((entry, None))])).await });
     tokio::time::sleep(Duration::from_secs(30)).await;
     assert_eq!(storage.apply.status().applied, Some(LogId::new(1, 3)));
@@ -377,8 +378,8 @@ fn append(prev: Option<u64>, entries: Vec<(u64, usize)>) -> Bytes {
         };
         let request_id = crate::base::RequestId::parse("r").unwrap();
         let command = Command { stamp: crate::base::WallTime(1), actor: "ann".into(), request_id, write: op.into() };
-        let payload = codec::encode(&Payload::Normal(command));
-        codec::raft_entry::<TokioRuntime>(LogEntry { id: LogId::new(3, index), payload }).unwrap()
+        let payload = codec::encode(&Payload::Normal(command.into()));
+        codec::raft_entry(LogEntry { id: LogId::new(3, index), payload }).unwrap()
     };
     let request: openraft::raft::AppendEntriesRequest<super::Types<TokioRuntime>> =
         openraft::raft::AppendEntriesRequest {

@@ -121,7 +121,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
         let mut answers: Vec<Option<Applied>> = (first.0..next.0.clamp(first.0, last.0 + 1)).map(|_| None).collect();
         while next <= last {
             let entries = self.wal.read(next, last.next(), APPEND_BYTES.get()).await.map_err(log_error)?;
-            let entries = entries.into_iter().map(|entry| Ok(apply_entry::<R>(codec::raft_entry::<R>(entry)?)));
+            let entries = entries.into_iter().map(|entry| Ok(apply_entry(codec::raft_entry(entry)?)));
             let entries = entries.collect::<io::Result<Vec<_>>>().map_err(log_error)?;
             let from = next;
             next = entries.last().ok_or_else(|| log_error(io::ErrorKind::UnexpectedEof.into()))?.id.index.next();
@@ -139,7 +139,7 @@ fn bad_snapshot(snapshot: &SnapshotFile, error: &LogError) -> ApplyError {
 }
 
 /// Converts a committed entry for the Apply actor.
-fn apply_entry<R: AsyncRuntime>(entry: RaftEntry<R>) -> ApplyEntry {
+fn apply_entry(entry: RaftEntry) -> ApplyEntry {
     let payload = match entry.payload {
         EntryPayload::Blank => ApplyPayload::Blank,
         EntryPayload::Normal(command) => ApplyPayload::Command(command),
@@ -178,7 +178,7 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
         let mut batch = Batch { entries: Vec::new(), responders: Vec::new(), bytes: 0 };
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
-            let entry = apply_entry::<R>(entry);
+            let entry = apply_entry(entry);
             if let ApplyPayload::Command(command) = &entry.payload {
                 batch.bytes += command.value_bytes();
             }
@@ -205,6 +205,7 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
             apply: self.apply.clone(),
             snapshots: self.snapshots.clone(),
             disk_space: DiskSpace::new(self.host.clone(), self.reserve_bytes),
+            host: self.host.clone(),
             building: self.building.clone(),
             runtime: PhantomData,
         }
@@ -266,6 +267,7 @@ pub(super) struct SnapshotBuilder<R> {
     apply: ApplyHandle,
     snapshots: Snapshots,
     disk_space: DiskSpace,
+    host: Host,
     building: Arc<AtomicBool>,
     runtime: PhantomData<fn() -> R>,
 }
@@ -296,7 +298,13 @@ impl<R> SnapshotBuilder<R> {
             };
             let meta = SnapshotMeta { last: parts.last, membership: parts.membership };
             match self.snapshots.build(meta, view, range).await {
-                Ok(file) => return Ok(file),
+                Ok(file) => {
+                    // The log will be purged up to this snapshot.
+                    if let Err(error) = self.apply.persist(&self.host).await {
+                        tracing::warn!(%error, "cannot write the last state: the next start may install a snapshot");
+                    }
+                    return Ok(file);
+                }
                 Err(error) if error.is_disk_full() => {
                     tracing::warn!(%error, "the disk is full: building a snapshot waits for space");
                     self.disk_space.pause().await;

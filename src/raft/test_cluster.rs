@@ -144,7 +144,7 @@ async fn start_node(id: NodeId, net: &Net) -> TestNode {
     let host = &fake.host;
     let apply = ApplyHandle::start(host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
     let snapshots = Snapshots::open(host, GROUP).await.unwrap();
-    let settings = WalSettings { segment_bytes: 8 << 10, cache_bytes: 1 << 10, reserve_bytes: 0 };
+    let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
     let wal = Wal::open(host, GROUP, settings, None).await.unwrap();
     let service = Arc::new(Service { own: member(id), wal: wal.clone(), server: OnceLock::new() });
     let identity = Identity { cluster: "c".into(), node: id, storage: StorageId(id.0.into()) };

@@ -112,13 +112,13 @@ impl RaftStateMachine<TestTypes> for WithoutGaps {
 
 struct Stores;
 
-impl StoreBuilder<TestTypes, LogStore<TokioRuntime>, WithoutGaps, Arc<FakeHost>> for Stores {
-    async fn build(&self) -> Result<(Arc<FakeHost>, LogStore<TokioRuntime>, WithoutGaps), StorageError<TestTypes>> {
+impl StoreBuilder<TestTypes, LogStore, WithoutGaps, Arc<FakeHost>> for Stores {
+    async fn build(&self) -> Result<(Arc<FakeHost>, LogStore, WithoutGaps), StorageError<TestTypes>> {
         let fake = Arc::new(fake::host());
         let group = GroupId::MAIN;
         let apply = ApplyHandle::start(&fake.host, group, ApplySettings::OF_TESTS).await.expect("an empty store opens");
         let snapshots = Snapshots::open(&fake.host, group).await.expect("no snapshots is fine");
-        let settings = WalSettings { segment_bytes: 8 << 10, cache_bytes: 1 << 10, reserve_bytes: 0 };
+        let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
         let wal = Wal::open(&fake.host, group, settings.clone(), None).await.expect("an empty log opens");
         let other = Wal::open(&fake.host, GroupId(1), settings, None).await.expect("an empty log opens");
         let storage = GroupStorage { wal: other.clone(), apply: apply.clone(), snapshots: snapshots.clone() };

@@ -1,5 +1,6 @@
 use std::cmp::Ordering;
 use std::marker::PhantomData;
+use std::sync::Arc;
 
 use openraft::impls::{BoxedErrorSource, InlineBatch, leader_id_std};
 use openraft::raft::responder::Responder;
@@ -15,7 +16,7 @@ use crate::model::{Applied, Command};
 pub struct Types<R>(PhantomData<fn() -> R>);
 
 impl<R: AsyncRuntime> RaftTypeConfig for Types<R> {
-    type D = Command;
+    type D = Arc<Command>;
     type R = Applied;
     type NodeId = NodeId;
     type Node = Member;
@@ -23,7 +24,7 @@ impl<R: AsyncRuntime> RaftTypeConfig for Types<R> {
     type LeaderId = LeaderId;
     type Vote = Vote;
     type Payload = Payload;
-    type Entry = openraft::Entry<openraft::alias::CommittedLeaderIdOf<Self>, Self::Payload>;
+    type Entry = RaftEntry;
     type AsyncRuntime = R;
     type Responder<T: OptionalSend + 'static> = Reply<T>;
     type Batch<T: OptionalSend + 'static> = InlineBatch<T>;
@@ -35,11 +36,11 @@ pub(super) type LeaderId = leader_id_std::LeaderId<u64, NodeId>;
 type CommittedLeaderId = <LeaderId as openraft::vote::RaftLeaderId>::Committed;
 pub type Vote = openraft::Vote<LeaderId>;
 pub(super) type RaftLogId = openraft::LogId<CommittedLeaderId>;
-pub(super) type Payload = openraft::EntryPayload<Command, NodeId, Member>;
+pub(super) type Payload = openraft::EntryPayload<Arc<Command>, NodeId, Member>;
+pub(super) type RaftEntry = openraft::Entry<CommittedLeaderId, Payload>;
 pub(super) type Membership = openraft::Membership<NodeId, Member>;
 pub(super) type StoredMembership = openraft::StoredMembership<CommittedLeaderId, NodeId, Member>;
 
-pub(super) type RaftEntry<R> = openraft::alias::EntryOf<Types<R>>;
 pub(super) type RaftSnapshotMeta<R> = openraft::alias::SnapshotMetaOf<Types<R>>;
 pub(super) type RaftSnapshot<R> = openraft::alias::SnapshotOf<Types<R>, SnapshotFile>;
 

@@ -11,7 +11,7 @@ use super::data_dir::{DataDir, LOCK_FILE, sync_names};
 use super::pool::{Pool, Strand};
 use crate::host::{BoxFuture, File, Files};
 
-/// The maximum length of one call of the kernel to write without a sync: a page.
+/// The maximum length of one call of the kernel that writes zeros: a page.
 const WRITE_BYTES_MAX: usize = 4096;
 
 /// [`Files`] in a data directory on disk.
@@ -195,6 +195,10 @@ impl File for DiskFile {
 
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
         self.call(move |open| {
+            // Zeros are preallocated space, which is overwritten later.
+            if data.iter().any(|byte| *byte != 0) {
+                return open.file.write_all_at(&data, offset);
+            }
             // The kernel keeps what one call writes as one unit. Each later write of a few bytes would count as a write
             // of the whole unit, in its statistics and against the limit of unwritten data.
             let mut at = offset;

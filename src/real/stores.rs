@@ -1,39 +1,48 @@
+mod engine;
 mod folder;
 mod journal;
 mod offline;
+mod recent;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
-use std::time::Duration;
 
 use bytes::Bytes;
-use fjall::{AbstractTree, Database, Guard, Keyspace, PersistMode, Readable, Slice, Snapshot};
+use fjall::{Guard, Slice};
 
+use engine::{Engine, FjallStore};
 pub use offline::{CheckedStore, StoreDamage, check_store};
 
 use super::data_dir::DataDir;
 use super::pool::{Pool, Strand};
-use crate::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
+use crate::host::{BoxFuture, Direction, Row, Store, StoreError, Stores};
+use recent::RecentRows;
 
 /// The folder in the data directory that has one folder per store.
 const STORES_DIR: &str = "stores";
-/// The limit of the storage engine.
-const KEY_BYTES_MAX: usize = u16::MAX as usize;
 /// Values up to this size are copied. Larger ones share the memory of the storage engine. Otherwise a small value could
 /// keep a whole block in memory.
 const COPY_BYTES_MAX: usize = 4 << 10;
 
-type Registry = Arc<Mutex<BTreeMap<String, Weak<Engine>>>>;
+/// What this process has in memory of its stores.
+#[derive(Default)]
+struct Registry {
+    open: BTreeMap<String, Weak<Engine>>,
+    /// The last rows of closed stores, if they could not be written, for example because the disk was full.
+    unwritten: BTreeMap<String, RecentRows>,
+}
 
 /// [`Stores`] with fjall: one database per store, in `stores/{name}/`.
 pub(super) struct FjallStores {
     dir: Arc<DataDir>,
-    /// Runs opening, closing and removing one after another.
-    names: Arc<Strand>,
-    open: Registry,
+    /// Opens, closes and removes stores, and writes their tables, one after another.
+    jobs: Arc<Strand>,
+    registry: Arc<Mutex<Registry>>,
 }
 
 /// The last handle of the store was dropped, and it is being closed.
@@ -41,10 +50,10 @@ struct Closing;
 
 impl FjallStores {
     pub fn new(dir: Arc<DataDir>, pool: &Arc<Pool>) -> FjallStores {
-        let names = Strand::new(pool);
+        let jobs = Strand::new(pool);
         let root = dir.path().join(STORES_DIR);
-        names.submit(move || folder::sweep(&root));
-        FjallStores { dir, names, open: Registry::default() }
+        jobs.submit(move || folder::sweep(&root));
+        FjallStores { dir, jobs, registry: Arc::default() }
     }
 
     fn folder(&self, name: &str) -> Result<PathBuf, StoreError> {
@@ -61,13 +70,13 @@ impl FjallStores {
         name: &str,
         work: impl Fn(&str, Option<Arc<Engine>>) -> Result<T, StoreError> + Clone + Send + Sync + 'static,
     ) -> BoxFuture<'static, Result<T, StoreError>> {
-        let (names, open, name) = (self.names.clone(), self.open.clone(), name.to_owned());
+        let (jobs, registry, name) = (self.jobs.clone(), self.registry.clone(), name.to_owned());
         Box::pin(async move {
             loop {
                 let turn = {
-                    let (open, name, work) = (open.clone(), name.clone(), work.clone());
-                    names.run(move || {
-                        let entry = lock(&open).get(&name).cloned();
+                    let (registry, name, work) = (registry.clone(), name.clone(), work.clone());
+                    jobs.run(move || {
+                        let entry = lock(&registry).open.get(&name).cloned();
                         match entry.map(|weak| weak.upgrade()) {
                             Some(None) => Err(Closing),
                             Some(live) => Ok(work(&name, live)),
@@ -91,27 +100,19 @@ impl Stores for FjallStores {
             Ok(folder) => folder,
             Err(error) => return Box::pin(std::future::ready(Err(error))),
         };
-        let (dir, names, open) = (self.dir.clone(), self.names.clone(), self.open.clone());
+        let (dir, jobs, registry) = (self.dir.clone(), self.jobs.clone(), self.registry.clone());
         self.in_turn(name, move |name, live| {
             let engine = match live {
-                Some(live) if live.removed.load(Ordering::SeqCst) => {
+                Some(live) if live.is_removed.load(Ordering::SeqCst) => {
                     return Err(failed(name, "the store was removed, and is still being read"));
                 }
                 Some(live) => live,
                 None => {
-                    let (database, rows) = folder::open_engine(name, &folder)?;
-                    let engine = Arc::new(Engine {
-                        name: name.to_owned(),
-                        folder: folder.clone(),
-                        latest: Mutex::new(Some(database.snapshot())),
-                        engine: Some((rows, database)),
-                        committing: Mutex::new(0),
-                        removed: AtomicBool::new(false),
-                        names: names.clone(),
-                        open: open.clone(),
-                        _dir: dir.clone(),
-                    });
-                    lock(&open).insert(name.to_owned(), Arc::downgrade(&engine));
+                    let unwritten = lock(&registry).unwritten.get(name).cloned().unwrap_or_default();
+                    let engine = Arc::new(Engine::open(name, folder.clone(), unwritten, &jobs, &registry, &dir)?);
+                    let mut registry = lock(&registry);
+                    registry.unwritten.remove(name);
+                    registry.open.insert(name.to_owned(), Arc::downgrade(&engine));
                     engine
                 }
             };
@@ -124,11 +125,13 @@ impl Stores for FjallStores {
             Ok(folder) => folder,
             Err(error) => return Box::pin(std::future::ready(Err(error))),
         };
+        let registry = self.registry.clone();
         self.in_turn(name, move |name, live| {
+            lock(&registry).unwritten.remove(name);
             folder::unmark(&folder).map_err(|error| failed(name, error))?;
             match live {
                 // The store is still being read: the folder is deleted with the last handle.
-                Some(live) => live.removed.store(true, Ordering::SeqCst),
+                Some(live) => live.is_removed.store(true, Ordering::SeqCst),
                 None => folder::remove_folder(&folder).map_err(|error| failed(name, error))?,
             }
             Ok(())
@@ -137,7 +140,7 @@ impl Stores for FjallStores {
 
     fn list(&self) -> BoxFuture<'static, Result<Vec<String>, StoreError>> {
         let root = self.dir.path().join(STORES_DIR);
-        let found = self.names.run(move || folder::list_marked(&root));
+        let found = self.jobs.run(move || folder::list_marked(&root));
         Box::pin(async move {
             let listed = match found.await {
                 Ok(listed) => listed,
@@ -145,144 +148,6 @@ impl Stores for FjallStores {
             };
             listed.map_err(|error| failed(STORES_DIR, error))
         })
-    }
-}
-
-/// An open database and its folder.
-struct Engine {
-    name: String,
-    folder: PathBuf,
-    /// A snapshot of the database right after the last commit. A snapshot that is taken during a commit may show a part
-    /// of it: the engine makes all inserted rows visible whenever it has written a table (lsm-tree 3.1,
-    /// `version/super_version.rs`).
-    latest: Mutex<Option<Snapshot>>,
-    /// The keyspace must be dropped first. `drop` takes this and the snapshot.
-    engine: Option<(Keyspace, Database)>,
-    /// Held during a commit. The number of its requests that the engine has not answered: see
-    /// [`Engine::wait_for_engine`].
-    committing: Mutex<usize>,
-    removed: AtomicBool,
-    names: Arc<Strand>,
-    open: Registry,
-    /// Keeps the directory locked while the store is open.
-    _dir: Arc<DataDir>,
-}
-
-impl Engine {
-    fn rows(&self) -> &Keyspace {
-        &self.engine.as_ref().expect("only drop takes it").0
-    }
-
-    fn database(&self) -> &Database {
-        &self.engine.as_ref().expect("only drop takes it").1
-    }
-
-    fn failed(&self, error: fjall::Error) -> StoreError {
-        failed(&self.name, error)
-    }
-
-    fn commit(&self, batch: Batch) -> Result<(), StoreError> {
-        let mut operations = batch.puts_and_removals;
-        for (key, _) in &operations {
-            if key.is_empty() || key.len() > KEY_BYTES_MAX {
-                let why = format!("a key has 1 to {KEY_BYTES_MAX} bytes, not {}", key.len());
-                return Err(failed(&self.name, why));
-            }
-        }
-        // All operations of a batch have the same sequence number in the engine, so the order of two operations on one
-        // key would be undefined. Only the last one is passed on. The sort is stable.
-        operations.sort_by(|(one, _), (other, _)| one.cmp(other));
-        let mut batch = self.database().batch();
-        let mut operations = operations.into_iter().peekable();
-        while let Some((key, value)) = operations.next() {
-            if operations.peek().is_some_and(|(next, _)| *next == key) {
-                continue;
-            }
-            match value {
-                Some(value) => batch.insert(self.rows(), &*key, &*value),
-                None => batch.remove(self.rows(), &*key),
-            }
-        }
-        let mut requests = self.committing.lock().map_err(|_| failed(&self.name, "an earlier commit panicked"))?;
-        batch.commit().map_err(|error| self.failed(error))?;
-        self.wait_for_engine(&mut requests).map_err(|error| self.failed(error))?;
-        let latest = self.database().snapshot();
-        let before = self.latest().replace(latest);
-        drop(before);
-        Ok(())
-    }
-
-    /// Waits before the queue of the engine is full.
-    ///
-    /// While the thread of the engine compacts, each commit queues another request to write the rows in memory as a table.
-    /// With a full queue, the thread can wait for ever for room in the queue that it alone empties (fjall 3.1,
-    /// `worker_pool.rs`).
-    fn wait_for_engine(&self, requests: &mut usize) -> fjall::Result<()> {
-        let is_due = || self.rows().tree.active_memtable().size() > folder::MEMTABLE_BYTES;
-        *requests = if is_due() { *requests + 1 } else { 0 };
-        while *requests >= folder::REQUESTS_MAX && is_due() {
-            // Fails if the thread has failed.
-            self.database().persist(PersistMode::Buffer)?;
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        Ok(())
-    }
-
-    fn latest(&self) -> MutexGuard<'_, Option<Snapshot>> {
-        self.latest.lock().expect("no code that holds this lock can panic")
-    }
-}
-
-impl Drop for Engine {
-    fn drop(&mut self) {
-        let latest = self.latest().take();
-        let engine = self.engine.take();
-        let (name, folder, open) = (self.name.clone(), self.folder.clone(), self.open.clone());
-        let removed = self.removed.load(Ordering::SeqCst);
-        let dir = self._dir.clone();
-        // Closing waits for the threads of the engine. It runs on another thread, because this may be an async task.
-        self.names.submit(move || {
-            drop((latest, engine));
-            if removed && let Err(error) = folder::remove_folder(&folder) {
-                tracing::warn!(store = name, %error, "cannot delete the folder of a removed store; the next start deletes it");
-            }
-            lock(&open).remove(&name);
-            drop(dir);
-        });
-    }
-}
-
-struct FjallStore(Arc<Engine>);
-
-impl Store for FjallStore {
-    fn view(&self) -> Arc<dyn StoreView> {
-        let snapshot = self.0.latest().clone().expect("only drop takes it");
-        Arc::new(FjallView { snapshot, engine: self.0.clone() })
-    }
-
-    fn commit(&self, batch: Batch) -> Result<(), StoreError> {
-        self.0.commit(batch)
-    }
-}
-
-struct FjallView {
-    /// Dropped before the engine: it must not outlive the database.
-    snapshot: Snapshot,
-    engine: Arc<Engine>,
-}
-
-impl StoreView for FjallView {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError> {
-        let value = self.snapshot.get(self.engine.rows(), key).map_err(|error| self.engine.failed(error))?;
-        Ok(value.map(into_bytes))
-    }
-
-    fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
-        if range.start >= range.end {
-            return Ok(Vec::new());
-        }
-        let rows = self.snapshot.range(self.engine.rows(), &*range.start..&*range.end);
-        collect(rows, limit, direction).map_err(|error| self.engine.failed(error))
     }
 }
 
@@ -306,6 +171,6 @@ fn failed(store: &str, what: impl ToString) -> StoreError {
     StoreError::new(store, what.to_string())
 }
 
-fn lock(open: &Registry) -> MutexGuard<'_, BTreeMap<String, Weak<Engine>>> {
-    open.lock().expect("no code that holds this lock can panic")
+fn lock(registry: &Mutex<Registry>) -> MutexGuard<'_, Registry> {
+    registry.lock().expect("no code that holds this lock can panic")
 }

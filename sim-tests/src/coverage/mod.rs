@@ -69,6 +69,8 @@ points! {
     UnsyncedBytesKept = "a power loss left unsynced bytes",
     /// A power loss removed an unsynced name from a folder.
     UnsyncedNameLost = "a power loss took an unsynced name",
+    /// A crash removed the last batches of a store.
+    StoreLostItsMemory = "a crash took the rows that a store had in memory",
     /// A power loss removed the last batches of a store.
     StoreCameBackShort = "a store came back short after a power loss",
     /// A store did not open after a power loss.

@@ -1,7 +1,7 @@
-//! Simulated stores with the observed behavior of embedded databases. They do not sync each commit, so a power loss
-//! can remove their last batches, empty them or break them. All calls wait while a table is written and synced. If the
-//! disk is full then, commits fail until the store is opened again. Overwritten data uses space until the next table
-//! is written.
+//! Simulated stores with the observed behavior of embedded databases. The last batches are only in memory until a table
+//! is written, so a crash removes them. A power loss can remove more, and can empty or break a store. All calls wait
+//! while a table is written and synced. If the disk is full then, commits fail until the store is opened again.
+//! Overwritten data uses space until the next table is written.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -66,6 +66,8 @@ struct Contents {
     stuck: bool,
     /// The changes that undo the last batches, oldest first. A power loss may remove these batches.
     undo: VecDeque<Undo>,
+    /// The number of the last batches that are in no table.
+    in_memory: usize,
     broken: bool,
     open: Option<Weak<SimStore>>,
 }
@@ -91,6 +93,7 @@ impl Contents {
             undo.push((key, before));
         }
         self.undo.push_back(undo);
+        self.in_memory += 1;
         if self.undo.len() > BATCHES_KEPT {
             self.undo.pop_front();
         }
@@ -100,6 +103,13 @@ impl Contents {
         for (key, before) in self.undo.pop_back().into_iter().flatten().rev() {
             self.change(key, before);
         }
+    }
+
+    /// The process ends. Returns the number of batches that are lost.
+    fn crash(&mut self) -> usize {
+        let lost = std::mem::take(&mut self.in_memory).min(self.undo.len());
+        self.shorten(lost);
+        lost
     }
 
     fn shorten(&mut self, batches: usize) -> String {
@@ -135,7 +145,14 @@ impl Inner {
             return;
         };
         self.commits_left = left;
-        let Some(contents) = self.stores.get_mut(name).filter(|_| left == 0) else { return };
+        if left == 0 {
+            self.begin_table(name, trace);
+        }
+    }
+
+    /// Writes a table with all batches that are in memory, unless the disk has no space for it.
+    fn begin_table(&mut self, name: &str, trace: impl FnOnce(fmt::Arguments<'_>)) {
+        let Some(contents) = self.stores.get_mut(name) else { return };
         let needed = self.rng.random_range(1..=TABLE_BYTES_MAX);
         if self.disk.room() < needed {
             contents.stuck = true;
@@ -144,7 +161,7 @@ impl Inner {
             trace(format_args!("{name} has no disk for a table of {needed} bytes"));
             return;
         }
-        contents.old_bytes = 0;
+        (contents.old_bytes, contents.in_memory) = (0, 0);
         self.busy_until = elapsed() + self.disk.sync_cost();
         self.weigh();
     }
@@ -196,6 +213,14 @@ impl Shelf {
         self.lock().next_loss = Some(how);
     }
 
+    /// The process that used the stores has ended. Returns the number of batches that are lost.
+    pub fn crash(&self) -> usize {
+        let mut inner = self.lock();
+        let lost = inner.stores.values_mut().map(Contents::crash).sum();
+        inner.weigh();
+        lost
+    }
+
     /// The machine lost power. Returns a description of the effect on each store.
     pub fn power_loss(&self, trace: &Trace) -> String {
         let mut inner = self.lock();
@@ -227,6 +252,7 @@ impl Shelf {
                 trace.sometimes(point);
             }
             contents.undo.clear();
+            contents.in_memory = 0;
             contents.open = None;
             said.push(format!("store {name} {became}"));
             how != StoreLoss::IsGone
@@ -340,6 +366,24 @@ impl Store for SimStore {
         drop(inner);
         self.process.event("commit-batch", format_args!("{} {operations} operations", self.name));
         self.process.reach(Point::AfterApplyBeforeReply);
+        Ok(())
+    }
+
+    fn persist(&self) -> Result<(), StoreError> {
+        assert_at_work();
+        if !self.process.is_alive() {
+            return Err(error(&self.name, "this process is dead"));
+        }
+        let mut inner = self.shelf.lock();
+        let is_stuck = |inner: &Inner| inner.stores.get(&self.name).is_none_or(|contents| contents.stuck);
+        if !is_stuck(&inner) {
+            inner.begin_table(&self.name, |what| _ = self.process.event("store-stuck", what));
+        }
+        if is_stuck(&inner) {
+            return Err(error(&self.name, "a table could not be written"));
+        }
+        drop(inner);
+        self.process.event("persist-store", format_args!("{}", self.name));
         Ok(())
     }
 }

@@ -66,7 +66,7 @@ async fn recover(world: Arc<World>, disk: Disk, segment_bytes: u64) -> Result<[s
     let (_process, host) = world.boot(COPIES);
     let before = survey::read(&*host.files, GroupId::MAIN, None).await?;
     // With this reserve, the log prepares no new segment, which the inspection could find half done.
-    let settings = WalSettings { segment_bytes, cache_bytes: 1 << 20, reserve_bytes: u64::MAX };
+    let settings = WalSettings { segment_bytes, reserve_bytes: u64::MAX };
     drop(Wal::open(&host, GroupId::MAIN, settings, None).await?);
     let after = survey::read(&*host.files, GroupId::MAIN, None).await?;
     Ok([before, after])

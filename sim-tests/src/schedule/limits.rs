@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use super::generate::pick;
 
 /// The low values of each limit. Each must allow at least one item, because a node does not work with less.
-const LOW: [(&str, &[usize]); 18] = [
+const LOW: [(&str, &[usize]); 20] = [
     ("pageBytes", &[1, 700, 4_000]),
     ("appendBytes", &[1, 500, 4_000]),
     // A node sends the next chunk only after the response to the previous one. With smaller chunks, the largest states
@@ -30,6 +30,8 @@ const LOW: [(&str, &[usize]); 18] = [
     ("largeWriteBytes", &[0, 500]),
     ("largeWritesBytes", &[1_024, 8_192]),
     ("sendBytes", &[1, 1_000]),
+    ("recentEntriesBytes", &[0, 2_000, 20_000]),
+    ("memoryBlockBytes", &[1, 300]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.

@@ -97,7 +97,7 @@ impl FakeState {
         let (mut inner, write) = (self.lock(), write.into());
         let stamp = WallTime(inner.summary.log_time.0 + u64::from(write.op == Op::Tick));
         inner.summary.cursor_key.get_or_insert(CursorKey([9; 32]));
-        inner.next(ApplyPayload::Command(Command { stamp, actor, request_id, write }))
+        inner.next(ApplyPayload::Command(Arc::new(Command { stamp, actor, request_id, write })))
     }
 
     /// Completes once `is_reached` returns true.

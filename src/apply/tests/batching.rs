@@ -1,4 +1,5 @@
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use proptest::prelude::*;
 
@@ -52,6 +53,7 @@ fn log_of(payloads: Vec<(ApplyPayload, bool)>) -> Vec<ApplyEntry> {
     for (mut payload, new_term) in payloads {
         term += u64::from(new_term);
         if let ApplyPayload::Command(command) = &mut payload {
+            let command = Arc::make_mut(command);
             // Time advances, so that receipts expire.
             command.stamp.0 += entries.len() as u64 * HOUR;
             if let Op::Trim { floor } = command.write.op {
@@ -81,7 +83,7 @@ pub(super) fn untrimmed(mut entries: Vec<ApplyEntry>) -> Vec<ApplyEntry> {
         if let ApplyPayload::Command(command) = &mut entry.payload
             && matches!(command.write.op, Op::Trim { .. })
         {
-            command.write = Op::Tick.into();
+            Arc::make_mut(command).write = Op::Tick.into();
         }
     }
     entries

@@ -49,7 +49,8 @@ fn command_once(op: Op, condition: Condition, stamp: u64, key: Option<&str>) -> 
     let of = |key| Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of(&op, &condition) };
     let once = key.map(|key| Box::new(of(key)));
     let write = Write { op, condition, once, credential: None };
-    ApplyPayload::Command(Command { stamp: WallTime(stamp), actor: "ann".into(), request_id, write })
+    let command = Command { stamp: WallTime(stamp), actor: "ann".into(), request_id, write };
+    ApplyPayload::Command(command.into())
 }
 
 /// Creates a log: the initial membership at index 0, then the entries of a script, which are separated by `; `: `a=1`,

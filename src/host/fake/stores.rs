@@ -151,6 +151,10 @@ impl Store for FakeStore {
         self.state.lock().expect("no panic under this lock").commit(batch);
         Ok(())
     }
+
+    fn persist(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
 }
 
 struct FakeView {

@@ -37,6 +37,8 @@ use crate::host::{File, Files, Host, KeyRange, StoreView};
 
 /// The directory of the snapshots.
 pub const SNAPSHOT_DIR: &str = "snapshot";
+/// A new snapshot is synced in parts of this size. One sync of a large file would delay the syncs of the log.
+const SYNC_BYTES: u64 = 8 << 20;
 
 /// Which state a snapshot contains.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -283,7 +285,7 @@ pub async fn read(files: &dyn Files, group: GroupId, path: &str) -> Result<(Snap
     SnapshotRows::open(file, path, group).await
 }
 
-/// Writes a whole stream and syncs it. Returns its length. The view is released before the sync.
+/// Writes a whole stream and syncs it. Returns its length. The view is released before the last sync.
 async fn write_stream(host: &Host, file: &dyn File, path: &str, mut stream: SnapshotStream) -> Result<u64, LogError> {
     let mut at = 0;
     loop {
@@ -293,6 +295,9 @@ async fn write_stream(host: &Host, file: &dyn File, path: &str, mut stream: Snap
         let len = bytes.len() as u64;
         file.write_at(at, bytes).await.map_err(LogError::io(path))?;
         at += len;
+        if at % SYNC_BYTES < len {
+            file.sync().await.map_err(LogError::io(path))?;
+        }
     }
     drop(stream);
     file.sync().await.map_err(LogError::io(path))?;

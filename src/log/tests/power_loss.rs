@@ -70,7 +70,7 @@ impl Run {
     fn new(seed: u64) -> Run {
         let mut rng = Rng::seed_from_u64(seed);
         let segment_bytes = rng.random_range(4096..20_000);
-        let settings = WalSettings { segment_bytes, cache_bytes: rng.random_range(0..6000), reserve_bytes: 0 };
+        let settings = WalSettings { segment_bytes, reserve_bytes: 0 };
         Run {
             rng,
             steps: Vec::new(),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::entry::RaftEntry as _;
@@ -137,7 +138,7 @@ impl<'a> From<&'a Payload> for PayloadForm<&'a Command> {
     fn from(payload: &'a Payload) -> PayloadForm<&'a Command> {
         match payload {
             EntryPayload::Blank => PayloadForm::Blank,
-            EntryPayload::Normal(command) => PayloadForm::Command(command),
+            EntryPayload::Normal(command) => PayloadForm::Command(&**command),
             EntryPayload::Membership(membership) => PayloadForm::Membership(membership.into()),
         }
     }
@@ -149,7 +150,7 @@ impl TryFrom<PayloadForm<Command>> for Payload {
     fn try_from(form: PayloadForm<Command>) -> Result<Payload, String> {
         Ok(match form {
             PayloadForm::Blank => EntryPayload::Blank,
-            PayloadForm::Command(command) => EntryPayload::Normal(command),
+            PayloadForm::Command(command) => EntryPayload::Normal(Arc::new(command)),
             PayloadForm::Membership(membership) => EntryPayload::Membership(membership.try_into()?),
         })
     }
@@ -190,7 +191,7 @@ impl<R: AsyncRuntime> Coded for AppendEntriesRequest<Types<R>> {
     fn decode(bytes: &[u8]) -> io::Result<Self> {
         let form: AppendRequestForm<Command> = read(bytes)?;
         let entry = |(id, payload): (LogId, PayloadForm<Command>)| {
-            Ok(RaftEntry::<R>::new(raft_log_id(id), payload.try_into().map_err(invalid)?))
+            Ok(RaftEntry::new(raft_log_id(id), payload.try_into().map_err(invalid)?))
         };
         Ok(AppendEntriesRequest {
             vote: form.vote.into(),

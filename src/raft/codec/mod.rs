@@ -10,8 +10,8 @@ mod tests;
 use std::io;
 
 use bytes::Bytes;
+use openraft::EntryPayload;
 use openraft::entry::RaftEntry as _;
-use openraft::{AsyncRuntime, EntryPayload};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -73,7 +73,7 @@ fn read<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
 }
 
 /// The approximate length of an encoded entry.
-pub(super) fn value_bytes<R: AsyncRuntime>(entry: &RaftEntry<R>) -> usize {
+pub(super) fn value_bytes(entry: &RaftEntry) -> usize {
     match &entry.payload {
         EntryPayload::Normal(command) => command.value_bytes(),
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
@@ -81,12 +81,12 @@ pub(super) fn value_bytes<R: AsyncRuntime>(entry: &RaftEntry<R>) -> usize {
 }
 
 /// Converts a Raft log entry to an entry of the write-ahead log.
-pub(super) fn log_entry<R: AsyncRuntime>(entry: &RaftEntry<R>) -> LogEntry {
+pub(super) fn log_entry(entry: &RaftEntry) -> LogEntry {
     LogEntry { id: log_id_of(&entry.log_id), payload: encode(&entry.payload) }
 }
 
 /// Converts an entry of the write-ahead log to a Raft log entry.
-pub(super) fn raft_entry<R: AsyncRuntime>(entry: LogEntry) -> io::Result<RaftEntry<R>> {
+pub(super) fn raft_entry(entry: LogEntry) -> io::Result<RaftEntry> {
     let payload: Payload = decode(&entry.payload)?;
-    Ok(RaftEntry::<R>::new(raft_log_id(entry.id), payload))
+    Ok(RaftEntry::new(raft_log_id(entry.id), payload))
 }

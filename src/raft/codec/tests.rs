@@ -32,7 +32,8 @@ fn membership() -> Membership {
 
 fn command(op: Op) -> Payload {
     let request_id = RequestId::parse("r").expect("visible characters");
-    EntryPayload::Normal(Command { stamp: WallTime(7), actor: "ann".to_owned(), request_id, write: op.into() })
+    let command = Command { stamp: WallTime(7), actor: "ann".to_owned(), request_id, write: op.into() };
+    EntryPayload::Normal(command.into())
 }
 
 fn set() -> Payload {
@@ -69,8 +70,7 @@ fn stored_bytes_do_not_change() {
 #[test]
 fn sent_bytes_do_not_change() {
     let id = |index| raft_log_id(LogId::new(2, index));
-    let entries =
-        vec![RaftEntry::<TokioRuntime>::new(id(3), Payload::Blank), RaftEntry::<TokioRuntime>::new(id(4), set())];
+    let entries = vec![RaftEntry::new(id(3), Payload::Blank), RaftEntry::new(id(4), set())];
     let append = AppendRequest { vote: vote(), prev_log_id: Some(id(2)), entries, leader_commit: Some(id(1)) };
     check(&append, "03ac02010201010202020203000204010703616e6e01720003612f62016b017603000000010201");
     check(&AppendResponse::Success, "0300");

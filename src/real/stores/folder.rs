@@ -4,7 +4,10 @@ use std::fs;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::Arc;
 
+use fjall::compaction::Leveled;
+use fjall::config::PartitioningPolicy;
 use fjall::{Database, Keyspace, KeyspaceCreateOptions};
 
 use super::failed;
@@ -21,13 +24,12 @@ pub(super) const ENGINE_DIR: &str = "engine";
 /// All rows are in one keyspace. With several, a batch could be recovered partially.
 const KEYSPACE: &str = "rows";
 /// Cache for decompressed blocks.
-const CACHE_BYTES: u64 = 16 << 20;
-/// Size of the rows in memory before they are written as a table. Up to four more such sets may wait to be written.
-pub(super) const MEMTABLE_BYTES: u64 = 8 << 20;
-/// The number of requests to write a table that may wait in the queue of the engine, which has 1000 places.
-pub(super) const REQUESTS_MAX: usize = 900;
-/// Maximum size of all journals. Each has 64 MB.
-const JOURNAL_BYTES_MAX: u64 = 128 << 20;
+const CACHE_BYTES: u64 = 8 << 20;
+/// The number of new tables that are merged together. Each merge also rewrites the rows that the new tables overlap, so
+/// fewer merges write less. Each read searches all tables that are not merged yet.
+const MERGED_TABLES: u8 = 12;
+/// The size of the tables that a merge writes. The first level has [`MERGED_TABLES`] of them.
+const MERGED_TABLE_BYTES: u64 = 16 << 20;
 /// With several threads, the first one leaves compactions to the others: while those are busy, it puts each request
 /// back into the queue, and takes it out again, in a loop (fjall 3.1, `worker_pool.rs`).
 const ENGINE_THREADS: usize = 1;
@@ -58,11 +60,18 @@ fn open_checked(name: &str, folder: &Path) -> Result<(Database, Keyspace), Store
     let database = Database::builder(folder.join(ENGINE_DIR))
         .cache_size(CACHE_BYTES)
         .max_cached_files(Some(ENGINE_FILES_MAX))
-        .max_journaling_size(JOURNAL_BYTES_MAX)
         .worker_threads(ENGINE_THREADS)
         .open()
         .map_err(engine_failed)?;
-    let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES);
+    let merging =
+        || Arc::new(Leveled::default().with_l0_threshold(MERGED_TABLES).with_table_target_size(MERGED_TABLE_BYTES));
+    // Fjall reads the index and the filter of a new table through the cache. In small parts, a miss costs little.
+    let options = || {
+        KeyspaceCreateOptions::default()
+            .compaction_strategy(merging())
+            .index_block_partitioning_policy(PartitioningPolicy::all(true))
+            .filter_block_partitioning_policy(PartitioningPolicy::all(true))
+    };
     let rows = database.keyspace(KEYSPACE, options).map_err(engine_failed)?;
     if is_new {
         let mark = || -> io::Result<()> {

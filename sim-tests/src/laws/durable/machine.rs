@@ -204,7 +204,7 @@ mod tests {
     }
 
     async fn open(host: &Host) -> Wal {
-        let settings = WalSettings { segment_bytes: 4096, cache_bytes: 1 << 20, reserve_bytes: 0 };
+        let settings = WalSettings { segment_bytes: 4096, reserve_bytes: 0 };
         Wal::open(host, GroupId::MAIN, settings, None).await.unwrap()
     }
 

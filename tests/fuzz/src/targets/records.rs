@@ -164,7 +164,7 @@ fn what_is_said(content: &LogContent) -> Said {
 fn open(disk: &Disk) -> Result<Said, LogError> {
     let outside = Outside::default();
     let host = Host { files: Arc::new(disk.clone()), ..node::host(&outside) };
-    let settings = WalSettings { segment_bytes: 4 << 10, cache_bytes: 0, reserve_bytes: 0 };
+    let settings = WalSettings { segment_bytes: 4 << 10, reserve_bytes: 0 };
     let wal = now(Wal::open(&host, GROUP, settings, None))?;
     outside.end();
     Ok(Said { vote: wal.vote(), ids: [wal.committed(), wal.purged(), wal.last()] })

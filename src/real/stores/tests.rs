@@ -1,0 +1,111 @@
+//! What `engine` relies on in fjall. Tables are small in unit tests. `tests/host_contract.rs` tests the traits.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use rand::{RngExt, SeedableRng};
+
+use super::*;
+use crate::host::{Batch, KeyRange, Rng, StoreView};
+use crate::real::ProcessLifeline;
+use crate::real::pool::Priority;
+
+type Rows = BTreeMap<Bytes, Bytes>;
+
+fn stores_in(dir: &Path) -> FjallStores {
+    let pool = Pool::start("store", 1, Priority::Normal, Arc::new(ProcessLifeline::exiting())).unwrap();
+    FjallStores::new(Arc::new(DataDir::open(dir).unwrap()), &pool)
+}
+
+fn put(key: &'static str, value: impl Into<Bytes>) -> Batch {
+    Batch { puts_and_removals: vec![(key.into(), Some(value.into()))] }
+}
+
+fn assert_rows(view: &dyn StoreView, rows: &Rows) {
+    let all = KeyRange { start: Bytes::new(), end: Bytes::from_static(&[0xFF]) };
+    assert!(view.scan(&all, usize::MAX, Direction::Forward).unwrap().into_iter().eq(rows.clone()));
+    assert!(view.scan(&all, 7, Direction::Backward).unwrap().into_iter().eq(rows.clone().into_iter().rev().take(7)));
+    for key in 0..=u8::MAX {
+        assert_eq!(view.get(&[key]).unwrap().as_ref(), rows.get(&[key][..]));
+    }
+}
+
+#[tokio::test]
+async fn views_keep_their_rows_while_tables_are_written_and_merged() {
+    let temp = tempfile::tempdir().unwrap();
+    let (stores, mut rng, mut rows) = (stores_in(temp.path()), Rng::seed_from_u64(1), Rows::new());
+    for _ in 0..3 {
+        let store = stores.open("main").await.unwrap();
+        let mut views = Vec::new();
+        for number in 0..240 {
+            views.extend((number % 40 == 0).then(|| (store.view(), rows.clone())));
+            let mut batch = Batch::default();
+            for _ in 0..8 {
+                let key = Bytes::from(vec![rng.random_range(0..250)]);
+                let value = rng.random_bool(0.8).then(|| Bytes::from(vec![number; rng.random_range(0..2_000)]));
+                rows.remove(&key);
+                rows.extend(value.clone().map(|value| (key.clone(), value)));
+                batch.puts_and_removals.push((key, value));
+            }
+            store.commit(batch).unwrap();
+        }
+        views.iter().for_each(|(view, rows)| assert_rows(&**view, rows));
+    }
+}
+
+#[tokio::test]
+async fn commits_wait_for_a_slow_table_and_then_continue() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    let store = stores.open("main").await.unwrap();
+    let (resume, paused) = std::sync::mpsc::channel::<()>();
+    stores.jobs.submit(move || _ = paused.recv());
+    let (committed, commits) = std::sync::mpsc::channel();
+    // Each commit fills a table.
+    std::thread::spawn(move || (0..3).try_for_each(|_| committed.send(store.commit(put("k", vec![0; 100_000])))));
+    let next = |millis| commits.recv_timeout(Duration::from_millis(millis)).ok();
+    assert_eq!([next(30_000), next(30_000), next(50)], [Some(Ok(())), Some(Ok(())), None]);
+    drop(resume);
+    assert_eq!(next(30_000), Some(Ok(())));
+}
+
+#[tokio::test]
+async fn persist_writes_the_rows_in_memory_and_merged_tables_are_deleted() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    let store = stores.open("main").await.unwrap();
+    let tables = || fs::read_dir(temp.path().join("stores/main/engine/keyspaces/1/tables")).unwrap().count();
+    let engine = lock(&stores.registry).open["main"].upgrade().unwrap();
+    // One merge, but not two.
+    for number in 1..=18 {
+        store.commit(put("k", "v")).unwrap();
+        store.persist().unwrap();
+        assert!(number > 10 || tables() == number);
+        engine.wait_for_merges(number);
+    }
+    assert!(tables() < 10, "{} tables", tables());
+}
+
+/// Earlier versions write to the journal of fjall, also if they are installed again. Fjall reads it at each start.
+#[tokio::test]
+async fn the_newest_row_counts_whether_it_is_in_the_journal_or_in_a_table() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    for _ in 0..2 {
+        // Waits until the store is closed.
+        stores.in_turn("main", |_, live| Ok(live.is_none())).await.unwrap().then_some(()).expect("it has no handle");
+        let (database, keyspace) = folder::open_engine("main", &stores.folder("main").unwrap()).unwrap();
+        ["a", "b", "c"].into_iter().for_each(|key| keyspace.insert(key, "journal").unwrap());
+        drop((keyspace, database));
+
+        let store = stores.open("main").await.unwrap();
+        assert_rows(&*store.view(), &["a", "b", "c"].map(|key| (key.into(), "journal".into())).into());
+        let mut batch = put("a", "table");
+        batch.remove("b".into());
+        store.commit(batch).unwrap();
+        drop(store);
+        let rows = [("a", "table"), ("c", "journal")].map(|(key, value)| (key.into(), value.into()));
+        assert_rows(&*stores.open("main").await.unwrap().view(), &rows.into());
+    }
+}
