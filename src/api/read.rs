@@ -103,7 +103,7 @@ pub enum ReadError {
     #[error("history before {oldest} is no longer kept")]
     Compacted { oldest: LogId, current: LogId },
     /// No quorum confirmed a linearizable read in time.
-    #[error("there is no leader with a quorum behind it")]
+    #[error("there is no leader with a quorum")]
     NoLeader,
     /// Log time did not pass the requested time before the deadline.
     #[error("log time is {log_time}, and has not passed the time that was asked for")]
@@ -182,6 +182,13 @@ impl ApiHandle {
             Ok(shape(ListAnswer { entries: found.entries, revision, changed, next_cursor }))
         });
         Ok(ReadAnswer { applied: view.applied(), value: page.await? })
+    }
+
+    /// The revision that last changed an entry of a namespace, in this node's current state.
+    pub async fn last_change(&self, namespace: &Namespace) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
+        let (view, namespace) = (self.view()?, namespace.clone());
+        let value = self.look(&view, move |view| Ok(view.list_changed(Some(&namespace))?)).await?;
+        Ok(ReadAnswer { applied: view.applied(), value })
     }
 
     /// Passes all entries of a selection at one revision to `take`, which adds them to a `T`. An `Err` ends the read.

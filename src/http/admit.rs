@@ -221,7 +221,7 @@ fn refuse_what_has_no_meaning(endpoint: &Endpoint, headers: &HeaderMap) -> Resul
             Effect::Write => "say in `compare` what must be so",
             _ => "leave out If-Match and If-None-Match",
         };
-        return Err(Problem::invalid(format!("what is here has no ETag: {instead}")));
+        return Err(Problem::invalid(format!("this resource has no ETag: {instead}")));
     }
     if endpoint.effect == Effect::Administer && headers.contains_key(IDEMPOTENCY_KEY) {
         return Err(Problem::invalid(

@@ -6,12 +6,13 @@
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 
+use super::HttpState;
 use super::endpoint::{Answer, Parameter, answer, in_header};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::shape;
 use crate::base::LogId;
-use crate::model::{Condition, Revisions};
+use crate::model::{Condition, Namespace, Revisions};
 use crate::wire::Slug;
 
 /// The conditional headers of reads with an ETag.
@@ -73,7 +74,7 @@ pub(super) fn read(
     let (if_match, if_none_match) = (tags(headers, &header::IF_MATCH)?, tags(headers, &header::IF_NONE_MATCH)?);
     let current = single(etag.as_bytes()).expect("ETags of ours are well-formed");
     if if_match.is_some_and(|tags| !tags.has(current)) {
-        let detail = "what is there has another ETag now: see the header, and read it without If-Match";
+        let detail = "the resource has a different ETag: see the header, and read it without If-Match";
         return Err(Problem::new(Slug::PreconditionFailed, detail).version(version).header(header::ETAG, etag));
     }
     let mut response = if if_none_match.is_some_and(|tags| tags.has(current)) {
@@ -83,6 +84,24 @@ pub(super) fn read(
     };
     response.headers_mut().insert(header::ETAG, etag);
     Ok(response)
+}
+
+/// Responds without reading the entries of a namespace, if the client already has their current list or file. Most
+/// requests of polling clients end here. `etag` makes the ETag from the last change.
+pub(super) async fn unchanged_list(
+    state: &HttpState,
+    headers: &HeaderMap,
+    namespace: &Namespace,
+    etag: impl FnOnce(Option<LogId>) -> HeaderValue,
+) -> Result<Option<Response>, Problem> {
+    // `*` does not show that the entries can be returned in this format.
+    let Some(Tags::Of(known)) = tags(headers, &header::IF_NONE_MATCH)? else { return Ok(None) };
+    let changed = state.api().last_change(namespace).await?;
+    let etag = etag(changed.value);
+    if !single(etag.as_bytes()).is_some_and(|current| known.contains(&current)) {
+        return Ok(None);
+    }
+    read(headers, etag, changed.applied, || unreachable!("the client has this ETag")).map(Some)
 }
 
 /// The problem of a write whose condition did not hold. `current` is the current revision, or `None` if nothing

@@ -168,6 +168,12 @@ pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     accept::choose(&call.headers, &[JSON])?;
     let (page, fields) = (call.query.page()?, call.query.get("fields"));
     let (shown, limit) = (fields.map(members).transpose()?, page.limit);
+    if at.is_none()
+        && page.cursor.is_none()
+        && let Some(response) = conditional::unchanged_list(&state, &call.headers, &namespace, shape::list_etag).await?
+    {
+        return Ok(response);
+    }
     let page_of = move |answer: ListAnswer| {
         // `ENTRY_JSON_BYTES` leaves room for the other members, and for the escapes of most values.
         let bytes = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();

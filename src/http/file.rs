@@ -54,11 +54,17 @@ pub(super) async fn whole(
     at: Option<Moment>,
     format: FileFormat,
 ) -> Result<Response, Problem> {
+    let etag = |changed| shape::file_etag(changed, format.as_str());
+    if at.is_none()
+        && let Some(response) = conditional::unchanged_list(state, headers, of.namespace, etag).await?
+    {
+        return Ok(response);
+    }
     let begin = move || FileWriter::new(format);
     let answer = state.api().fold(of, at, begin, move |file, entry| add(file, entry, format)).await?;
     let (changed, file) = answer.value;
     let file = file?;
-    conditional::read(headers, shape::file_etag(changed, format.as_str()), answer.applied, || {
+    conditional::read(headers, etag(changed), answer.applied, || {
         let mut response = shape::empty(StatusCode::OK, answer.applied);
         *response.body_mut() = Body::from(file.finish());
         response.headers_mut().insert(header::CONTENT_TYPE, content_type(format.media_type()));

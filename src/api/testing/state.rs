@@ -12,8 +12,8 @@ use crate::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
 use crate::host::fake::FakeStores;
 use crate::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 use crate::keys::meta::Summary;
-use crate::keys::{ApiKeys, StateView, audit};
-use crate::model::{Applied, Command, CursorKey, Op, Write};
+use crate::keys::{ApiKeys, StateView, audit, config};
+use crate::model::{Applied, Command, CursorKey, Key, Namespace, Op, Write};
 
 /// The in-memory state of a node, applied in term 5. Tests can make it damaged or unreadable.
 #[derive(Clone)]
@@ -76,6 +76,13 @@ impl FakeState {
     /// Makes all later reads of rows fail.
     pub fn break_store(&self) {
         self.lock().is_broken = true;
+    }
+
+    /// Makes the row of an entry unreadable.
+    pub fn break_entry(&self, namespace: &Namespace, key: &Key) {
+        let mut batch = Batch::default();
+        batch.put(config::key(GroupId::MAIN, namespace, key), Bytes::new());
+        self.lock().store.commit(batch).unwrap();
     }
 
     /// Alters the last audit event.

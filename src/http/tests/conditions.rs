@@ -101,7 +101,7 @@ fn a_read_under_a_condition() {
         etag: W/"5:1"
         content-type: application/problem+json
         {
-          "detail": "what is there has another ETag now: see the header, and read it without If-Match",
+          "detail": "the resource has a different ETag: see the header, and read it without If-Match",
           "instance": "/api/v1/config/a",
           "status": 412,
           "title": "Precondition failed",
@@ -215,10 +215,10 @@ fn what_has_no_meaning_is_refused() {
     ]);
     expect![[r#"
         POST /api/v1/cluster/leader ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json", "Idempotency-Key: x"] {"node":1} -> 400 invalid-request: cluster changes do not support an Idempotency-Key: omit it. A change that is already in effect is not repeated
-        POST /api/v1/cluster/leader ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json", "If-None-Match: *"] {"node":1} -> 400 invalid-request: what is here has no ETag: leave out If-Match and If-None-Match
-        DELETE /api/v1/cluster/members/3 ["X-API-Key: cm_admin_secret_0000", "If-Match: *"]  -> 400 invalid-request: what is here has no ETag: leave out If-Match and If-None-Match
-        GET /api/v1/audit/a ["X-API-Key: cm_reader_secret_000", "If-Match: \"5:1\""]  -> 400 invalid-request: what is here has no ETag: leave out If-Match and If-None-Match
+        POST /api/v1/cluster/leader ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json", "If-None-Match: *"] {"node":1} -> 400 invalid-request: this resource has no ETag: leave out If-Match and If-None-Match
+        DELETE /api/v1/cluster/members/3 ["X-API-Key: cm_admin_secret_0000", "If-Match: *"]  -> 400 invalid-request: this resource has no ETag: leave out If-Match and If-None-Match
+        GET /api/v1/audit/a ["X-API-Key: cm_reader_secret_000", "If-Match: \"5:1\""]  -> 400 invalid-request: this resource has no ETag: leave out If-Match and If-None-Match
         GET /api/v1/audit/a ["X-API-Key: cm_reader_secret_000", "If-None-Match: \"5:1\"", "Idempotency-Key: x"]  -> 200
-        POST /api/v1/txn ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json", "If-Match: *"] {"ops":[{"delete":{"namespace":"a","key":"k"}}]} -> 400 invalid-request: what is here has no ETag: say in `compare` what must be so
+        POST /api/v1/txn ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json", "If-Match: *"] {"ops":[{"delete":{"namespace":"a","key":"k"}}]} -> 400 invalid-request: this resource has no ETag: say in `compare` what must be so
     "#]].assert_eq(&table);
 }

@@ -252,3 +252,22 @@ fn a_file_is_of_one_revision_and_bounded() {
     rest.send("DELETE /api/v1/config/large/k0", &[ADMIN], "");
     assert_eq!(rest.get("/api/v1/config/large?format=properties").status, 200);
 }
+
+#[test]
+fn an_unchanged_list_or_file_is_not_read() {
+    let rest = Rest::node(1);
+    rest.put("/api/v1/config/a/k", r#"{"value":"v"}"#);
+    rest.node.state.break_entry(&Namespace::parse("a").unwrap(), &Key::parse("k").unwrap());
+    for (query, tag, status) in [
+        ("", r#"W/"5:1""#, 304),
+        ("", r#"W/"5:0""#, 500),
+        ("?format=yaml", r#""5:1;yaml""#, 304),
+        ("?format=yaml", r#""5:1;json""#, 500),
+        ("?format=yaml", "*", 500),
+        ("?limit=0", r#"W/"5:1""#, 400),
+        ("?cursor=x", r#"W/"5:1""#, 400),
+    ] {
+        let seen = rest.send(&format!("GET /api/v1/config/a{query}"), &[READER, &format!("If-None-Match: {tag}")], "");
+        assert_eq!(seen.status, status, "{query} {tag}");
+    }
+}

@@ -220,7 +220,7 @@ Reads.
 <   "type": "https://confman/errors/precondition-failed",
 <   "title": "Precondition failed",
 <   "status": 412,
-<   "detail": "what is there has another ETag now: see the header, and read it without If-Match",
+<   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>"
 < }
@@ -337,7 +337,7 @@ Namespaces.
 <   "type": "https://confman/errors/precondition-failed",
 <   "title": "Precondition failed",
 <   "status": 412,
-<   "detail": "what is there has another ETag now: see the header, and read it without If-Match",
+<   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/namespaces/conditions",
 <   "requestId": "<request id>"
 < }
@@ -496,7 +496,7 @@ A write elsewhere leaves it as it is; one in the namespace changes it.
 <   "type": "https://confman/errors/precondition-failed",
 <   "title": "Precondition failed",
 <   "status": 412,
-<   "detail": "what is there has another ETag now: see the header, and read it without If-Match",
+<   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/config/conditions",
 <   "requestId": "<request id>"
 < }
@@ -525,7 +525,7 @@ So has the list of namespaces, and a list that never was.
 <   "type": "https://confman/errors/precondition-failed",
 <   "title": "Precondition failed",
 <   "status": 412,
-<   "detail": "what is there has another ETag now: see the header, and read it without If-Match",
+<   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/namespaces",
 <   "requestId": "<request id>"
 < }
@@ -595,7 +595,7 @@ What has no ETag.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "what is here has no ETag: leave out If-Match and If-None-Match",
+<   "detail": "this resource has no ETag: leave out If-Match and If-None-Match",
 <   "instance": "/api/v1/audit/conditions",
 <   "requestId": "<request id>"
 < }
@@ -609,7 +609,7 @@ What has no ETag.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "what is here has no ETag: leave out If-Match and If-None-Match",
+<   "detail": "this resource has no ETag: leave out If-Match and If-None-Match",
 <   "instance": "/api/v1/cluster/members/9",
 <   "requestId": "<request id>"
 < }

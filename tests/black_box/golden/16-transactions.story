@@ -357,7 +357,7 @@ What is no transaction.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "what is here has no ETag: say in `compare` what must be so",
+<   "detail": "this resource has no ETag: say in `compare` what must be so",
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>"
 < }
