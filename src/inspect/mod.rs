@@ -215,6 +215,12 @@ fn check_consistency(
         let what = format!("the log was purged up to {purged}, but store and snapshots {state}");
         report.damaged(snapshot_files::SNAPSHOT_DIR, None, what);
     }
+    if let (Some(applied), Some(committed)) = (applied, content.committed)
+        && applied.index < committed.index
+    {
+        let what = format!("the store ends at {applied}. The next start applies the log up to {committed}");
+        report.note("stores", None, &what);
+    }
     let end = content.last.max(newest);
     if let Some(applied) = applied
         && end.is_none_or(|end| end.index < applied.index)

@@ -26,6 +26,12 @@ fn a_changed_byte_in_any_file_is_found() {
     let said = printed(&confman(&["inspect", data.to_str().expect("a path")]), 2);
     assert!(said.contains("in use by another confman process"), "{said}");
     cluster.node(1).kill();
+    // After a crash, only the log has the last writes.
+    let report = inspect(&data, 0);
+    assert!(report["notes"].to_string().contains("The next start applies the log up to"), "{report}");
+    cluster.node(1).run();
+    cluster.wait_ready();
+    cluster.node(1).stop();
     let before = listing(&data);
     let report = inspect(&data, 0);
     assert_eq!(before, listing(&data), "nothing was changed");
