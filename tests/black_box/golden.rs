@@ -49,6 +49,11 @@ const NEWCOMER: u64 = 4;
 
 /// Three running nodes, and one that a story may add. The first node forms the cluster and leads it.
 fn cluster() -> Cluster {
+    // The stories name term 1. If a sync is slow, the first election times out.
+    (0..5).find_map(|_| cluster_in_first_term()).expect("a first election succeeds")
+}
+
+fn cluster_in_first_term() -> Option<Cluster> {
     let mut cluster = Cluster::prepare(3, "");
     cluster.prepare_another(NEWCOMER);
     // These nodes start an election only after seconds without a leader.
@@ -63,12 +68,12 @@ fn cluster() -> Cluster {
     }
     assert_eq!(cluster.wait_ready(), 1, "the node that forms the cluster leads it");
     // The first leader also writes the secrets of a new cluster, and these entries have revisions.
-    wait_for("the cluster to have its secrets", || {
+    let version = wait_for("the cluster to have its secrets", || {
         let nothing = cluster.http.get(&format!("{}/api/v1/config/nothing", cluster.url(1)), Some(READER)).ok()?;
-        (nothing.header("x-confman-version") == "1:3").then_some(())
+        Some(nothing.header("x-confman-version").to_owned()).filter(|version| !["", "1:1", "1:2"].contains(&&**version))
     });
     cluster.wait_same_state();
-    cluster
+    (version == "1:3").then_some(cluster)
 }
 
 /// Runs the stories, and records what occurred in them.
