@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use confman::base::{LogId, WallTime};
+use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::{Course, Stopped};
-use crate::clients::{History, Moment, Name, Outcome, Plain, Regular, Request, ask_once, listen, namespace_is_shown};
+use crate::clients::{
+    Change, History, Moment, Name, Outcome, Plain, Regular, Request, ask_once, listen, namespace_is_shown,
+};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::prompt::{self, Prompt};
@@ -70,12 +73,20 @@ impl Course {
             madsim::task::spawn(Caused::new(gives_up(cluster.clone(), node)));
         }
         sleep(GIVE_UP).await;
-        let name = Name { namespace: "calm".to_owned(), key: "heard".to_owned() };
-        let set = Request::Set { name, value: "h1|".to_owned() };
+        let name = |namespace: &str| Name { namespace: namespace.to_owned(), key: "heard".to_owned() };
+        let set = if stream(self.schedule.seed, "calm/heard").random_bool(0.5) {
+            Request::Set { name: name("calm"), value: "h1|".to_owned() }
+        } else {
+            // The watched change is not the first one of its revision.
+            let change = |namespace, value: &str| Change { name: name(namespace), value: Some(value.to_owned()) };
+            Request::Txn { compare: Vec::new(), changes: vec![change("app-0", "h0|"), change("calm", "h1|")] }
+        };
         let written = ask_once(cluster, &self.history, leader, "h1", set, None, PATIENCE).await;
         for each in listening {
             let (node, heard) = each.await.map_err(|error| Stopped::Harness(format!("who listens: {error}")))?;
-            if !matches!(written, Outcome::Set { .. }) || who_leads(cluster) != Some((term, leader)) {
+            if !matches!(written, Outcome::Set { .. } | Outcome::Committed { .. })
+                || who_leads(cluster) != Some((term, leader))
+            {
                 continue;
             }
             let told = match heard {

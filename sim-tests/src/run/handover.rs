@@ -40,7 +40,13 @@ impl Course {
         let (laws, on) = (self.laws.clone(), cluster.clone());
         let asking = madsim::task::spawn(Caused::new(async move {
             if ends {
-                return on.end(leader).await;
+                on.end(leader).await;
+                // The others may need its vote.
+                if who_leads(&on).is_none() {
+                    let what = format!("node {leader} has stopped before another node became the leader");
+                    laws.judge(elapsed(), handover::NAME, Err(what));
+                }
+                return;
             }
             let operator = Operator { cluster: on, laws, patience: PATIENCE };
             operator.ask_at(asked, Asked::Lead { node: next }).await;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use confman::base::Level;
 use serde_json::{Value, json};
 
-use super::{Course, Stopped};
+use super::{Course, LONGEST_RUN, Stopped};
 use crate::clients::{Plain, Reply, call};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
@@ -48,8 +48,7 @@ impl Course {
                 self.laws.judge(elapsed(), upgrade::NAME, Err(what));
                 return self.stop_if_violated();
             }
-            let request = Request::post("/api/v1/cluster/finish-upgrade").body(Bytes::new()).expect("sane parts");
-            why = send(cluster, old, request).await.err().unwrap_or_default();
+            why = finish(cluster, old).await.err().unwrap_or_default();
             sleep(PAUSE).await;
         }
         for node in cluster.members() {
@@ -59,10 +58,20 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Restarts a node with the new version.
+    /// Restarts a node with the new version. While it is down, the upgrade cannot be finished.
     async fn upgrades(&self, cluster: &Cluster, node: u64, first_count: u64) -> Result<(), Stopped> {
+        let is_member = cluster.members().contains(&node);
         cluster.install(node, true);
         cluster.end(node).await;
+        // A shorter time could end by itself in the meantime.
+        if is_member
+            && self.schedule.knobs.upgrade_after_ms.is_some_and(|ms| Duration::from_millis(ms) > LONGEST_RUN)
+            && let Some(leader) = cluster.leader()
+            && finish(cluster, leader).await.is_ok()
+        {
+            let what = format!("node {leader} has finished the upgrade while node {node} was down");
+            self.laws.judge(elapsed(), upgrade::EARLY, Err(what));
+        }
         cluster.start(node);
         self.serves(cluster, &BTreeSet::new(), first_count).await
     }
@@ -89,6 +98,10 @@ pub(super) async fn insist_on_labels(cluster: Cluster, until: Duration) {
         let _refused = keeps_labels(&cluster, nodes[n % nodes.len()]).await;
         sleep(PAUSE).await;
     }
+}
+
+async fn finish(cluster: &Cluster, node: u64) -> Result<Value, String> {
+    send(cluster, node, Request::post("/api/v1/cluster/finish-upgrade").body(Bytes::new()).expect("sane parts")).await
 }
 
 fn of_old_level(cluster: &Cluster) -> Option<u64> {

@@ -1,4 +1,5 @@
 use super::log::Event;
+use super::machine::Machine;
 
 /// The recorded committed ID of a node does not go back, also across restarts.
 ///
@@ -14,11 +15,32 @@ pub fn observe(node: u64, event: &Event) -> Result<(), String> {
 
 pub const NAME: &str = "the durable committed id never decreases";
 
+/// A node writes an entry before it records it as committed. Otherwise a power loss between the two leaves a committed
+/// ID for an entry that another leader may replace.
+///
+/// Source: ARCHITECTURE.md, "Two kinds of storage", rule 4: recovery applies the log up to the committed ID.
+pub fn has_entry(node: u64, event: &Event, machine: &Machine) -> Result<(), String> {
+    match event {
+        Event::Committed { now, .. } if !machine.holds(*now) => {
+            Err(format!("node {node} recorded {now} as committed, and does not have that entry on its disk"))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub const AHEAD: &str = "an entry is durable before its committed id";
+
 #[cfg(test)]
 mod tests {
     use confman::base::LogId;
 
     use super::*;
+
+    #[test]
+    fn a_committed_id_without_its_entry_is_seen() {
+        let event = Event::Committed { before: None, now: LogId::new(1, 5) };
+        assert!(has_entry(1, &event, &Machine::default()).is_err());
+    }
 
     #[test]
     fn a_committed_id_that_goes_back_is_seen() {

@@ -52,6 +52,7 @@ pub fn expected(law: &'static str) -> &'static str {
         completeness::NAME => "The leader of a term has all entries that were committed in earlier terms.",
         elected::NAME => "A leader has the votes of a majority, and they are on disk.",
         forward::NAME => "The committed ID on the disk of a node never goes back.",
+        forward::AHEAD => "A node has an entry on its disk before it records there that the entry is committed.",
         kept::NAME => "A node keeps its committed entries, and after a power loss all data that it had synced.",
         matching::NAME => {
             "If two disks have an entry with the same ID, it is the same entry, with the same ones before it."
@@ -95,6 +96,7 @@ impl DurableState {
             self.matching.observe(node, event).map_err(|what| (matching::NAME, what))?;
             votes::observe(node, event).map_err(|what| (votes::NAME, what))?;
             forward::observe(node, event).map_err(|what| (forward::NAME, what))?;
+            forward::has_entry(node, event, &self.machines[&node]).map_err(|what| (forward::AHEAD, what))?;
             kept::observe(node, event, &self.quorum, &self.machines, &self.members)
                 .map_err(|what| (kept::NAME, what))?;
         }

@@ -16,6 +16,8 @@ const VOTE_WAIT: Duration = Duration::from_secs(2);
 
 /// The maximum extension of an outage that waits for snapshots of the other nodes.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(15);
+/// How long it then waits for the leader to purge its log. A leader keeps entries until its attempt to send them fails.
+const PURGE_WAIT: Duration = Duration::from_secs(2);
 
 impl Faults {
     /// Starts the script of a fault. Returns `false` if it has none. A script ends its fault itself.
@@ -140,9 +142,15 @@ impl Faults {
         let others: Vec<u64> = self.world().nodes().into_iter().filter(|node| !struck.contains(node)).collect();
         let made = || others.iter().map(|node| points.count(*node, Point::AfterSnapshotRename)).sum::<u64>();
         let enough = made() + snapshots;
+        let seen = || self.0.cluster.observe().into_iter().map(|(_, seen)| seen);
+        let log_end = seen().map(|seen| seen.last_log).max().flatten();
         sleep(lasts).await;
         let give_up_at = elapsed() + SNAPSHOT_WAIT;
         while made() < enough && elapsed() < give_up_at {
+            sleep(Duration::from_millis(50)).await;
+        }
+        let give_up_at = give_up_at.min(elapsed() + PURGE_WAIT);
+        while !seen().any(|seen| seen.leads && seen.purged > log_end) && elapsed() < give_up_at {
             sleep(Duration::from_millis(50)).await;
         }
         self.end(id);
