@@ -1,6 +1,6 @@
-//! Replaces the package of this name. openraft counts the sizes of its batches and the duration of its steps with it, and
-//! shows them only on request, which Confman never makes. But the original computes tables for its percentiles when it is
-//! used first, and keeps them in memory: 26 MB.
+//! Replaces the package of this name. openraft counts the sizes of its batches and the duration of its steps with it,
+//! and shows them only on request, which Confman never makes. But the original computes tables for its percentiles when
+//! it is used first, and keeps them in memory: 26 MB.
 //!
 //! It has only what openraft uses. `Cargo.toml` of the workspace puts it in place of the original.
 

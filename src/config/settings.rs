@@ -275,7 +275,7 @@ pub static SETTINGS: &[Setting] = &[
         "storage.memoryBytes",
         Form::Size { min: 0, max: 1 << 40 },
         Value("512MiB"),
-        "Memory for the current entries, which answer reads: about 450 bytes for an entry of 256 bytes. Values above \
+        "Memory for the current entries, which answer reads: about 360 bytes for an entry of 256 bytes. Values above \
          1 KiB stay on disk. If the entries need more, all reads go to the disk until the next start.",
     ),
     setting(

@@ -58,6 +58,8 @@ use crate::raft::{self, Member, RaftHandle, RaftSettings};
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a stopping leader waits for another node to become the leader.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a node that stops waits for its store. A disk that hangs must not prevent the stop.
+const PERSIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A running node.
 #[derive(Clone)]
@@ -239,12 +241,13 @@ impl Node {
         self.api.end_watches();
     }
 
-    /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then writes
-    /// the state to disk, so that the next start is quick.
+    /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then
+    /// writes the state to disk, so that the next start is quick.
     pub async fn stop(&self) {
         self.end_watches();
         finish_and_transfer(&self.host, self.api.stop(), self.raft.transfer_leadership(TRANSFER_TIMEOUT)).await;
-        if let Err(error) = self.apply.persist(&self.host).await {
+        let deadline = self.host.clock.now().after(PERSIST_TIMEOUT);
+        if let Some(Err(error)) = self.host.until(deadline, self.apply.persist(&self.host)).await {
             tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
         }
     }

@@ -115,9 +115,9 @@ impl<R: AsyncRuntime> Publisher<R> {
             status.purged = seen.purged.as_ref().map(log_id_of);
             status.caught_up = caught_up;
             status.members_committed = seen.committed_membership_config == seen.membership_config;
-            let committed = seen.committed_membership_config.membership().nodes().map(|(id, _)| *id).collect();
-            if *status.committed_members != committed {
-                status.committed_members = Arc::new(committed);
+            let committed = || seen.committed_membership_config.membership().nodes().map(|(id, _)| *id);
+            if !committed().eq(status.committed_members.iter().copied()) {
+                status.committed_members = Arc::new(committed().collect());
             }
             if new_members {
                 (status.voters, status.members, status.joint) = members::voters_and_members(seen);

@@ -9,8 +9,8 @@ use crate::base::limits::RECENT_ENTRIES_BYTES;
 /// What an entry needs in memory besides its encoded length, in bytes.
 const ENTRY_BYTES: usize = 512;
 
-/// Keeps the entries that were appended last. Each of them is read soon: to apply it, and by a leader also to send it to
-/// each follower.
+/// Keeps the entries that were appended last. Each of them is read soon: to apply it, and by a leader also to send it
+/// to each follower.
 #[derive(Default)]
 pub(super) struct RecentEntries(Mutex<Entries>);
 
@@ -57,8 +57,8 @@ impl RecentEntries {
         held.remove_first(count);
     }
 
-    /// The entries from `from` up to but excluding `to`: at most `bytes_max` encoded bytes, but at least one entry. `None`
-    /// if the first one is not in memory.
+    /// The entries from `from` up to but excluding `to`: at most `bytes_max` encoded bytes, but at least one entry.
+    /// `None` if the first one is not in memory.
     pub fn read(&self, from: u64, to: u64, bytes_max: usize) -> Option<Vec<RaftEntry>> {
         let held = self.lock();
         let first = held.entries.front()?.entry.log_id.index;

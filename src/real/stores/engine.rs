@@ -253,11 +253,12 @@ impl Drop for Engine {
         // Closing waits for the disk and for the threads of the engine. It runs on another thread, because this may be
         // an async task.
         self.jobs.submit(move || {
-            let written = if is_removed || recent.is_empty() { Ok(()) } else { write_table(&keyspace, &database, &recent) };
+            let written =
+                if is_removed || recent.is_empty() { Ok(()) } else { write_table(&keyspace, &database, &recent) };
             // The keyspace must be dropped before the database.
             drop((tables, keyspace, database));
             if is_removed && let Err(error) = folder::remove_folder(&folder) {
-                tracing::warn!(store = name, %error, "cannot delete the folder of a removed store; the next start deletes it");
+                tracing::warn!(store = name, %error, "cannot delete a removed store until the next start");
             }
             let mut registry = lock(&registry);
             registry.open.remove(&name);

@@ -35,6 +35,8 @@ fn assert_rows(view: &dyn StoreView, rows: &Rows) {
 async fn views_keep_their_rows_while_tables_are_written_and_merged() {
     let temp = tempfile::tempdir().unwrap();
     let (stores, mut rng, mut rows) = (stores_in(temp.path()), Rng::seed_from_u64(1), Rows::new());
+    // After this, fjall begins with sequence number 0.
+    drop(stores.open("main").await.unwrap());
     for _ in 0..3 {
         let store = stores.open("main").await.unwrap();
         let mut views = Vec::new();
