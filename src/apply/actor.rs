@@ -469,14 +469,15 @@ impl Actor {
                 self.host.sleep(REOPEN_PAUSE).await;
             }
         }
-        let Loaded { machine, .. } = self.stores.open_current().await?;
+        let Loaded { machine, membership } = self.stores.open_current().await?;
         self.failed = None;
         let applied = machine.summary().applied;
         self.machine = Some(machine);
         self.load_memory();
         tracing::info!(group = %self.group, applied = applied.map(|at| at.to_string()), "reopened the store");
+        // The store may have the batch that failed, and with it a new membership.
         if applied >= self.catching_up_to {
-            self.publish(None);
+            self.publish(membership);
         }
         Ok(applied)
     }
