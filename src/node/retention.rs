@@ -123,6 +123,10 @@ impl Trimmer {
         self.known.extend(voters.history.into_iter().filter_map(|(node, limits)| Some((node, limits?))));
         let limits = self.limits();
         let view = self.apply.view();
+        // A step that had timed out may have raised the floor in the meantime. The size still has the rows below it.
+        if view.summary().is_trimming() {
+            return Ok(view.floor());
+        }
         if view.history_bytes() > limits.max_bytes {
             // Frees a little more than necessary, so that the floor does not move with every write.
             let bytes = view.history_bytes() - limits.max_bytes + limits.max_bytes / 64;
