@@ -9,7 +9,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use super::recent::Recent;
 use super::watcher::Watcher;
 use super::{EncodeEvent, Ended, EventRange, Filter, Revision, Since, Source};
-use crate::base::limits::{WATCH_BYTES, WATCH_LINGER_MS};
+use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::Changed;
@@ -29,6 +29,11 @@ const UNIT: usize = 1 << 10;
 const ENTRIES_BEFORE_FIRST: u64 = 1024;
 /// The pause before the store is read again after an error.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+/// New changes wait for the old ones, so no more are read than fit into memory, and into one read.
+fn entries_before_first() -> u64 {
+    ENTRIES_BEFORE_FIRST.min(WATCH_REVISIONS.get().min(CHANGES_PASSED.get()) as u64)
+}
 
 /// All watches of one node. Cheap to clone.
 #[derive(Clone)]
@@ -67,7 +72,7 @@ impl Hub {
         let start = if has_reader {
             None
         } else {
-            Some(self.0.read_store(|hub| hub.source.before_last(ENTRIES_BEFORE_FIRST)).await?)
+            Some(self.0.read_store(|hub| hub.source.before_last(entries_before_first())).await?)
         };
         let (woken, starts_reader) = {
             let mut recent = self.0.recent();
