@@ -18,6 +18,8 @@ use crate::runtime::{elapsed, sleep, within};
 /// The time limit for an upgrade.
 const WITHIN: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
+/// Keeps a node down, which would otherwise be restarted. Faults are numbered from 1.
+const OUTAGE: u64 = 0;
 /// The place of the client that uses the new features.
 const PLACE: u64 = FIRST_CLIENT + 981;
 
@@ -62,6 +64,7 @@ impl Course {
     async fn upgrades(&self, cluster: &Cluster, node: u64, first_count: u64) -> Result<(), Stopped> {
         let is_member = cluster.members().contains(&node);
         cluster.install(node, true);
+        cluster.begin_outage(node, OUTAGE);
         cluster.end(node).await;
         // A shorter time could end by itself in the meantime.
         if is_member
@@ -72,7 +75,7 @@ impl Course {
             let what = format!("node {leader} has finished the upgrade while node {node} was down");
             self.laws.judge(elapsed(), upgrade::EARLY, Err(what));
         }
-        cluster.start(node);
+        cluster.end_outage(node, OUTAGE);
         self.serves(cluster, &BTreeSet::new(), first_count).await
     }
 
