@@ -66,8 +66,9 @@ impl Course {
         cluster.install(node, true);
         cluster.begin_outage(node, OUTAGE);
         cluster.end(node).await;
-        // A shorter time could end by itself in the meantime.
+        // A leader of the old version has nothing to finish. A shorter time could end by itself in the meantime.
         if is_member
+            && cluster.of_old_version().is_empty()
             && self.schedule.knobs.upgrade_after_ms.is_some_and(|ms| Duration::from_millis(ms) > LONGEST_RUN)
             && let Some(leader) = cluster.leader()
             && finish(cluster, leader).await.is_ok()
