@@ -260,7 +260,8 @@ impl Telling {
                 self.pieces.extend(revision.events(self.watcher.filter()));
                 self.pieces.push_back(Bytes::from_static(b"]}\n\n"));
                 if self.pieces.iter().map(Bytes::len).sum::<usize>() <= SMALL_BYTES {
-                    let whole: Vec<u8> = self.pieces.drain(..).flatten().collect();
+                    let whole = self.pieces.make_contiguous().concat();
+                    self.pieces.clear();
                     self.pieces.push_back(whole.into());
                 }
             }

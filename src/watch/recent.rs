@@ -14,8 +14,6 @@ const BYTES_MAX: usize = 32 << 20;
 /// The newest changes, and the watchers that wait for more. A single lock guards all of it, so each lookup is
 /// consistent.
 pub(super) struct Recent {
-    /// `revisions` contains all changes after this, up to `upto`.
-    from: LogIndex,
     upto: LogId,
     revisions: VecDeque<Arc<Revision>>,
     bytes: usize,
@@ -34,6 +32,9 @@ pub(super) struct Recent {
 
 /// Watchers that wait for the same changes.
 struct WatcherGroup {
+    /// All changes for them after this position are in memory. It does not advance with the changes of other
+    /// namespaces: sleeping watchers keep their old positions, which history may no longer have.
+    from: LogIndex,
     /// The last revision with changes for them. A watcher at or after this position has nothing to look for.
     changed: LogIndex,
     woken: Arc<Notify>,
@@ -52,8 +53,8 @@ pub(super) enum Lookup {
 }
 
 impl WatcherGroup {
-    fn new(changed: LogIndex) -> WatcherGroup {
-        WatcherGroup { changed, woken: Arc::new(Notify::new()), watchers: 0 }
+    fn new(from: LogIndex, changed: LogIndex) -> WatcherGroup {
+        WatcherGroup { from, changed, woken: Arc::new(Notify::new()), watchers: 0 }
     }
 }
 
@@ -61,11 +62,10 @@ impl Recent {
     /// Contains nothing yet, and starts after `at`.
     pub fn new(at: LogId) -> Recent {
         Recent {
-            from: at.index,
             upto: at,
             revisions: VecDeque::new(),
             bytes: 0,
-            all_namespaces: WatcherGroup::new(at.index),
+            all_namespaces: WatcherGroup::new(at.index, at.index),
             by_namespace: BTreeMap::new(),
             watchers: 0,
             empty_since: None,
@@ -89,9 +89,9 @@ impl Recent {
 
     /// Adds a watcher, and returns what wakes it.
     pub fn add_watcher(&mut self, filter: &Filter) -> Arc<Notify> {
-        let upto = self.upto.index;
+        let new_group = || WatcherGroup::new(self.all_namespaces.from, self.upto.index);
         let group = match &filter.namespace {
-            Some(namespace) => self.by_namespace.entry(namespace.clone()).or_insert_with(|| WatcherGroup::new(upto)),
+            Some(namespace) => self.by_namespace.entry(namespace.clone()).or_insert_with(new_group),
             None => &mut self.all_namespaces,
         };
         group.watchers += 1;
@@ -124,7 +124,7 @@ impl Recent {
             None => &self.all_namespaces,
         };
         if group.changed > position.index {
-            if position.index < self.from {
+            if position.index < group.from {
                 return Lookup::ReadStore;
             }
             let next = self.revisions.partition_point(|revision| revision.id.index <= position.index);
@@ -162,7 +162,12 @@ impl Recent {
         while self.revisions.len() > WATCH_REVISIONS.get() || (self.bytes > BYTES_MAX && self.revisions.len() > 1) {
             let oldest = self.revisions.pop_front().expect("it is not empty");
             self.bytes -= oldest.bytes();
-            self.from = oldest.id.index;
+            self.all_namespaces.from = oldest.id.index;
+            for event in &oldest.events {
+                if let Some(group) = self.by_namespace.get_mut(&event.namespace) {
+                    group.from = oldest.id.index;
+                }
+            }
         }
         woken
     }
@@ -171,10 +176,10 @@ impl Recent {
     /// watchers to wake.
     pub fn reset(&mut self, at: LogId) -> Vec<Arc<Notify>> {
         self.revisions.clear();
-        (self.from, self.upto, self.bytes) = (at.index, at, 0);
+        (self.upto, self.bytes) = (at, 0);
         let all = self.by_namespace.values_mut().chain([&mut self.all_namespaces]);
         all.map(|group| {
-            group.changed = at.index;
+            (group.from, group.changed) = (at.index, at.index);
             group.woken.clone()
         })
         .collect()

@@ -225,6 +225,23 @@ async fn a_watcher_without_matches_advances_and_reads_the_store_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_watcher_of_a_quiet_namespace_needs_no_history() {
+    let log = Log::new();
+    let (host, hub) = hub(&log);
+    let (mut quiet, mut slow) =
+        (watch_from(&hub, &log, 0, filter("b", "")), watch_from(&hub, &log, 0, filter("c", "")));
+    log.write(&["a/x", "c/x"]);
+    // More than the hub keeps in memory.
+    log.write_many(5000);
+    host.host.sleep(Duration::from_secs(1)).await;
+    assert_eq!(received(&host, &mut slow).await, ["1 c/x"]);
+    *log.floor.lock().unwrap() = 5000;
+    log.write(&["b/x"]);
+    host.host.sleep(Duration::from_secs(1)).await;
+    assert_eq!(received(&host, &mut quiet).await, ["5002 b/x"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_watch_returns_existing_changes_without_waiting() {
     let log = Log::new();
     let (host, hub) = hub(&log);
