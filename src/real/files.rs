@@ -1,5 +1,6 @@
 use std::fs;
 use std::io;
+use std::ops::Deref;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
@@ -44,9 +45,10 @@ impl DiskFiles {
     fn open_with(&self, path: &str, options: fs::OpenOptions) -> BoxFuture<'static, io::Result<Arc<dyn File>>> {
         let (dir, pool) = (self.dir.clone(), self.pool.clone());
         self.on_names(path, move |_, path| {
-            let file = options.open(dir.resolve(path)?)?;
+            let calls = Strand::new(&pool);
+            let file = ClosedInBackground { file: Some(options.open(dir.resolve(path)?)?), calls: calls.clone() };
             let open = OpenFile { file, path: path.to_owned(), sync_failed: AtomicBool::new(false), _dir: dir };
-            Ok(Arc::new(DiskFile { open: Arc::new(open), calls: Strand::new(&pool) }) as Arc<dyn File>)
+            Ok(Arc::new(DiskFile { open: Arc::new(open), calls }) as Arc<dyn File>)
         })
     }
 }
@@ -159,8 +161,30 @@ struct DiskFile {
     calls: Arc<Strand>,
 }
 
+/// Closing a deleted file frees its space. For a snapshot or a backup, that can take longer than an election timeout, so
+/// it must not happen in the task that drops the file.
+struct ClosedInBackground {
+    file: Option<fs::File>,
+    calls: Arc<Strand>,
+}
+
+impl Deref for ClosedInBackground {
+    type Target = fs::File;
+
+    fn deref(&self) -> &fs::File {
+        self.file.as_ref().expect("only drop takes it")
+    }
+}
+
+impl Drop for ClosedInBackground {
+    fn drop(&mut self) {
+        let file = self.file.take();
+        self.calls.submit(move || drop(file));
+    }
+}
+
 struct OpenFile {
-    file: fs::File,
+    file: ClosedInBackground,
     path: String,
     /// After a failed sync, the kernel may have dropped the pages. A later successful sync would prove nothing.
     sync_failed: AtomicBool,
@@ -228,5 +252,32 @@ impl File for DiskFile {
 
     fn len(&self) -> BoxFuture<'static, io::Result<u64>> {
         self.call(|open| Ok(open.file.metadata()?.len()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::os::fd::OwnedFd;
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+    use crate::real::ProcessLifeline;
+    use crate::real::pool::Priority;
+
+    #[test]
+    fn a_file_is_closed_by_the_pool() {
+        let calls =
+            Strand::new(&Pool::start("test", 1, Priority::Normal, Arc::new(ProcessLifeline::exiting())).unwrap());
+        let (resume, paused) = std::sync::mpsc::channel();
+        calls.submit(move || paused.recv().unwrap());
+        // The other end of a socket shows when it is closed.
+        let (file, mut other_end) = UnixStream::pair().unwrap();
+        drop(ClosedInBackground { file: Some(OwnedFd::from(file).into()), calls });
+        other_end.set_nonblocking(true).unwrap();
+        assert_eq!(other_end.read(&mut [0]).unwrap_err().kind(), io::ErrorKind::WouldBlock);
+        resume.send(()).unwrap();
+        other_end.set_nonblocking(false).unwrap();
+        assert_eq!(other_end.read(&mut [0]).unwrap(), 0);
     }
 }
