@@ -20,6 +20,7 @@ mod cluster;
 mod cursor;
 mod forward;
 mod fresh;
+mod list;
 mod log_time;
 mod metrics;
 mod past;
@@ -40,8 +41,9 @@ pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use fresh::Freshness;
+pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
-pub use read::{AuditAnswer, ListAnswer, ListRequest, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
+pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
 pub use upgrade::{Formats, Reads, Upgrade, Waits};
 pub use write::{LeaderRequest, OnFollower, WriteError};
 

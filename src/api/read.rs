@@ -4,12 +4,11 @@ use std::sync::Arc;
 
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
-use super::past::Moment;
 use crate::audit::{AuditError, AuditRecord, Verification};
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
+use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{LogId, WallTime};
 use crate::host::{StoreError, Work};
-use crate::keys::{Selection, StateView};
+use crate::keys::StateView;
 use crate::model::{Entry, Grants, Key, Namespace, NamespaceState};
 use crate::raft::Standing;
 
@@ -28,37 +27,13 @@ pub struct PageRequest<'a> {
     pub cursor: Option<&'a str>,
 }
 
-/// The requested entries, and the requested page of them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ListRequest<'a> {
-    pub of: Selection<'a>,
-    /// The fields of each entry that the client requests, as the client wrote them. A cursor is valid only with the
-    /// same fields.
-    pub fields: &'a str,
-    /// The moment whose state is read. Defaults to the current state.
-    pub at: Option<Moment>,
-    pub page: PageRequest<'a>,
-}
-
-/// A page of entries.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListAnswer {
-    pub entries: Vec<Entry>,
-    /// The revision that all pages of one cursor show.
-    pub revision: Option<LogId>,
-    /// The revision that last changed the list, or a later one. While it is the same, the page is the same.
-    pub changed: Option<LogId>,
-    /// Present if there are more entries.
-    pub next_cursor: Option<String>,
-}
-
 /// A page of namespaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamespacesAnswer {
     pub namespaces: Vec<NamespaceState>,
-    /// See [`ListAnswer`].
+    /// See [`ListAnswer`](super::ListAnswer).
     pub revision: Option<LogId>,
-    /// See [`ListAnswer`].
+    /// See [`ListAnswer`](super::ListAnswer).
     pub changed: Option<LogId>,
     /// Present if there are more namespaces.
     pub next_cursor: Option<String>,
@@ -147,81 +122,6 @@ impl ApiHandle {
         let (view, namespace, key) = (self.view()?, namespace.clone(), key.clone());
         let value = self.look(&view, move |view| Ok(view.entry(&namespace, &key)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
-    }
-
-    /// A page of entries, converted by `shape`. The first page shows this node's current state, or the requested
-    /// moment. All later pages show the same revision, on every node.
-    pub async fn list<T: Send + 'static>(
-        &self,
-        request: ListRequest<'_>,
-        shape: impl Fn(ListAnswer) -> T + Send + 'static,
-    ) -> Result<ReadAnswer<T>, ReadError> {
-        let ListRequest { of, fields, at, page } = request;
-        let Selection { namespace, prefix, content } = of;
-        let query =
-            Query::Entries { namespace, prefix, value_type: content.value_type, fields, at, labels: &content.labels }
-                .encode();
-        let (view, at, after) = match self.open_cursor(page.cursor, &query)? {
-            None => {
-                let (view, at) = self.view_at(at).await?;
-                (view, at, None)
-            }
-            Some(cursor) => {
-                let view = self.view_of_page(&cursor).await?;
-                let Position::After(key) = cursor.position else { return Err(ReadError::InvalidCursor) };
-                (view, Some(cursor.revision), Some(key))
-            }
-        };
-        let (namespace, prefix, content, limit) = (namespace.clone(), prefix.to_owned(), content.clone(), page.limit);
-        let page = self.look(&view, move |view| {
-            let of = Selection { namespace: &namespace, prefix: &prefix, content: &content };
-            let found = view.list(of, after.as_ref(), limit, PAGE_ITEMS_BYTES.get(), at.map(|at| at.index))?;
-            let revision = at.or(view.applied());
-            let next_cursor = Cursor::of_next_page(view, revision, found.next.map(Position::After), &query)?;
-            let changed = list_changed(view, Some(&namespace), at)?;
-            Ok(shape(ListAnswer { entries: found.entries, revision, changed, next_cursor }))
-        });
-        Ok(ReadAnswer { applied: view.applied(), value: page.await? })
-    }
-
-    /// The revision that last changed an entry of a namespace, in this node's current state.
-    pub async fn last_change(&self, namespace: &Namespace) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
-        let (view, namespace) = (self.view()?, namespace.clone());
-        let value = self.look(&view, move |view| Ok(view.list_changed(Some(&namespace))?)).await?;
-        Ok(ReadAnswer { applied: view.applied(), value })
-    }
-
-    /// Passes all entries of a selection at one revision to `take`, which adds them to a `T`. An `Err` ends the read.
-    /// Also returns the revision that last changed the list.
-    pub async fn fold<T: Send + 'static, E: Send + 'static>(
-        &self,
-        of: Selection<'_>,
-        at: Option<Moment>,
-        begin: impl Fn() -> T + Send + 'static,
-        take: impl Fn(&mut T, Entry) -> Result<(), E> + Send + 'static,
-    ) -> Result<ReadAnswer<(Option<LogId>, Result<T, E>)>, ReadError> {
-        let Selection { namespace, prefix, content } = of;
-        let (view, at) = self.view_at(at).await?;
-        let (namespace, prefix, content) = (namespace.clone(), prefix.to_owned(), content.clone());
-        let all = self.look(&view, move |view| {
-            let of = Selection { namespace: &namespace, prefix: &prefix, content: &content };
-            let changed = list_changed(view, Some(&namespace), at)?;
-            let (mut all, mut after) = (begin(), None);
-            loop {
-                let at_index = at.map(|at| at.index);
-                let page = view.list(of, after.as_ref(), PAGE_ITEMS_MAX, PAGE_ITEMS_BYTES.get(), at_index)?;
-                for entry in page.entries {
-                    if let Err(error) = take(&mut all, entry) {
-                        return Ok((changed, Err(error)));
-                    }
-                }
-                after = page.next;
-                if after.is_none() {
-                    return Ok((changed, Ok(all)));
-                }
-            }
-        });
-        Ok(ReadAnswer { applied: view.applied(), value: all.await? })
     }
 
     /// One namespace in this node's current state.
@@ -316,14 +216,6 @@ impl ApiHandle {
         Ok(self.shared.backend.state.view())
     }
 
-    /// The newest view. If `at` is set, waits until the view includes that moment, and also returns its revision.
-    async fn view_at(&self, at: Option<Moment>) -> Result<(StateView, Option<LogId>), ReadError> {
-        match at {
-            None => Ok((self.view()?, None)),
-            Some(at) => self.as_of(at, self.read_deadline()).await.map(|(view, at)| (view, Some(at))),
-        }
-    }
-
     /// Reads from a view. If the data is not in memory, `read` is called again on a thread that may wait for the disk
     /// and compute for long.
     pub(super) async fn look<T: Send + 'static>(
@@ -360,7 +252,7 @@ impl ApiHandle {
 }
 
 /// The revision that last changed a list. A list at a fixed revision never changes.
-fn list_changed(
+pub(super) fn list_changed(
     view: &StateView,
     namespace: Option<&Namespace>,
     at: Option<LogId>,

@@ -10,8 +10,8 @@ pub const BODY_BYTES_MAX: usize = 8 << 20;
 /// The maximum length of a page of a list, as JSON. A page ends early to stay below it. It is longer only if a single
 /// item is.
 pub const PAGE_BYTES_MAX: usize = 4 << 20;
-/// The maximum length of a namespace as a file. The file is built in memory before it is sent. It is low in unit tests,
-/// so that they reach it quickly, like some of the limits below.
+/// The maximum length of a namespace as a file. It is low in unit tests, so that they reach it quickly, like some of
+/// the limits below.
 pub const FILE_BYTES_MAX: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
 /// The maximum length of an item as JSON without its texts: names of members, numbers, times, digests.
 pub const ENTRY_JSON_BYTES: usize = 320;
@@ -111,4 +111,9 @@ limits! {
     /// The memory for the last log entries, in bytes: followers that are up to date get them from there. Older entries
     /// are read from disk. The entries of the last append may be larger.
     RECENT_ENTRIES_BYTES, "recentEntriesBytes", 2 << 20;
+    /// Longer lists and files are read and sent in parts of about this size, in bytes.
+    RESPONSE_PART_BYTES, "responsePartBytes", if cfg!(test) { 16 << 10 } else { 1 << 20 };
+    /// A snapshot is due after this many log entries, however large the state is. Each entry since the last snapshot
+    /// needs 24 bytes of memory, and a start reads all of them.
+    SNAPSHOT_ENTRIES, "snapshotEntries", 1_000_000;
 }

@@ -262,7 +262,8 @@ pub static SETTINGS: &[Setting] = &[
         "storage.snapshotLogBytes",
         Form::Size { min: 64 << 10, max: 1 << 40 },
         Value("64MiB"),
-        "A snapshot is created when the log since the last one is larger than this and than the last snapshot.",
+        "A snapshot is created when the log since the last one is larger than this and than the last snapshot, or \
+         has a million entries.",
     ),
     setting(
         "storage.reserveBytes",

@@ -17,3 +17,7 @@ pub struct CertificateNames(pub Arc<[String]>);
 /// See [`Visitor`].
 #[derive(Clone)]
 pub struct AnyVisitor(pub Arc<dyn Visitor>);
+
+/// An extension of a response that is sent in parts: the memory that the server reserves for it, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct PartBytes(pub usize);

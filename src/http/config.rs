@@ -12,6 +12,7 @@ use super::conditional;
 use super::endpoint::{Access, Endpoint, JSON, answer, in_query, json, reads, text, writes};
 use super::file;
 use super::openapi::forms::{self, one_of};
+use super::parts::{self, Part};
 use super::past;
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
@@ -21,7 +22,7 @@ use crate::api::{ListAnswer, ListRequest, Selection};
 use crate::base::LogId;
 use crate::base::limits::{ENTRY_JSON_BYTES, VALUE_BYTES_MAX};
 use crate::model::{self, Content, ContentFilter, LabelFilter, Op, Outcome, Role, ValueType};
-use crate::wire::{self, CheckValue, Entry, EntryList, EntryView, FileFormat, SetRequest, Slug};
+use crate::wire::{self, CheckValue, Entry, EntryView, FileFormat, SetRequest, Slug};
 
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";
@@ -174,20 +175,47 @@ pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     {
         return Ok(response);
     }
-    let page_of = move |answer: ListAnswer| {
-        // `ENTRY_JSON_BYTES` leaves room for the other members, and for the escapes of most values.
-        let bytes = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();
-        let list = EntryList {
-            items: answer.entries.iter().map(|entry| EntryView { entry, members: shown.as_deref() }).collect(),
-            revision: answer.revision.map(|revision| revision.to_string()),
-            pagination: shape::pagination(limit, answer.next_cursor),
-        };
-        (answer.changed, shape::to_json_of(bytes, &list))
+    let encoder = PageEncoder { shown, limit };
+    let first = {
+        let encoder = encoder.clone();
+        move |answer: ListAnswer| (answer.changed, encoder.encode(answer, true))
     };
-    let answer = state.api().list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, page_of).await?;
-    let (changed, list) = answer.value;
-    let etag = shape::list_etag(changed);
-    conditional::read(&call.headers, etag, answer.applied, || shape::json_bytes(StatusCode::OK, answer.applied, list))
+    let answer = state.api().list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
+    let (changed, first) = answer.value;
+    conditional::read(&call.headers, shape::list_etag(changed), answer.applied, || {
+        parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
+    })
+}
+
+/// Writes a [`wire::EntryList`] in parts.
+#[derive(Clone)]
+struct PageEncoder {
+    shown: Option<Vec<&'static str>>,
+    limit: usize,
+}
+
+impl PageEncoder {
+    fn encode(&self, answer: ListAnswer, is_first: bool) -> Part {
+        // `ENTRY_JSON_BYTES` leaves room for the other members, and for the escapes of most values.
+        let expected = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();
+        let mut bytes = Vec::with_capacity(expected);
+        if is_first {
+            bytes.extend(br#"{"items":["#);
+        }
+        for (number, entry) in answer.entries.iter().enumerate() {
+            if number > 0 || !is_first {
+                bytes.push(b',');
+            }
+            shape::append_json(&mut bytes, &EntryView { entry, members: self.shown.as_deref() });
+        }
+        if answer.unread.is_none() {
+            let revision = answer.revision.map(|revision| format!(r#""revision":"{revision}","#)).unwrap_or_default();
+            bytes.extend(format!(r#"],{revision}"pagination":"#).as_bytes());
+            shape::append_json(&mut bytes, &shape::pagination(self.limit, answer.next_cursor));
+            bytes.push(b'}');
+        }
+        Part { bytes, unread: answer.unread }
+    }
 }
 
 /// Parses the `type` parameter.

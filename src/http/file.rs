@@ -1,7 +1,6 @@
 //! Namespaces as files.
 
-use axum::body::Body;
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::Response;
 use schemars::json_schema;
 
@@ -10,10 +9,11 @@ use super::accept;
 use super::admit::Call;
 use super::conditional;
 use super::endpoint::{JSON, Media};
+use super::parts::{self, Part};
 use super::problem::Problem;
 use super::shape;
-use crate::api::{Moment, Selection};
-use crate::base::limits::FILE_BYTES_MAX;
+use crate::api::{ListAnswer, Moment, Selection};
+use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
 use crate::model::{Content, Entry};
 use crate::wire::{EntryList, EntryView, FileFormat, FileWriter, Slug};
 
@@ -60,20 +60,55 @@ pub(super) async fn whole(
     {
         return Ok(response);
     }
-    let begin = move || FileWriter::new(format);
-    let answer = state.api().fold(of, at, begin, move |file, entry| add(file, entry, format)).await?;
+    let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None };
+    let answer = state.api().fold(of, at, begin, CheckedFile::add).await?;
     let (changed, file) = answer.value;
-    let file = file?;
+    let (first, length) = file?.finish();
     conditional::read(headers, etag(changed), answer.applied, || {
-        let mut response = shape::empty(StatusCode::OK, answer.applied);
-        *response.body_mut() = Body::from(file.finish());
-        response.headers_mut().insert(header::CONTENT_TYPE, content_type(format.media_type()));
+        let encode = move |answer| later_part(answer, format);
+        let mut response = parts::response(state, answer.applied, format.media_type(), first, encode);
+        response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
         response
     })
 }
 
-fn add(file: &mut FileWriter, entry: Entry, format: FileFormat) -> Result<(), Problem> {
-    let Entry { key, content: Content { value, value_type, .. }, .. } = &entry;
+/// The first pass over the entries. The status of the response depends on all of them, because the file may be too
+/// long, or have an entry that the format cannot represent. Only the first part of the text is kept.
+struct CheckedFile {
+    format: FileFormat,
+    writer: FileWriter,
+    first: Option<Part>,
+}
+
+impl CheckedFile {
+    fn add(&mut self, answer: &ListAnswer) -> Result<(), Problem> {
+        answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format))?;
+        if self.writer.bytes() >= RESPONSE_PART_BYTES.get() && answer.unread.is_some() {
+            let text = self.writer.take();
+            self.first.get_or_insert_with(|| Part { bytes: text.into(), unread: answer.unread.clone() });
+        }
+        Ok(())
+    }
+
+    /// The first part, and the length of the file.
+    fn finish(self) -> (Part, usize) {
+        let (taken, last) = (self.writer.taken(), self.writer.finish());
+        let length = taken + last.len();
+        (self.first.unwrap_or(Part { bytes: last.into(), unread: None }), length)
+    }
+}
+
+fn later_part(answer: ListAnswer, format: FileFormat) -> Part {
+    let mut writer = FileWriter::continued(format);
+    for Entry { key, content, .. } in &answer.entries {
+        writer.add(key.as_str(), content.value_type.into(), &content.value).expect("the first pass has accepted it");
+    }
+    let text = if answer.unread.is_some() { writer.take() } else { writer.finish() };
+    Part { bytes: text.into(), unread: answer.unread }
+}
+
+fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat) -> Result<(), Problem> {
+    let Entry { key, content: Content { value, value_type, .. }, .. } = entry;
     file.add(key.as_str(), (*value_type).into(), value).map_err(|unsayable| {
         let detail = format!(
             "cannot be written as {}: {unsayable}. Use another format, or leave it out with prefix or type",

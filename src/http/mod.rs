@@ -27,6 +27,7 @@ mod members;
 mod metrics;
 mod namespaces;
 mod openapi;
+mod parts;
 mod past;
 mod patch;
 mod path;

@@ -77,14 +77,13 @@ pub(super) fn json(status: StatusCode, version_seen: Option<LogId>, body: &impl 
 
 /// Serializes a body to JSON.
 pub(super) fn to_json(body: &impl Serialize) -> Vec<u8> {
-    to_json_of(512, body)
+    let mut json = Vec::with_capacity(512);
+    append_json(&mut json, body);
+    json
 }
 
-/// Serializes a body to JSON. `bytes` is its expected length.
-pub(super) fn to_json_of(bytes: usize, body: &impl Serialize) -> Vec<u8> {
-    let mut json = Vec::with_capacity(bytes);
-    serde_json::to_writer(&mut json, body).expect("wire shapes are plain data with string keys");
-    json
+pub(super) fn append_json(json: &mut Vec<u8>, value: &impl Serialize) {
+    serde_json::to_writer(json, value).expect("wire shapes are plain data with string keys");
 }
 
 /// A response with a body that is already JSON.

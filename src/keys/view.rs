@@ -60,6 +60,10 @@ pub struct ListPage {
     pub entries: Vec<Entry>,
     /// If there may be more entries, they are after this key, which is not necessarily in the list.
     pub next: Option<Key>,
+    /// The maximum length of the entries as JSON.
+    pub bytes: usize,
+    /// The same for the next entry, if one was found and did not fit.
+    pub next_bytes: Option<usize>,
 }
 
 /// A page of the list of namespaces, in byte order.
@@ -206,7 +210,7 @@ impl StateView {
             // steps grow.
             let rows = steps.next(&*self.view, (limit + 1 - entries.len()).max(passed))?;
             let Some((last, _)) = rows.last() else {
-                return Ok(ListPage { entries, next: None });
+                return Ok(ListPage { entries, next: None, bytes, next_bytes: None });
             };
             for (row_key, row) in &rows {
                 // A key that was never set has no row, and a deleted key has a tombstone. So there is a current row for
@@ -216,18 +220,19 @@ impl StateView {
                     passed += 1;
                     continue;
                 };
-                bytes += entry_bytes(&entry);
+                let length = entry_bytes(&entry);
                 if let Some(before) = entries.last()
-                    && (entries.len() == limit || bytes > bytes_max)
+                    && (entries.len() == limit || bytes + length > bytes_max)
                 {
                     let next = Some(before.key.clone());
-                    return Ok(ListPage { entries, next });
+                    return Ok(ListPage { entries, next, bytes, next_bytes: Some(length) });
                 }
+                bytes += length;
                 entries.push(entry);
             }
             if passed >= PASSED_ROWS_MAX {
                 let key = config::decode_key_in(self.group, of.namespace, last).map_err(|e| self.unreadable(e))?;
-                return Ok(ListPage { entries, next: Some(key) });
+                return Ok(ListPage { entries, next: Some(key), bytes, next_bytes: None });
             }
         }
     }

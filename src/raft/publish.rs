@@ -14,6 +14,7 @@ use super::state_machine::StateMachine;
 use super::status::{RaftRole, RaftStatus, Standing};
 use super::types::{Types, log_id_of};
 use crate::apply::ApplyHandle;
+use crate::base::limits::SNAPSHOT_ENTRIES;
 use crate::base::{LogId, LogIndex, Monotonic, Term};
 use crate::host::Host;
 use crate::log::{Snapshots, Wal};
@@ -148,7 +149,7 @@ impl<R: AsyncRuntime> Publisher<R> {
     }
 
     /// Requests a snapshot if the log since the last one is larger than both the configured size and the last snapshot.
-    /// The cost of snapshots thus stays proportional to the writes between them.
+    /// The cost of snapshots thus stays proportional to the writes between them, up to [`SNAPSHOT_ENTRIES`].
     async fn ask_for_snapshot(&self, seen: &RaftMetrics<Types<R>>, asked_at: &mut Option<(Option<LogId>, Monotonic)>) {
         let last = self.snapshots.current();
         let last_id = last.as_ref().map(|file| file.meta().last);
@@ -157,7 +158,8 @@ impl<R: AsyncRuntime> Publisher<R> {
             return;
         }
         let due = self.snapshot_log_bytes.max(last.map_or(0, |file| file.bytes()));
-        if self.wal.bytes_after(last_id.map(|id| id.index)) < due {
+        let entries = applied.index.0 - last_id.map_or(0, |id| id.index.0);
+        if self.wal.bytes_after(last_id.map(|id| id.index)) < due && entries < SNAPSHOT_ENTRIES.get() as u64 {
             return;
         }
         let now = self.host.clock.now();

@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use super::generate::pick;
 
 /// The low values of each limit. Each must allow at least one item, because a node does not work with less.
-const LOW: [(&str, &[usize]); 20] = [
+const LOW: [(&str, &[usize]); 22] = [
     ("pageBytes", &[1, 700, 4_000]),
     ("appendBytes", &[1, 500, 4_000]),
     // A node sends the next chunk only after the response to the previous one. With smaller chunks, the largest states
@@ -32,6 +32,8 @@ const LOW: [(&str, &[usize]); 20] = [
     ("sendBytes", &[1, 1_000]),
     ("recentEntriesBytes", &[0, 2_000, 20_000]),
     ("memoryBlockBytes", &[1, 300]),
+    ("responsePartBytes", &[1, 1_000]),
+    ("snapshotEntries", &[100, 500]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.

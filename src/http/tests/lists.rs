@@ -46,8 +46,8 @@ fn a_list_is_in_byte_order_and_paged() {
     assert_eq!(pages(&rest, "/api/v1/config/n?limit=5", "key").len(), 1);
     expect![[r#"
         200 OK
-        content-type: application/json
         x-confman-version: 5:6
+        content-type: application/json
         etag: W/"0:0"
         {
           "items": [],

@@ -11,6 +11,7 @@ mod lists;
 mod members;
 mod namespaces;
 mod nodes;
+mod parts;
 mod past;
 mod quotas;
 mod roles;

@@ -324,7 +324,7 @@ impl<S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>> R
         if let Some(problem) = self.state.body_problem() {
             response = own_response(problem, server_problem::request_id(response.headers()));
         }
-        let reservation = match reserve_for(response.body(), &self.response_budget) {
+        let reservation = match reserve_for(&response, &self.response_budget) {
             Some(reservation) => reservation,
             // The outcome of a write is always reported, also if the response is large.
             None if !is_read => None,

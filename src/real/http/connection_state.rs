@@ -6,6 +6,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use axum::body::Body;
+use axum::http::Response;
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
@@ -15,7 +16,7 @@ use tokio::time::{Instant, Sleep};
 use super::memory_budget::{Budget, Reservation};
 use super::server_problem::{BODY_TIMEOUT, REQUEST_MEMORY_EXHAUSTED, ServerProblem};
 use crate::config::HttpConfig;
-use crate::host::Visitor;
+use crate::host::{PartBytes, Visitor};
 
 /// Responses up to this size do not count for the memory limit of all responses.
 const SMALL_RESPONSE_BYTES: usize = 64 << 10;
@@ -302,8 +303,9 @@ impl Visitor for ConnectionState {
 }
 
 /// Reserves memory for the body of a response. `None` if the budget is exceeded; `Some(None)` if the body is small.
-pub(super) fn reserve_for(body: &Body, budget: &Budget) -> Option<Option<Reservation>> {
-    let bytes = body.size_hint().exact().map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
+pub(super) fn reserve_for(response: &Response<Body>, budget: &Budget) -> Option<Option<Reservation>> {
+    let part = response.extensions().get().map_or(0, |PartBytes(bytes)| *bytes);
+    let bytes = response.size_hint().exact().map_or(part, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
     if bytes <= SMALL_RESPONSE_BYTES {
         return Some(None);
     }

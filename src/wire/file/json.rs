@@ -4,9 +4,6 @@ use super::ValueType;
 
 /// Appends a member. Numbers keep their digits, and `json` values are as they were set: both are JSON already.
 pub(super) fn write(text: &mut String, key: &str, value_type: ValueType, value: &str) {
-    if !text.is_empty() {
-        text.push_str(",\n");
-    }
     text.push_str("  ");
     text.push_str(&string(key));
     text.push_str(": ");

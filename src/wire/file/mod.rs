@@ -61,6 +61,9 @@ impl FileFormat {
 pub struct FileWriter {
     format: FileFormat,
     text: String,
+    /// See [`FileWriter::taken`].
+    taken: usize,
+    has_entries: bool,
     /// Those of an `env` or `dotenv` file.
     variables: Variables,
 }
@@ -76,12 +79,18 @@ pub struct Unsayable {
 
 impl FileWriter {
     pub fn new(format: FileFormat) -> FileWriter {
-        FileWriter { format, text: String::new(), variables: Variables::default() }
+        FileWriter { format, text: String::new(), taken: 0, has_entries: false, variables: Variables::default() }
+    }
+
+    /// Continues a file whose first entries were written by another writer.
+    pub fn continued(format: FileFormat) -> FileWriter {
+        FileWriter { has_entries: true, ..FileWriter::new(format) }
     }
 
     /// Writes the next entry. The value parses as its type.
     pub fn add(&mut self, key: &str, value_type: ValueType, value: &str) -> Result<(), Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
+        let is_first = !std::mem::replace(&mut self.has_entries, true);
         match self.format {
             FileFormat::Env => {
                 let name = self.variables.add(key, value)?;
@@ -101,6 +110,7 @@ impl FileWriter {
             FileFormat::Yaml => yaml::write(&mut self.text, key, value_type, value)
                 .map_err(|why| unsayable(format!("the value of the key {key:?} {why}"))),
             FileFormat::Json => {
+                self.text.push_str(if is_first { "{\n" } else { ",\n" });
                 json::write(&mut self.text, key, value_type, value);
                 Ok(())
             }
@@ -109,17 +119,26 @@ impl FileWriter {
 
     /// The bytes so far.
     pub fn bytes(&self) -> usize {
-        self.text.len()
+        self.taken + self.text.len()
     }
 
-    /// The whole file.
+    /// Removes and returns the text so far.
+    pub fn take(&mut self) -> String {
+        self.taken += self.text.len();
+        std::mem::take(&mut self.text)
+    }
+
+    /// The number of bytes that [`FileWriter::take`] has returned.
+    pub fn taken(&self) -> usize {
+        self.taken
+    }
+
+    /// The file to its end, without the text that was taken.
     pub fn finish(self) -> String {
         match self.format {
-            FileFormat::Env | FileFormat::DotEnv | FileFormat::Properties => self.text,
-            FileFormat::Yaml if self.text.is_empty() => "{}\n".to_owned(),
-            FileFormat::Yaml => self.text,
-            FileFormat::Json if self.text.is_empty() => "{}\n".to_owned(),
-            FileFormat::Json => format!("{{\n{}\n}}\n", self.text),
+            FileFormat::Yaml | FileFormat::Json if !self.has_entries => "{}\n".to_owned(),
+            FileFormat::Json => self.text + "\n}\n",
+            _ => self.text,
         }
     }
 }
