@@ -52,6 +52,16 @@ struct Known {
     recorded: BTreeMap<NodeId, Addresses>,
 }
 
+impl Known {
+    /// Records the URL that a member reports, unless it also reports another peer address, which must be probed first.
+    fn update_url(&mut self, node: NodeId, member: &Member, reported: &Addresses) {
+        let (peer, url) = self.reached.get(&node).map_or((&member.peer, &member.url), |at| (&at.peer, &at.url));
+        if reported.peer == *peer && reported.url != *url {
+            self.reached.insert(node, reported.clone());
+        }
+    }
+}
+
 struct Claim {
     addresses: Addresses,
     /// It has called again since it was probed.
@@ -107,9 +117,7 @@ impl AddressBook {
         let known_address = known.reached.get(&node).map_or(&member.peer, |reached| &reached.peer).clone();
         if claimed.peer == known_address {
             known.claims.remove(&node);
-            if known.reached.contains_key(&node) || claimed.url != member.url {
-                known.reached.insert(node, claimed.clone());
-            }
+            known.update_url(node, member, claimed);
             return Ok(());
         }
         let now = self.clock.now();
@@ -282,6 +290,13 @@ impl AddressUpdater {
             probe(&self.host, &self.peers, *node, &known_address).await
         });
         let responses = join_all(asked).await;
+        // A handshake has the addresses too, but this node may not have known the member at that time.
+        for ((node, member), response) in others().zip(&responses) {
+            if let Some(response) = response.as_ref().ok().filter(|response| response.storage == member.storage) {
+                let reported = Addresses { peer: response.peer.clone(), url: response.url.clone() };
+                self.address_book.lock().update_url(*node, member, &reported);
+            }
+        }
         let mut said: Vec<(NodeId, Addresses)> =
             responses.iter().flatten().flat_map(|response| response.members.clone()).collect();
         let configured = |it: &MemberConfig| (it.id, Addresses { peer: it.peer.clone(), url: it.url.clone() });
