@@ -385,7 +385,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         self.wait_for_catch_up(node, Some(deadline)).await.map_err(|why| why.into_error(node))
     }
 
-    /// Waits until a learner has received, within one election timeout, all entries that the log had at the beginning
+    /// Waits until a node has received, within one election timeout, all entries that the log had at the beginning
     /// (Ongaro's thesis, section 4.2.1). As a voter it then delays no commit for longer than an election would.
     async fn wait_for_catch_up(&mut self, node: NodeId, deadline: Option<Monotonic>) -> Result<(), CatchUpError> {
         let mut metrics = self.raft.metrics();
@@ -447,6 +447,15 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         }
         if !self.responding(&BTreeSet::from([to])).await?.contains(&to) {
             return conflict(format!("node {to} does not respond, so it cannot become the leader"));
+        }
+        // A leader accepts no writes once the transfer has begun, and a node that lags refuses it.
+        match self.wait_for_catch_up(to, Some(self.host.clock.now().after(self.election_timeout_max * 4))).await {
+            Err(CatchUpError::DeadlinePassed { lag } | CatchUpError::Stalled { lag }) => {
+                return conflict(format!(
+                    "node {to} lags by {lag} entries and cannot become the leader: try again later"
+                ));
+            }
+            caught_up => caught_up.map_err(|why| why.into_error(to))?,
         }
         self.transfer(to).await?;
         match self.leader_after_transfer().await {
