@@ -45,6 +45,8 @@ pub struct UnreadEntries {
     /// `None` for the current state, before the first part.
     at: Option<LogId>,
     after: Option<Key>,
+    /// The number of entries that probably fit into the next part. A read of more large values would be wasted.
+    fitting: usize,
     /// `None` if the response has all entries.
     page: Option<PageSpace>,
 }
@@ -61,17 +63,21 @@ struct PageSpace {
 impl UnreadEntries {
     fn all(of: Selection<'_>, at: Option<LogId>) -> UnreadEntries {
         let (namespace, prefix, content) = (of.namespace.clone(), of.prefix.to_owned(), of.content.clone());
-        UnreadEntries { namespace, prefix, content, at, after: None, page: None }
+        UnreadEntries { namespace, prefix, content, at, after: None, fitting: PAGE_ITEMS_MAX, page: None }
     }
 
     fn read_part(&self, view: &StateView) -> Result<ListAnswer, ReadError> {
         let of = Selection { namespace: &self.namespace, prefix: &self.prefix, content: &self.content };
         let (items, bytes) = self.page.as_ref().map_or((PAGE_ITEMS_MAX, usize::MAX), |page| (page.items, page.bytes));
         let at = self.at.map(|at| at.index);
-        let found = view.list(of, self.after.as_ref(), items, bytes.min(RESPONSE_PART_BYTES.get()), at)?;
+        let part_bytes = RESPONSE_PART_BYTES.get();
+        let found = view.list(of, self.after.as_ref(), items.min(self.fitting), bytes.min(part_bytes), at)?;
+        let fitting = found.next_bytes.map_or(PAGE_ITEMS_MAX, |next| (part_bytes / next).max(1));
         let (items, bytes) = (items - found.entries.len(), bytes.saturating_sub(found.bytes));
         let revision = self.at.or(view.applied());
-        let rest = |page| Some(UnreadEntries { at: revision, after: Some(found.next.clone()?), page, ..self.clone() });
+        let rest = |page| {
+            Some(UnreadEntries { at: revision, after: Some(found.next.clone()?), fitting, page, ..self.clone() })
+        };
         let (unread, next_cursor) = match &self.page {
             None => (rest(None), None),
             Some(page) if items > 0 && found.next_bytes.is_some_and(|next| next <= bytes) => {

@@ -397,8 +397,13 @@ impl HttpBody for ResponseBody {
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(cx));
         let Some(reservation) = &self.reservation else { return Poll::Ready(frame) };
+        // A later part of a list may be larger than the first one.
+        let bytes = frame.as_ref().and_then(|frame| frame.as_ref().ok()?.data_ref()).map_or(0, Bytes::len);
+        let Some(reservation) = reservation.at_least(bytes) else {
+            return Poll::Ready(Some(Err(axum::Error::new(io::Error::from(io::ErrorKind::OutOfMemory)))));
+        };
         // hyper drops the data of a frame after it was sent, but the body much earlier.
-        let counted = |bytes| Bytes::from_owner(Counted { bytes, _reservation: reservation.clone() });
+        let counted = |bytes| Bytes::from_owner(Counted { bytes, _reservation: reservation });
         Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(counted))))
     }
 
@@ -472,5 +477,20 @@ mod tests {
         assert!(!other.stay() && !other.ends_with_client());
         one.enter(Stage::Idle);
         assert!(!one.ends_with_client() && other.stay());
+    }
+
+    #[tokio::test]
+    async fn the_parts_of_a_response_count_against_the_budget() {
+        use http_body_util::BodyExt;
+
+        let (part, budget) = (SMALL_RESPONSE_BYTES + 1, Budget::new(4 * SMALL_RESPONSE_BYTES));
+        let parts = [part, 2 * part, 4 * part].map(|bytes| io::Result::Ok(vec![0; bytes]));
+        let mut response = Response::new(Body::from_stream(futures_util::stream::iter(parts)));
+        response.extensions_mut().insert(PartBytes(part));
+        let reservation = reserve_for(&response, &budget).unwrap();
+        let mut body = state(Duration::from_secs(1)).response_body(response.into_body(), reservation);
+        for fits in [true, true, false] {
+            assert_eq!(body.frame().await.unwrap().is_ok(), fits);
+        }
     }
 }

@@ -28,6 +28,15 @@ impl Budget {
 }
 
 impl Reservation {
+    /// This reservation if it has at least `bytes`, and otherwise a new one. `None` if that exceeds the budget.
+    pub fn at_least(self: &Arc<Self>, bytes: usize) -> Option<Arc<Reservation>> {
+        if bytes <= self.bytes {
+            return Some(self.clone());
+        }
+        let mut larger = self.budget.reserve_nothing();
+        larger.grow(bytes).then(|| Arc::new(larger))
+    }
+
     /// Reserves more bytes. Returns false, and reserves nothing, if that exceeds the budget.
     pub fn grow(&mut self, bytes: usize) -> bool {
         let shared = &self.budget.0;
