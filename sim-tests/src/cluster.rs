@@ -11,7 +11,7 @@ use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, UpgradeConfig,
 };
-use confman::host::{BoxFuture, Host};
+use confman::host::{BoxFuture, Host, Row};
 use confman::raft::Member;
 use sha2::{Digest, Sha256};
 
@@ -21,7 +21,7 @@ use crate::laws::votes::VoteTap;
 use crate::runtime::cause::{Caused, aside};
 use crate::runtime::{Guarded, Panicked, elapsed, within};
 use crate::schedule::{self, Schedule};
-use crate::world::{Incarnation, RESTORED, Stop, World};
+use crate::world::{COPIES, Incarnation, RESTORED, Stop, World};
 
 /// The API key of the simulated clients.
 pub const ADMIN_KEY: &str = "simulated-admin-key";
@@ -48,6 +48,11 @@ pub trait SimNode: Send + Sync {
 
     /// The history that the node keeps, with the changes from the log index `from` on. `None` while it cannot be read.
     fn history(&self, _from: u64) -> Option<KeptHistory> {
+        None
+    }
+
+    /// All rows of the state, from memory as far as they are there. `None` while they cannot be read.
+    fn rows(&self) -> Option<Vec<Row>> {
         None
     }
 }
@@ -313,6 +318,23 @@ impl Cluster {
         }));
     }
 
+    /// Starts a node that is not part of this cluster, with changed settings of the member `like`. It runs on the
+    /// machine [`COPIES`], and has the address of that machine.
+    pub async fn start_stranger(
+        &self,
+        like: u64,
+        change: impl FnOnce(&mut NodeConfig),
+    ) -> Result<Arc<dyn SimNode>, String> {
+        let (mut config, address) = (self.node_config(like), peer_address(COPIES, 0));
+        self.0.world.net.name(&address, COPIES);
+        config.members.iter_mut().filter(|member| member.id.0 == like).for_each(|own| own.peer.clone_from(&address));
+        (config.peer.listen, config.peer.address) = (address.clone(), address);
+        change(&mut config);
+        let (process, host) = self.0.world.boot(COPIES);
+        let starting = process.tasks().spawn(Caused::new(Guarded::new(self.0.factory.start(host, config))));
+        starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| what)?
+    }
+
     /// Stops the process of a node. Returns `false` if none runs.
     pub fn stop(&self, node: u64, how: Stop) -> bool {
         let starting = self.0.world.running(node).is_some() && !self.serving().contains_key(&node);
@@ -450,7 +472,7 @@ impl Cluster {
                 segment_bytes: knobs.segment_bytes,
                 snapshot_log_bytes: knobs.snapshot_log_bytes,
                 reserve_bytes: 4 * knobs.segment_bytes,
-                memory_bytes: 1 << 20,
+                memory_bytes: knobs.memory_bytes.unwrap_or(1 << 20),
                 newest: if self.of_old_version().contains(&node) { Level::FIRST } else { Level::NEWEST },
             },
             upgrade: UpgradeConfig { finish_after: ms(knobs.upgrade_after_ms.unwrap_or_default()) },

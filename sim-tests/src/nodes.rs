@@ -8,8 +8,8 @@ use axum::Router;
 use bytes::Bytes;
 use confman::base::{GroupId, Level, LogId, LogIndex, NodeId};
 use confman::config::NodeConfig;
-use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange};
-use confman::keys::{StateView, changes, namespace_changes};
+use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row};
+use confman::keys::{Space, StateView, changes, namespace_changes};
 use confman::node::Node;
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote};
@@ -98,6 +98,12 @@ impl SimNode for RealNode {
 
     fn members(&self) -> Arc<BTreeMap<NodeId, Member>> {
         self.node.raft.status().members
+    }
+
+    fn rows(&self) -> Option<Vec<Row>> {
+        let view = self.node.apply.view();
+        let scan = |space: Space| view.raw().scan(&space.range(GroupId::MAIN), usize::MAX, Direction::Forward).ok();
+        Some(at_work(|| Space::ALL.into_iter().map(scan).collect::<Option<Vec<_>>>())?.concat())
     }
 
     fn history(&self, from: u64) -> Option<KeptHistory> {

@@ -45,7 +45,7 @@ impl Limit {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Call this before the first node of the process starts, because all nodes must have the same limits.
+    /// A limit that affects the state must be set before the first node of the process starts.
     pub fn set(&self, limit: usize) {
         self.0.store(limit, Ordering::Relaxed);
     }
@@ -116,4 +116,12 @@ limits! {
     /// A snapshot is due after this many log entries, however large the state is. Each entry since the last snapshot
     /// needs 24 bytes of memory, and a start reads all of them.
     SNAPSHOT_ENTRIES, "snapshotEntries", 1_000_000;
+    /// The calls of a link that are queued or wait for a response. Raft needs only a few. Most are forwarded writes, of
+    /// which the API admits about as many.
+    LINK_CALLS, "linkCalls", 1024;
+    /// The requests of a link and class that can be in progress, including those whose response is being sent.
+    LINK_REQUESTS, "linkRequests", 512;
+    /// The number of rows that a page of a list skips before it ends early, such as tombstones and other rows that are
+    /// not part of the list. This takes some tens of milliseconds.
+    ROWS_PASSED, "rowsPassed", 20_000;
 }

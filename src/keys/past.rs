@@ -1,6 +1,6 @@
-use super::view::{PASSED_ROWS_MAX, StateView, entry_bytes};
+use super::view::{StateView, entry_bytes};
 use super::{RowError, Steps, audit, config, history};
-use crate::base::limits::ENTRY_JSON_BYTES;
+use crate::base::limits::{ENTRY_JSON_BYTES, ROWS_PASSED};
 use crate::base::{LogId, LogIndex, WallTime, json_bytes};
 use crate::host::{Direction, KeyRange, StoreError};
 use crate::model::{Content, Entry, Key, KeyState, Namespace};
@@ -110,7 +110,7 @@ impl StateView {
                 }
                 differences.push(difference);
             }
-            if passed >= PASSED_ROWS_MAX {
+            if passed >= ROWS_PASSED.get() {
                 let (_, key) = config::decode_key(self.group, last).map_err(|e| self.unreadable(e))?;
                 return Ok(DiffPage { differences, next: Some(key) });
             }

@@ -25,7 +25,7 @@ pub enum Space {
 }
 
 impl Space {
-    pub(super) const ALL: [Space; 15] = [
+    pub const ALL: [Space; 15] = [
         Space::Meta,
         Space::Config,
         Space::History,

@@ -9,17 +9,13 @@ use super::{
     ApiKeys, CurrentRows, RowError, Space, Steps, audit, config, history, lists, namespace_history, namespaces, quotas,
     terms,
 };
-use crate::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES};
+use crate::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES, ROWS_PASSED};
 use crate::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
 use crate::host::{Direction, Row, StoreError, StoreView};
 use crate::model::{
     AuditEvent, ChainHash, Content, ContentFilter, Entry, EventId, Grants, Key, KeyState, Labels, Namespace,
     NamespaceRecord, NamespaceState, QuotaState, Role,
 };
-
-/// The number of rows that a page of a list skips before it ends early, such as tombstones and other rows that are not
-/// part of the list. This takes some tens of milliseconds.
-pub(super) const PASSED_ROWS_MAX: usize = 20_000;
 
 /// The state at one revision. All reads of a view are consistent, whatever is applied in the meantime. Cheap to clone.
 ///
@@ -230,7 +226,7 @@ impl StateView {
                 bytes += length;
                 entries.push(entry);
             }
-            if passed >= PASSED_ROWS_MAX {
+            if passed >= ROWS_PASSED.get() {
                 let key = config::decode_key_in(self.group, of.namespace, last).map_err(|e| self.unreadable(e))?;
                 return Ok(ListPage { entries, next: Some(key), bytes, next_bytes: None });
             }

@@ -7,12 +7,9 @@ use tokio::sync::oneshot;
 
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::{PeerError, text};
-use crate::base::limits::SEND_BYTES;
+use crate::base::limits::{LINK_CALLS, SEND_BYTES};
 use crate::base::{GroupId, Monotonic};
 
-/// The calls of a link that are queued or wait for a response. Raft needs only a few. Most are forwarded writes, of
-/// which the API admits about as many.
-const CALLS_MAX: usize = 1024;
 /// The size of the frames of a link that are queued or being sent. Two frames of the maximum size.
 const QUEUE_BYTES_MAX: usize = 32 << 20;
 /// A link is considered dead after this many calls in a row without a response...
@@ -98,7 +95,7 @@ impl Calls {
             table.backoff = None;
         }
         let bytes = table.queued_bytes + table.sending_bytes + body.len();
-        if table.queued.len() + table.in_flight.len() >= CALLS_MAX || bytes > QUEUE_BYTES_MAX {
+        if table.queued.len() + table.in_flight.len() >= LINK_CALLS.get() || bytes > QUEUE_BYTES_MAX {
             return Err(PeerError::Unreachable("queue full".to_owned()));
         }
         let call = table.next;
@@ -282,7 +279,7 @@ mod tests {
     #[test]
     fn the_number_of_calls_is_limited() {
         let calls = Calls::new();
-        let _answers: Vec<_> = (0..CALLS_MAX).map(|_| queue(&calls, b"x")).collect();
+        let _answers: Vec<_> = (0..LINK_CALLS.get()).map(|_| queue(&calls, b"x")).collect();
         let full = Err(PeerError::Unreachable("queue full".into()));
         let one_more = || calls.enqueue(NOW, GroupId::MAIN, FrameKind::Vote, Bytes::new()).map(|(call, _)| call);
         assert_eq!(one_more(), full);

@@ -11,10 +11,10 @@ use super::actor::Context;
 use super::calls::MESSAGE_BYTES_MAX;
 use super::frame::{BODY_BYTES_MAX, Frame, FrameRole};
 use super::handshake::{Acceptor, Remote, Step, refusal_in};
-use super::load::{Load, Permit, REQUESTS_IN_FLIGHT_MAX};
+use super::load::{Load, Permit};
 use super::{Caller, Lane, PeerGuard, Refusal, RepeatWindow, text};
 use crate::base::NodeId;
-use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX};
+use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX, LINK_REQUESTS};
 use crate::host::{Link, LinkReceiver, LinkSender, TaskHandle};
 
 /// The time for a caller to complete the handshake.
@@ -24,8 +24,6 @@ const HANDSHAKE_MAX: Duration = Duration::from_secs(2);
 const HANDSHAKES_MAX: usize = 64;
 /// The pause after a failed accept, for example without free file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
-/// The responses that wait to be sent: for all requests of both classes that can be in progress (see `load.rs`).
-const RESPONSES_MAX: usize = 2 * REQUESTS_IN_FLIGHT_MAX;
 /// The responses that are sent together.
 const RESPONSES_PER_SEND_MAX: usize = 128;
 
@@ -177,7 +175,8 @@ fn refused(context: &Context, claimed: Option<NodeId>, remote: &str, refusal: &R
 /// A session: reads requests, executes each in its own task, and sends the responses.
 async fn serve(context: Arc<Context>, remote: Remote, link: Link, serial: u64) {
     let Link { mut sender, mut receiver, remote: address } = link;
-    let (responses, outbox) = mpsc::channel(RESPONSES_MAX);
+    // There is room for the responses to all requests of both classes that can be in progress (see `load.rs`).
+    let (responses, outbox) = mpsc::channel(2 * LINK_REQUESTS.get());
     let reads = pin!(read_requests(&context, remote, &address, &mut *receiver, responses));
     let writes = pin!(write_responses(&mut *sender, outbox));
     let why = match select(reads, writes).await {

@@ -1,9 +1,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::FrameKind;
+use crate::base::limits::LINK_REQUESTS;
 
-/// The requests of a link and class that can be in progress, including those whose response is being sent.
-pub(super) const REQUESTS_IN_FLIGHT_MAX: usize = 512;
 /// The total size of these requests and responses. A single request is always admitted, whatever its size.
 const REQUEST_BYTES_MAX: usize = 32 << 20;
 
@@ -33,7 +32,7 @@ impl Load {
         let class = usize::from(kind == FrameKind::Forward);
         let mut classes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = &mut classes[class];
-        let full = now.requests >= REQUESTS_IN_FLIGHT_MAX || now.bytes.saturating_add(bytes) > REQUEST_BYTES_MAX;
+        let full = now.requests >= LINK_REQUESTS.get() || now.bytes.saturating_add(bytes) > REQUEST_BYTES_MAX;
         if full && now.requests > 0 {
             return None;
         }
@@ -69,7 +68,7 @@ mod tests {
     #[test]
     fn number_and_size_of_requests_are_limited() {
         let load = Load::default();
-        let permits: Vec<_> = (0..REQUESTS_IN_FLIGHT_MAX).map(|_| load.admit(FrameKind::Append, 1).unwrap()).collect();
+        let permits: Vec<_> = (0..LINK_REQUESTS.get()).map(|_| load.admit(FrameKind::Append, 1).unwrap()).collect();
         assert!(load.admit(FrameKind::Append, 1).is_none());
         drop(permits);
         let mut large =
@@ -83,7 +82,7 @@ mod tests {
     fn forwarded_writes_never_block_a_vote() {
         let load = Load::default();
         let forwards: Vec<_> = std::iter::from_fn(|| load.admit(FrameKind::Forward, 1)).collect();
-        assert_eq!(forwards.len(), REQUESTS_IN_FLIGHT_MAX);
+        assert_eq!(forwards.len(), LINK_REQUESTS.get());
         assert!(load.admit(FrameKind::Vote, 1).is_some());
     }
 }

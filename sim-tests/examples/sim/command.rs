@@ -33,6 +33,9 @@ enum Command {
 }
 
 pub fn main() -> ExitCode {
+    // Ends without a panic if the output goes to `head`.
+    // SAFETY: the default action runs no code of this process.
+    unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
     match Arguments::parse().command {
         Command::Run(arguments) => arguments.run(),
         Command::Swarm(arguments) => arguments.run(),

@@ -23,7 +23,8 @@ const HOPS_MAX: usize = 4;
 pub(super) enum Fresh {
     Eventual,
     Since(LogId),
-    Linearizable,
+    /// With the newest version that the client has seen, which must not weaken the read.
+    Linearizable(Option<LogId>),
 }
 
 /// A client, and how it sends requests.
@@ -200,7 +201,10 @@ fn http_request(asked: &Asked<'_>, target: &str, bearer: bool, has: Option<&str>
     let builder = match asked.fresh {
         Fresh::Eventual => builder,
         Fresh::Since(version) => builder.header("x-confman-min-version", version.to_string()),
-        Fresh::Linearizable => builder.header("x-confman-consistency", "linearizable"),
+        Fresh::Linearizable(None) => builder.header("x-confman-consistency", "linearizable"),
+        Fresh::Linearizable(Some(version)) => {
+            builder.header("x-confman-consistency", "linearizable").header("x-confman-min-version", version.to_string())
+        }
     };
     let builder = if body.is_empty() { builder } else { builder.header(CONTENT_TYPE, "application/json") };
     builder.body(Bytes::from(body)).expect("made of sane parts")

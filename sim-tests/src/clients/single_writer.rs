@@ -41,12 +41,14 @@ pub struct SingleWriter {
     last: Option<LogId>,
     /// The outcome of a step is unknown, or wrong. No later response can be judged.
     is_over: bool,
+    /// A node that it does not ask.
+    pub avoids: Option<u64>,
 }
 
 impl SingleWriter {
     pub fn new(cluster: Cluster, laws: Laws, seed: u64) -> SingleWriter {
         let (rng, reference) = (stream(seed, "client/single-writer"), Reference::default());
-        SingleWriter { cluster, laws, rng, reference, steps: 0, last: None, is_over: false }
+        SingleWriter { cluster, laws, rng, reference, steps: 0, last: None, is_over: false, avoids: None }
     }
 
     /// Writes and reads until `until`, and completes the last step. Quotas stay unchanged: they have no idempotency
@@ -76,6 +78,40 @@ impl SingleWriter {
             if let Some(events) = self.read_all(node, path).await {
                 let judged = self.reference.check_audit(&namespace, &events);
                 self.judge(node, judged);
+            }
+        }
+    }
+
+    /// Gives a namespace an entry and a quota. Returns the entry.
+    pub async fn fills_a_namespace(&mut self) -> Name {
+        let (name, content) = (self.draw_name(), self.draw_content());
+        let quota = Step::SetQuota { path: name.namespace.clone(), limits: Limits { entries: Some(100), bytes: None } };
+        self.take_all([quota, Step::Set { name: name.clone(), content, must_be: None }]).await;
+        name
+    }
+
+    /// Takes steps that each depend on the one before, which independent draws hardly ever do: rolls the entry back,
+    /// deletes its namespace with everything in it, and creates it again.
+    pub async fn recreates_the_namespace_of(&mut self, name: Name) {
+        if let Some(to) = self.reference.revision(&name) {
+            let set = Step::Set { name: name.clone(), content: self.draw_content(), must_be: None };
+            self.take_all([set, Step::RollBack { name: name.clone(), to }]).await;
+        }
+        let path = &name.namespace;
+        let names = || (0..KEYS).map(|key| Name { namespace: path.clone(), key: format!("k{key}") });
+        let steps = [
+            Step::DeleteQuota { path: path.clone() },
+            Step::Txn(names().map(|name| (name, None)).collect()),
+            Step::DeleteNamespace { path: path.clone() },
+            Step::Txn(names().map(|name| (name, Some(self.draw_content()))).collect()),
+        ];
+        self.take_all(steps).await;
+    }
+
+    async fn take_all<const N: usize>(&mut self, steps: [Step; N]) {
+        for step in steps {
+            if !self.is_over {
+                self.take(&step, elapsed() + GIVES_UP_AFTER).await;
             }
         }
     }
@@ -198,6 +234,7 @@ impl SingleWriter {
     fn any_node(&mut self) -> u64 {
         let mut nodes = self.cluster.in_service();
         nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
+        nodes.retain(|node| Some(*node) != self.avoids);
         nodes[self.rng.random_range(0..nodes.len())]
     }
 

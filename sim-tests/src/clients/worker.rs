@@ -130,7 +130,7 @@ impl Worker {
     fn fresh(&self, consistency: Consistency) -> Fresh {
         match (consistency, self.memory().newest()) {
             (Consistency::Session, Some(newest)) => Fresh::Since(newest),
-            (Consistency::Linearizable, _) => Fresh::Linearizable,
+            (Consistency::Linearizable, newest) => Fresh::Linearizable(newest.filter(|seen| seen.index.0 % 2 == 0)),
             (Consistency::Eventual, _) | (Consistency::Session, None) => Fresh::Eventual,
         }
     }

@@ -34,6 +34,9 @@ const COMMITS_PER_TABLE_MAX: u32 = 64;
 /// The maximum size of a table.
 const TABLE_BYTES_MAX: u64 = 64 << 10;
 
+/// The value of a damaged row.
+const DAMAGED: Bytes = Bytes::from_static(b"\x01damaged");
+
 /// The stores on a machine. They outlive the processes that use them.
 #[derive(Clone)]
 pub struct Shelf(Arc<Mutex<Inner>>);
@@ -206,6 +209,26 @@ impl Shelf {
         let mut inner = self.lock();
         inner.stores = stores;
         inner.weigh();
+    }
+
+    /// All stores refuse further commits, and do not open again.
+    pub fn break_stores(&self) {
+        self.lock().stores.values_mut().for_each(|contents| (contents.stuck, contents.broken) = (true, true));
+    }
+
+    /// Changes the first row of a range in each store. The storage engine does not notice it.
+    pub fn damage_row(&self, range: &KeyRange) {
+        for contents in self.lock().stores.values_mut() {
+            if let Some((key, _)) = scan(&contents.rows, range, 1, Direction::Forward).pop() {
+                contents.change(key, Some(DAMAGED));
+            }
+        }
+    }
+
+    /// Whether a store still has the result of [`damage_row`](Self::damage_row).
+    pub fn has_damaged_row(&self, range: &KeyRange) -> bool {
+        let first = |contents: &Contents| scan(&contents.rows, range, 1, Direction::Forward).pop();
+        self.lock().stores.values().filter_map(first).any(|(_, value)| value == DAMAGED)
     }
 
     /// Sets the effect of the next power loss.

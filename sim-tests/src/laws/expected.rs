@@ -1,8 +1,8 @@
 use super::{
     acknowledged, answers, audit, clocks, conditions, cut_off, damage, deaths, durable, emptied, entries, evidence,
-    failover, files, floor, fresh, grants, handover, leaders, linearizable, lists, log_time, members, monotonic, past,
-    progress, prompt, quorum, quotas, read_index, reads, reference, reports, restored, revisions, secrets, served,
-    sessions, state, tickets, transactions, upgrade, votes, watch, witness,
+    expiry, failover, files, floor, fresh, grants, handover, leaders, linearizable, links, lists, log_time, members,
+    monotonic, past, progress, prompt, quorum, quotas, read_index, reads, reference, reports, restored, revisions,
+    rows, secrets, served, sessions, state, strangers, tickets, transactions, upgrade, votes, watch, witness,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -19,6 +19,7 @@ pub fn expected(law: &'static str) -> &'static str {
         emptied::NAME => "A member whose data was deleted is refused by the others.",
         entries::NAME => "A read of an entry returns its exact state at one revision.",
         evidence::NAME => "An event in the audit log shows the values that its digests stand for.",
+        expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
         files::NAME => "A file contains the entries of its namespace at one revision, and all of them.",
         floor::NAME => "All nodes have the same limit of the history at a revision, and it never goes back.",
@@ -28,6 +29,7 @@ pub fn expected(law: &'static str) -> &'static str {
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
         leaders::NAME => "A term has at most one leader.",
         linearizable::NAME => "The operations on an entry have an order that explains all responses, in real time.",
+        links::NAME => "A node stops using a connection on which it gets no responses.",
         lists::NAME => "All pages of a list show the entries at one revision.",
         log_time::NAME => "No event in the log has an earlier time than the event before it.",
         members::NAME => "The members of the cluster are those that operators have requested.",
@@ -44,10 +46,12 @@ pub fn expected(law: &'static str) -> &'static str {
         reports::CALM => "Without faults, there are no alarms, and all members respond.",
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",
         revisions::NAME => "Two writes never have the same revision, and a later write has a greater one.",
+        rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
         served::NAME => "All members serve requests again within 30 s after the faults.",
         sessions::NAME => "A session continues after the version that it has seen is lost.",
         state::NAME => "Nodes that have applied the same log entry have the same state hash and audit chain.",
+        strangers::NAME => "A node with a copy of the data of a running member is refused.",
         tickets::NAME => "A ticket admits one watch, at any node.",
         transactions::NAME => {
             "The changes of a transaction take effect together, if all comparisons hold, or not at all."

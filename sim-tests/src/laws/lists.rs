@@ -56,10 +56,16 @@ fn page(
     }
     match (expected.next(), more) {
         (Some((name, _)), false) => Err(format!("it ends before {}", name.key)),
+        _ if pages_may_end_early() => Ok(()),
         (None, true) => Err("it says that more follow, and none do".to_owned()),
         (Some(_), true) if items.is_empty() => Err("it shows nothing, and more follow".to_owned()),
         _ => Ok(()),
     }
+}
+
+/// A page ends early, even without items, after it has skipped many rows. A run has that many only if the limit is low.
+pub(super) fn pages_may_end_early() -> bool {
+    confman::base::limits::ROWS_PASSED.get() < 1_000
 }
 
 pub const NAME: &str = "all pages of a list show one revision";

@@ -1,6 +1,7 @@
 use confman::base::LogId;
 
 use super::history::Broken;
+use super::lists::pages_may_end_early;
 use super::model::{Change, Model, State};
 use crate::clients::{Became, Differs, Last, Moment, Name, Outcome, PageEnd, Record, Request, Shown};
 
@@ -113,6 +114,7 @@ fn page<T: std::fmt::Debug, E: std::fmt::Debug>(
     }
     match (expected.next(), more) {
         (Some(next), false) => Err(format!("it ends before {}", brief(&next))),
+        _ if pages_may_end_early() => Ok(()),
         (None, true) => Err("it says that more follow, and none do".to_owned()),
         (Some(_), true) if shown.is_empty() => Err("it shows nothing, and more follow".to_owned()),
         _ => Ok(()),

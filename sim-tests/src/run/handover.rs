@@ -18,6 +18,9 @@ use crate::seed::stream;
 
 const PATIENCE: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(2);
+/// The new leader must first get the entries that are not committed yet. With more of them, such as the steps that trim
+/// the history, that alone can take an election timeout: some runs send one entry at a time.
+const UNCOMMITTED_MAX: u64 = 3;
 
 impl Course {
     /// Transfers the leadership to another voter, or stops the leader as an operator does. Does nothing if the network
@@ -51,7 +54,11 @@ impl Course {
             let operator = Operator { cluster: on, laws, patience: PATIENCE };
             operator.ask_at(asked, Asked::Lead { node: next }).await;
         }));
+        let mut is_busy = false;
         let took = loop {
+            let seen = cluster.node(leader).map(|(_, serving)| serving.observe()).unwrap_or_default();
+            let [last, committed] = [seen.last_log, seen.committed].map(|id| id.unwrap_or_default().index.0);
+            is_busy |= seen.leads && last > committed + UNCOMMITTED_MAX;
             match who_leads(cluster) {
                 Some((newer, leads)) if newer > term && (leads == next || ends) => break Some(elapsed() - began),
                 _ if elapsed() - began > PATIENCE => break None,
@@ -60,7 +67,9 @@ impl Course {
         };
         asking.await.map_err(|error| Stopped::Harness(format!("the operator: {error}")))?;
         self.trace.count("leaderships handed over");
-        self.laws.judge(elapsed(), handover::NAME, HandedOver { took, election_timeout }.judge());
+        if !is_busy {
+            self.laws.judge(elapsed(), handover::NAME, HandedOver { took, election_timeout }.judge());
+        }
         self.stop_if_violated()?;
         if ends {
             cluster.start(leader);

@@ -19,6 +19,7 @@ mod secrets;
 mod settle;
 mod single_writer;
 mod tenants;
+mod trials;
 mod upgrade;
 
 use std::collections::BTreeSet;
@@ -34,7 +35,7 @@ use crate::clients::{History, IndexReader, Issued, Scan, Watcher, Worker, probe,
 use crate::cluster::{Cluster, NodeFactory};
 use crate::coverage;
 use crate::host::net::Losses;
-use crate::laws::{AfterViolation, Laws, damage, deaths, durable, served, votes::VoteTap};
+use crate::laws::{AfterViolation, Laws, damage, deaths, durable, rows, served, votes::VoteTap};
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, remember_panics, sleep};
 use crate::schedule::{Expect, Schedule, Work, limits};
@@ -219,7 +220,7 @@ impl Course {
         self.hears_at_once(&cluster).await?;
         self.keeps_small_promises(&cluster).await?;
         self.shows_namespaces(&cluster).await?;
-        let writer = self.writes_on(&cluster, writing).await?;
+        let mut writer = self.writes_on(&cluster, writing).await?;
         self.ends_secrets(&cluster).await?;
         self.takes_a_member_back(&cluster).await?;
         self.limits_wrong_clocks(&cluster).await?;
@@ -231,6 +232,7 @@ impl Course {
         self.needs_its_disks_only_sometimes(&cluster).await?;
         self.limits_its_history(&cluster).await?;
         self.converges(&cluster, &nobody).await?;
+        self.passes_a_trial(&cluster, writer.as_mut()).await?;
 
         self.phase("scan");
         if let Some(tenants) = tenants {
@@ -255,6 +257,7 @@ impl Course {
         self.converges(&cluster, &nobody).await?;
         let scans = self.scan_and_judge(&cluster).await?;
         self.finds_all(&cluster, writer).await?;
+        self.judge_rows(&cluster)?;
         coverage::of_history(&self.trace, &self.history.records(), &scans);
         Ok(())
     }
@@ -368,6 +371,15 @@ impl Course {
             }
             sleep(Duration::from_millis(20)).await;
         }
+    }
+
+    fn judge_rows(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        for node in cluster.members() {
+            if let Some(all) = cluster.node(node).and_then(|(_, serving)| serving.rows()) {
+                self.laws.judge(elapsed(), rows::NAME, rows::check(node, &all));
+            }
+        }
+        self.stop_if_violated()
     }
 
     async fn scan_and_judge(&self, cluster: &Cluster) -> Result<Vec<Scan>, Stopped> {

@@ -47,17 +47,20 @@ pub(super) fn try_losses(cluster: &Cluster, seed: u64, segment_bytes: u64, laws:
             let (point, any) = (Point::AfterAppendBeforeSync, Where::One(Whose::Any));
             let armed = world.points.arm(point, any, rng.random_range(1..=5), strike);
             match within(WAIT, told).await {
-                Some(Ok((node, disk))) => {
-                    world.trace.count("copies of logs opened");
-                    let opened = recovery::check(Guarded::new(recover(world.clone(), disk, segment_bytes)).await);
-                    world.stop(COPIES, Stop::Crash);
-                    let opened = opened.map_err(|what| format!("a power loss of node {node} now: {what}"));
-                    laws.judge(elapsed(), recovery::NAME, opened);
-                }
+                Some(Ok((node, disk))) => try_loss(&world, node, disk, segment_bytes, &laws).await,
                 _ => world.points.disarm(armed),
             }
         }
     }));
+}
+
+/// Checks that the log opens on a copy of the disk of a node.
+pub(super) async fn try_loss(world: &Arc<World>, node: u64, copy: Disk, segment_bytes: u64, laws: &Laws) {
+    world.trace.count("copies of logs opened");
+    let opened = recovery::check(Guarded::new(recover(world.clone(), copy, segment_bytes)).await);
+    world.stop(COPIES, Stop::Crash);
+    let opened = opened.map_err(|what| format!("a power loss of node {node} now: {what}"));
+    laws.judge(elapsed(), recovery::NAME, opened);
 }
 
 /// Opens the log on a copy of a disk. Returns what an inspection finds there, before and after.

@@ -4,16 +4,25 @@ use std::time::Duration;
 
 use axum::http::Request as HttpRequest;
 use bytes::Bytes;
-use confman::base::LogId;
+use confman::base::{LogId, WallTime};
+use rand::RngExt;
 
 use super::calm::outlives;
 use super::{Course, Stopped};
-use crate::clients::{Record, Reply, Scan, call, scan};
+use crate::clients::{self, Plain, Record, Reply, Scan, call, scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
-use crate::laws::{restored, served, sessions};
+use crate::laws::{expiry, restored, rows, served, sessions};
 use crate::runtime::{elapsed, sleep, within};
+use crate::seed::stream;
 use crate::world::{RESTORED, Stop};
+
+const PLACE: u64 = FIRST_CLIENT + 981;
+/// The share of the restored clusters that run for a day, because that takes a hundred restarts.
+const DAY_SHARE: f64 = 0.25;
+/// Less than the longest pause that counts in full for the age of an idempotency key.
+const LEAP_MS: i64 = 14 * 60_000;
+const LEAPS: u64 = 110;
 
 impl Course {
     /// Compares the restored cluster with the final state of the old one.
@@ -56,6 +65,18 @@ impl Course {
             let read = outlives(onto, self.schedule.seed, &[RESTORED], newest).await;
             self.laws.judge(elapsed(), sessions::NAME, read);
         }
+        match restart(onto, Stop::PowerLoss, &Plain::get("/api/v1/config/restored/key")).await {
+            Ok(told) if told.body["value"] == "new" => {}
+            other => return self.restored_badly(format!("its write does not survive a power loss: {other:?}")),
+        }
+        if stream(self.schedule.seed, "restored/day").random_bool(DAY_SHARE) {
+            self.trace.count("days until idempotency keys expired");
+            let expired = lets_a_day_pass(onto).await;
+            self.laws.judge(elapsed(), expiry::NAME, expired);
+        }
+        if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows()) {
+            self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, &all));
+        }
         self.trace.count("backups restored and found whole");
         onto.stop(RESTORED, Stop::PowerLoss);
         Ok(())
@@ -67,12 +88,47 @@ impl Course {
     }
 }
 
+/// Restarts the node, and repeats a request until the node serves it.
+async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<clients::Answered, String> {
+    onto.stop(RESTORED, how);
+    onto.start(RESTORED);
+    let give_up_at = elapsed() + served::WITHIN;
+    while elapsed() < give_up_at {
+        sleep(Duration::from_millis(50)).await;
+        if let Some(told) = request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| told.is_outcome()) {
+            return Ok(told);
+        }
+    }
+    Err("the node does not serve after a restart".to_owned())
+}
+
+/// Repeats a write until its idempotency key has expired. Log time follows a leap of the clock only after a restart,
+/// which is cheap in a cluster of one node.
+async fn lets_a_day_pass(onto: &Cluster) -> Result<(), String> {
+    let write = Plain::put("/api/v1/config/restored/day", serde_json::json!({ "value": "" }));
+    let once = write.clone().with("idempotency-key", "day");
+    let time = |told: &clients::Answered| {
+        told.body["updatedAt"].as_str().and_then(WallTime::parse).ok_or_else(|| format!("a write is told {told:?}"))
+    };
+    let first = restart(onto, Stop::Crash, &once).await?;
+    for leap in 1..=LEAPS {
+        onto.world().clock(RESTORED).step(leap, LEAP_MS);
+        let age = Duration::from_millis(time(&restart(onto, Stop::Crash, &write).await?)?.0 - time(&first)?.0);
+        let again = once.send(onto, PLACE, RESTORED, ADMIN_KEY).await.ok_or("a repeated write gets no response")?;
+        expiry::check(age, !again.is_same(&first))?;
+        if !again.is_same(&first) {
+            break;
+        }
+    }
+    Ok(())
+}
+
 type Answered = Result<(Option<LogId>, serde_json::Value), String>;
 
 async fn ask(onto: &Cluster, method: &str, path: &str, body: &str) -> Answered {
     let request = HttpRequest::builder().method(method).uri(path).header("x-api-key", ADMIN_KEY);
     let request = request.header("content-type", "application/json").body(Bytes::from(body.to_owned()));
-    let asked = call(onto, FIRST_CLIENT + 981, RESTORED, request.expect("sane parts"));
+    let asked = call(onto, PLACE, RESTORED, request.expect("sane parts"));
     match within(Duration::from_secs(10), asked).await {
         Some(Reply::Answer(answer)) if answer.status().is_success() => {
             let version = answer.headers().get("x-confman-version").and_then(|text| text.to_str().ok());

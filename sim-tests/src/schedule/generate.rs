@@ -113,6 +113,7 @@ fn knobs(rng: &mut StdRng, outage: bool) -> Knobs {
         ),
         history: History::default(),
         upgrade_after_ms: None,
+        memory_bytes: rng.random_bool(0.08).then_some(3_000),
         limits: BTreeMap::new(),
     }
 }

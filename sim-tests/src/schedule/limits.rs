@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use super::generate::pick;
 
 /// The low values of each limit. Each must allow at least one item, because a node does not work with less.
-const LOW: [(&str, &[usize]); 22] = [
+const LOW: [(&str, &[usize]); 25] = [
     ("pageBytes", &[1, 700, 4_000]),
     ("appendBytes", &[1, 500, 4_000]),
     // A node sends the next chunk only after the response to the previous one. With smaller chunks, the largest states
@@ -34,6 +34,9 @@ const LOW: [(&str, &[usize]); 22] = [
     ("memoryBlockBytes", &[1, 300]),
     ("responsePartBytes", &[1, 1_000]),
     ("snapshotEntries", &[100, 500]),
+    ("linkCalls", &[20]),
+    ("linkRequests", &[16]),
+    ("rowsPassed", &[1, 5]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.

@@ -104,6 +104,9 @@ pub struct Knobs {
     /// have run the new version for this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade_after_ms: Option<u64>,
+    /// `storage.memoryBytes`, if it is lower than the usual megabyte.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
     /// Low values for limits that only large loads reach. See `confman::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,

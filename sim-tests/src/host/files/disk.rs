@@ -215,6 +215,11 @@ impl Disk {
         inner.damages.iter().filter(|damage| damage.is_there(&inner.names.files)).cloned().collect()
     }
 
+    /// Records that this incarnation has a reason to stop itself.
+    pub fn hurt(&self, incarnation: u32) {
+        self.lock().hurt.insert(incarnation);
+    }
+
     /// Whether this incarnation received an error, or may have read damaged files.
     pub fn has_hurt(&self, incarnation: u32) -> bool {
         let inner = self.lock();

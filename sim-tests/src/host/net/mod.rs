@@ -159,6 +159,15 @@ impl Net {
             .for_each(|pipe| pipe.reset());
     }
 
+    /// All current connections of a node die, and neither end is told, as when a firewall forgets them. New connections
+    /// work.
+    pub fn silence(&self, node: Place) -> DeadLinks {
+        let mut pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
+        pipes.retain(|pipe| pipe.from() == node || pipe.to() == node);
+        pipes.iter().for_each(|pipe| pipe.silence());
+        DeadLinks(pipes)
+    }
+
     fn release(&self) {
         let pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
         for pipe in pipes {
@@ -306,6 +315,18 @@ impl Net {
             waker.wake();
         }
         Ok(self.link(near, &out, &back, to))
+    }
+}
+
+/// Connections that have died silently.
+pub struct DeadLinks(Vec<Arc<Pipe>>);
+
+impl DeadLinks {
+    /// Resets them, as TCP does when its probes get no response. Returns the sender and the receiver of each direction,
+    /// and the times of the frames that were lost.
+    pub fn reset(self) -> Vec<(Place, Place, Vec<Duration>)> {
+        self.0.iter().for_each(|pipe| pipe.reset());
+        self.0.iter().map(|pipe| (pipe.from(), pipe.to(), pipe.unheard())).collect()
     }
 }
 

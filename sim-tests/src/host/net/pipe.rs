@@ -46,6 +46,8 @@ struct State {
     closed: bool,
     /// The connection was reset, so reads fail.
     reset: bool,
+    /// If the connection has died silently: the times of the frames that were sent since then.
+    unheard: Option<Vec<Duration>>,
     waker: Option<Waker>,
 }
 
@@ -111,6 +113,10 @@ impl Pipe {
     /// Sends a frame or the end of the connection, under the current conditions of the network.
     fn put(&self, net: &Net, item: Item) {
         let (from, to) = (self.from(), self.to());
+        let is_dead = self.state().unheard.as_mut().map(|unheard| unheard.push(elapsed())).is_some();
+        if is_dead {
+            return self.note("lost", &item, Some("cut"));
+        }
         let conditions = net.conditions(from, to);
         if conditions.cut {
             if conditions.holds {
@@ -212,6 +218,16 @@ impl Pipe {
         } else if Arc::ptr_eq(&self.to, process) {
             self.refuse(net);
         }
+    }
+
+    /// From now on, everything that is sent is lost.
+    pub(super) fn silence(&self) {
+        self.state().unheard = Some(Vec::new());
+    }
+
+    /// The times of the frames that were sent since [`silence`](Self::silence).
+    pub(super) fn unheard(&self) -> Vec<Duration> {
+        self.state().unheard.clone().unwrap_or_default()
     }
 
     /// Resets the connection while both processes run. Frames in transit are lost.

@@ -1,0 +1,28 @@
+use confman::base::GroupId;
+use confman::host::Row;
+use confman::inspect::{Report, StateCheck};
+
+use crate::runtime::MadRuntime;
+
+/// The rows that a node reads, from memory and from its store, match its state hash and each other: counts, indexes,
+/// quotas and the audit chain. Equal state hashes do not show a mistake that all nodes make.
+///
+/// Source: ARCHITECTURE.md, "Rows". These are the checks of `confman inspect`.
+pub const NAME: &str = "the rows of a state are consistent";
+
+/// Checks all rows of a node, in the order of their keys.
+pub fn check(node: u64, rows: &[Row]) -> Result<(), String> {
+    let (mut check, mut report) = (StateCheck::new(GroupId::MAIN), Report::default());
+    rows.iter().for_each(|row| check.add(row));
+    check.finish::<MadRuntime>("the state", &mut report);
+    let Some(damage) = report.damage.first() else { return Ok(()) };
+    Err(format!("node {node}, {}: {}", damage.row.as_ref().unwrap_or(&damage.file), damage.what))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_state_without_its_summary_violates_it() {
+        assert_eq!(super::check(2, &[]).unwrap_err(), "node 2, the state: the summary row is missing");
+    }
+}

@@ -1,0 +1,52 @@
+//! Trials with a follower that lacks entries.
+
+use std::time::Duration;
+
+use super::{CAUSE, PATIENCE, Trial};
+use crate::clients::SingleWriter;
+use crate::host::files::DiskFault;
+use crate::laws::handover;
+use crate::laws::members::Asked;
+use crate::run::calm::who_leads;
+use crate::run::operator::Operator;
+use crate::runtime::{elapsed, sleep};
+
+/// Longer than a restarted node needs to get the entries that it has missed.
+const READS_LATE_BY: Duration = Duration::from_millis(1_500);
+
+impl Trial<'_> {
+    /// The follower applies changes that depend on each other in one batch, while it loads its state into memory.
+    pub(super) async fn missed_changes(&self, writer: &mut SingleWriter) {
+        self.begin("trial: missed changes");
+        let name = writer.fills_a_namespace().await;
+        self.cluster.begin_outage(self.follower, CAUSE);
+        self.cluster.end(self.follower).await;
+        writer.avoids = Some(self.follower);
+        writer.recreates_the_namespace_of(name).await;
+        writer.avoids = None;
+        let disk = self.cluster.world().disk(self.follower);
+        disk.disturb(CAUSE, DiskFault::LateReads(READS_LATE_BY));
+        self.cluster.end_outage(self.follower, CAUSE);
+        sleep(READS_LATE_BY).await;
+        disk.mend(CAUSE);
+        sleep(READS_LATE_BY).await;
+        writer.finds_all(self.follower).await;
+    }
+
+    /// An operator asks for a leader that responds to heartbeats, but cannot store entries. The old one must remain.
+    pub(super) async fn lagging_successor(&self) {
+        self.begin("trial: lagging successor");
+        let (disk, laws) = (self.cluster.world().disk(self.follower), &self.course.laws);
+        let until = elapsed() + Duration::from_millis(self.course.schedule.knobs.election_timeout_ms.1 * 6 + 1_000);
+        disk.disturb(CAUSE, DiskFault::Stall(until));
+        self.write_at_once("lag", &[self.leader], 0).await;
+        let operator = Operator { cluster: self.cluster.clone(), laws: laws.clone(), patience: PATIENCE };
+        operator.ask_at(self.leader, Asked::Lead { node: self.follower }).await;
+        if elapsed() < until && who_leads(self.cluster) != Some((self.term, self.leader)) {
+            let what =
+                format!("node {} has given up its leadership for node {}, which lags", self.leader, self.follower);
+            laws.judge(elapsed(), handover::NAME, Err(what));
+        }
+        disk.mend(CAUSE);
+    }
+}

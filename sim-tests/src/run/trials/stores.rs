@@ -1,0 +1,93 @@
+//! Trials with stores that must be rebuilt.
+
+use std::time::Duration;
+
+use confman::base::GroupId;
+use confman::host::KeyRange;
+use confman::keys::{Space, config};
+use confman::model::Namespace;
+use rand::RngExt;
+use serde_json::json;
+
+use super::{CAUSE, LOOK_EVERY, PLACE, Trial};
+use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
+use crate::host::files::DiskFault;
+use crate::laws::damage;
+use crate::runtime::{elapsed, sleep};
+
+/// The time in which a node has checked all of its rows after a start.
+const CHECKED_WITHIN: Duration = Duration::from_secs(60);
+
+impl Trial<'_> {
+    /// The store of the leader fails while clients wait for it. They get their results from the rebuilt state.
+    pub(super) async fn lost_store(&self) {
+        self.begin("trial: lost store");
+        self.cluster.world().shelf(self.leader).break_stores();
+        self.write_at_once("store", &[self.leader, self.follower].repeat(3), 0).await;
+    }
+
+    /// The follower starts without a store, and the new one fails too while it is filled.
+    pub(super) async fn failed_rebuild(&self) {
+        self.begin("trial: failed rebuild");
+        let world = self.cluster.world();
+        self.restart_follower(|| world.shelf(self.follower).break_stores());
+        let disk = world.disk(self.follower);
+        disk.hurt(world.incarnation(self.follower));
+        disk.disturb(CAUSE, DiskFault::FailTable);
+        self.write_at_once("rebuild", &[self.leader; 3], 0).await;
+        sleep(Duration::from_secs(1)).await;
+        disk.mend(CAUSE);
+    }
+
+    /// A write replaces a row that the follower cannot decode. It may stop once, but must not apply the write to
+    /// another state than the others.
+    pub(super) async fn unreadable_row(&self) {
+        self.begin("trial: unreadable row");
+        let (world, write) = (self.cluster.world(), Plain::put("/api/v1/config/unreadable/k", json!({ "value": "" })));
+        write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
+        sleep(LOOK_EVERY * 5).await;
+        self.cluster.end(self.follower).await;
+        let range = config::range(GroupId::MAIN, &Namespace::parse("unreadable").expect("it is valid"), "", None);
+        self.restart_follower(|| world.shelf(self.follower).damage_row(&range));
+        world.disk(self.follower).hurt(world.incarnation(self.follower));
+        write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
+    }
+
+    /// A row of the follower changes unnoticed. The node must find out, and its next start must rebuild the state.
+    pub(super) async fn damaged_row(&mut self) {
+        self.begin("trial: damaged row");
+        // Applying entries reads none of these rows, so the state hashes of the nodes stay equal.
+        let (world, range) = (self.cluster.world(), Space::AuditByNamespace.range(GroupId::MAIN));
+        self.restart_follower(|| world.shelf(self.follower).damage_row(&range));
+        // It stops if it finds the damage while it builds its first snapshot.
+        world.disk(self.follower).hurt(world.incarnation(self.follower));
+        let detected = self.detects_damage(&range).await;
+        self.course.laws.judge(elapsed(), damage::NAME, detected);
+        // The node raises the alarm before it sets the store aside.
+        sleep(Duration::from_secs(1)).await;
+        self.restart_follower(|| {});
+    }
+
+    async fn detects_damage(&mut self, range: &KeyRange) -> Result<(), String> {
+        let (node, until, asks_for_backups) = (self.follower, elapsed() + CHECKED_WITHIN, self.rng.random_bool(0.5));
+        let get = async |path| Plain::get(path).send(self.cluster, PLACE, node, ADMIN_KEY).await;
+        // A snapshot of the leader may replace the store.
+        let is_damaged = || self.cluster.world().shelf(node).has_damaged_row(range);
+        while is_damaged() {
+            let has_backup =
+                asks_for_backups && get("/api/v1/backup").await.is_some_and(|told| told.status.is_success());
+            sleep(LOOK_EVERY * 5).await;
+            if has_backup && is_damaged() {
+                return Err(format!("node {node} has completed a backup with a damaged row"));
+            }
+            if get("/api/v1/config/trial").await.is_some_and(|told| told.body.to_string().contains("damaged")) {
+                break;
+            }
+            if elapsed() > until {
+                return Err(format!("node {node} has a damaged row, and does not refuse reads"));
+            }
+        }
+        Ok(())
+    }
+}
