@@ -37,9 +37,11 @@ impl Trial<'_> {
     pub(super) async fn lagging_successor(&self) {
         self.begin("trial: lagging successor");
         let (disk, laws) = (self.cluster.world().disk(self.follower), &self.course.laws);
-        let until = elapsed() + Duration::from_millis(self.course.schedule.knobs.election_timeout_ms.1 * 6 + 1_000);
+        let until =
+            elapsed() + PATIENCE + Duration::from_millis(self.course.schedule.knobs.election_timeout_ms.1 * 6 + 1_000);
         disk.disturb(CAUSE, DiskFault::Stall(until));
-        self.write_at_once("lag", &[self.leader], 0).await;
+        // A forwarded write takes effect, although the follower cannot apply it in time.
+        self.write_at_once("lag", &[self.leader, self.follower], 0).await;
         let operator = Operator { cluster: self.cluster.clone(), laws: laws.clone(), patience: PATIENCE };
         operator.ask_at(self.leader, Asked::Lead { node: self.follower }).await;
         if elapsed() < until && who_leads(self.cluster) != Some((self.term, self.leader)) {

@@ -3,6 +3,7 @@
 mod lag;
 mod overload;
 mod peers;
+mod slow_reader;
 mod stores;
 
 use std::collections::BTreeSet;
@@ -55,16 +56,17 @@ impl Course {
         let mut trial = Trial { course: self, cluster, term, leader, follower, rng };
         let knobs = &self.schedule.knobs;
         let purges_often = knobs.segment_bytes <= 16 << 10 && knobs.log_entries_kept <= 10;
-        match (trial.rng.random_range(0..10), writer) {
+        match (trial.rng.random_range(0..12), writer) {
             (0, _) => trial.dead_links().await,
             (1, _) => trial.copied_member().await,
-            (2, _) if trial.rng.random_bool(0.4) => trial.unreadable_row().await,
             (2, _) => trial.damaged_row().await,
-            (3, _) => trial.lost_store().await,
-            (4, _) if trial.rng.random_bool(0.5) => trial.failed_rebuild().await,
-            (4, _) => trial.lagging_successor().await,
-            (5..7, _) if purges_often => trial.long_truncation().await,
-            (7.., Some(writer)) => trial.missed_changes(writer).await,
+            (3, _) => trial.unreadable_row().await,
+            (4, _) => trial.lost_store().await,
+            (5, _) => trial.failed_rebuild().await,
+            (6, _) => trial.lagging_successor().await,
+            (7, _) => trial.slow_reader().await,
+            (8 | 9, _) if purges_often => trial.long_truncation().await,
+            (10 | 11, Some(writer)) => trial.missed_changes(writer).await,
             _ => trial.overload().await,
         }
         self.serves(cluster, &BTreeSet::new(), 9_000).await?;

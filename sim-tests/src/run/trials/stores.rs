@@ -15,6 +15,7 @@ use crate::cluster::ADMIN_KEY;
 use crate::host::files::DiskFault;
 use crate::laws::damage;
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::{Point, Where};
 
 /// The time in which a node has checked all of its rows after a start.
 const CHECKED_WITHIN: Duration = Duration::from_secs(60);
@@ -27,16 +28,25 @@ impl Trial<'_> {
         self.write_at_once("store", &[self.leader, self.follower].repeat(3), 0).await;
     }
 
-    /// The follower starts without a store, and the new one fails too while it is filled.
-    pub(super) async fn failed_rebuild(&self) {
+    /// The follower starts without a store, and a write or a read fails while it fills the new one.
+    pub(super) async fn failed_rebuild(&mut self) {
         self.begin("trial: failed rebuild");
         let world = self.cluster.world();
         self.restart_follower(|| world.shelf(self.follower).break_stores());
         let disk = world.disk(self.follower);
         disk.hurt(world.incarnation(self.follower));
-        disk.disturb(CAUSE, DiskFault::FailTable);
+        let fault = if self.rng.random_bool(0.4) { DiskFault::FailTable } else { DiskFault::FailRead };
+        let failing = disk.clone();
+        // The first store is empty. The second one is for the snapshot.
+        let armed = world.points.arm(
+            Point::StoreOpened,
+            Where::Node(self.follower),
+            2,
+            Box::new(move |_| failing.disturb(CAUSE, fault)),
+        );
         self.write_at_once("rebuild", &[self.leader; 3], 0).await;
         sleep(Duration::from_secs(1)).await;
+        world.points.disarm(armed);
         disk.mend(CAUSE);
     }
 
