@@ -6,14 +6,17 @@ SHELL := /bin/bash
 
 SEED ?= 1
 SEEDS ?= 200
+# `sim` is quick to build, and `swarm` runs faster.
+PROFILE = sim
+sim-swarm: PROFILE = swarm
 fuzz: TIME ?= 60
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
 ORIGIN = $(if $(SCHEDULE),--schedule $(SCHEDULE),--seed $(SEED))
 # The simulator replaces the async runtime of the whole build, so it has a target folder of its own.
-SIM_BUILD = RUSTFLAGS="--cfg madsim" CARGO_TARGET_DIR=target/sim cargo build --locked -p sim-tests --example sim --profile sim
-SIM = target/sim/sim/examples/sim
+SIM_BUILD = RUSTFLAGS="--cfg madsim" CARGO_TARGET_DIR=target/sim cargo build --locked -p sim-tests --example sim --profile $(PROFILE)
+SIM = target/sim/$(PROFILE)/examples/sim
 
 # Where cargo builds, which the environment or a configuration of cargo's may have elsewhere.
 TARGET = $(shell cargo metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/')

@@ -12,6 +12,7 @@ use super::transport::{Reply, call};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::evidence::Values;
+use crate::laws::lists::pages_may_end_early;
 use crate::runtime::{elapsed, within};
 
 /// The complete visible state of a node, read through its REST API.
@@ -96,7 +97,7 @@ pub(super) async fn pages(cluster: &Cluster, node: u64, path: &str) -> Result<Ve
             return Ok(items);
         }
         let next = page["pagination"]["nextCursor"].as_str().ok_or(format!("node {node}: {target}: no nextCursor"))?;
-        if next == cursor || found.is_empty() {
+        if next == cursor || (found.is_empty() && !pages_may_end_early()) {
             return Err(format!("node {node}: {target}: pages that do not advance"));
         }
         next.clone_into(&mut cursor);

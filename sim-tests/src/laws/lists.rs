@@ -64,7 +64,7 @@ fn page(
 }
 
 /// A page ends early, even without items, after it has skipped many rows. A run has that many only if the limit is low.
-pub(super) fn pages_may_end_early() -> bool {
+pub fn pages_may_end_early() -> bool {
     confman::base::limits::ROWS_PASSED.get() < 1_000
 }
 
