@@ -35,7 +35,8 @@ const LOW: [(&str, &[usize]); 25] = [
     ("responsePartBytes", &[1, 1_000]),
     ("snapshotEntries", &[100, 500]),
     ("linkCalls", &[20]),
-    ("linkRequests", &[16]),
+    // Heartbeats wait for a disk that hangs, and count too. With less, a node would refuse them after a second.
+    ("linkRequests", &[56]),
     ("rowsPassed", &[1, 5]),
 ];
 
