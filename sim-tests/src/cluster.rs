@@ -252,6 +252,10 @@ impl Cluster {
         peer_address(node, moves.get(&node).copied().unwrap_or(0))
     }
 
+    pub fn has_moved(&self, node: u64) -> bool {
+        self.peer_address(node) != peer_address(node, 0)
+    }
+
     /// Whether a machine is lost permanently.
     pub fn is_lost(&self, node: u64) -> bool {
         self.is_kept_down_by(node, LOST)

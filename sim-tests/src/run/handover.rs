@@ -54,11 +54,12 @@ impl Course {
             let operator = Operator { cluster: on, laws, patience: PATIENCE };
             operator.ask_at(asked, Asked::Lead { node: next }).await;
         }));
-        let mut is_busy = false;
+        // The leader learns only by a timeout that its entries went to an earlier process of that node.
+        let mut is_excused = !ends && cluster.world().net.is_half_open(leader, next);
         let took = loop {
             let seen = cluster.node(leader).map(|(_, serving)| serving.observe()).unwrap_or_default();
             let [last, committed] = [seen.last_log, seen.committed].map(|id| id.unwrap_or_default().index.0);
-            is_busy |= seen.leads && last > committed + UNCOMMITTED_MAX;
+            is_excused |= seen.leads && last > committed + UNCOMMITTED_MAX;
             match who_leads(cluster) {
                 Some((newer, leads)) if newer > term && (leads == next || ends) => break Some(elapsed() - began),
                 _ if elapsed() - began > PATIENCE => break None,
@@ -67,7 +68,7 @@ impl Course {
         };
         asking.await.map_err(|error| Stopped::Harness(format!("the operator: {error}")))?;
         self.trace.count("leaderships handed over");
-        if !is_busy {
+        if !is_excused {
             self.laws.judge(elapsed(), handover::NAME, HandedOver { took, election_timeout }.judge());
         }
         self.stop_if_violated()?;

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman::base::NodeId;
+
 use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::cluster::{Cluster, Membership};
@@ -60,6 +62,9 @@ impl Course {
             let says_so = || cluster.node(node).is_some_and(|(_, sim_node)| sim_node.observe().outside);
             while !says_so() {
                 self.stop_if_violated()?;
+                if elapsed() > give_up_at && !self.can_ask_a_member(cluster, node) {
+                    break;
+                }
                 if elapsed() > give_up_at {
                     let what = format!("node {node} does not belong to the cluster, and does not say so");
                     self.laws.judge(elapsed(), served::NAME, Err(what));
@@ -70,6 +75,15 @@ impl Course {
             self.trace.count("nodes outside the cluster that say so");
         }
         Ok(())
+    }
+
+    /// Whether a member is still at an address that this node knows. Otherwise nobody can tell it anything.
+    fn can_ask_a_member(&self, cluster: &Cluster, node: u64) -> bool {
+        let known = cluster.node(node).map(|(_, serving)| serving.members()).unwrap_or_default();
+        cluster.members().into_iter().any(|member| match known.get(&NodeId(member)) {
+            Some(known) => known.peer == cluster.peer_address(member),
+            None => known.is_empty() && member <= self.schedule.nodes && !cluster.has_moved(member),
+        })
     }
 }
 
