@@ -161,8 +161,8 @@ struct DiskFile {
     calls: Arc<Strand>,
 }
 
-/// Closing a deleted file frees its space. For a snapshot or a backup, that can take longer than an election timeout, so
-/// it must not happen in the task that drops the file.
+/// Closing a deleted file frees its space. For a snapshot or a backup, that can take longer than an election timeout,
+/// so it must not happen in the task that drops the file.
 struct ClosedInBackground {
     file: Option<fs::File>,
     calls: Arc<Strand>,
