@@ -45,6 +45,7 @@ fn slow_syncs_of_the_store_cost_neither_the_leadership_nor_reads() {
     }
     let leader = cluster.wait_ready();
     cluster.set("app", "read", "1");
+    cluster.wait_same_state();
     let (term, long) = (highest_term(&cluster), "x".repeat(2000));
     let (url, until) = (cluster.url(leader).to_owned(), Instant::now() + DISTURBED);
     let slowest = std::thread::scope(|scope| {
