@@ -46,6 +46,7 @@ fn a_backup_contains_the_state_of_exactly_one_revision() {
     for n in 0..40 {
         old.set("app", &format!("early-{n}"), &format!("{n}-{}", "x".repeat(2000)));
     }
+    old.wait_same_state();
     let follower = old.follower();
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("prod.backup");
@@ -156,6 +157,7 @@ fn a_restored_node_does_not_join_the_old_cluster() {
     cluster.set("app", "a", "old");
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("b");
+    cluster.wait_same_state();
     take(&cluster, 1, &file);
     // Same node ID, address, cluster name and secret, but other data.
     cluster.node(1).kill();
@@ -175,6 +177,10 @@ fn a_restored_node_does_not_join_the_old_cluster() {
     };
     write(1, "of the restored");
     write(leader, "of the old");
+    for id in [2, 3] {
+        cluster.wait_value(id, "app", "a", "of the old");
+    }
+    // Neither write may reach the other cluster in this time.
     std::thread::sleep(std::time::Duration::from_secs(2));
     let read = |id: u64| cluster.get(id, "app", "a").expect("an answer").expect(200).value().expect("a value");
     assert_eq!(read(1), "of the restored");

@@ -13,7 +13,7 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
     cluster.set("app", "early", "1");
     cluster.wait_same_state();
     let away = cluster.follower();
-    let behind = index(&cluster.group(away, away)["lastLog"]);
+    let behind = cluster.group(away, away)["lastLogIndex"].as_u64().expect("a log with entries");
     cluster.node(away).kill();
 
     let value = |n: u64| format!("{n}-{}", "x".repeat(4096));
@@ -24,7 +24,7 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
             cluster.set("app", &format!("key-{written}"), &value(written));
         }
         let leader = cluster.leader()?;
-        let purged = index(&cluster.group(leader, leader)["purged"]);
+        let purged = index(&cluster.group(leader, leader)["purged"])?;
         (purged > behind).then_some(())
     });
 
@@ -35,7 +35,8 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
         let read = cluster.get(away, "app", &format!("key-{n}")).expect("an answer").expect(200);
         assert_eq!(read.value(), Some(value(n)));
     }
-    assert!(index(&cluster.group(away, away)["snapshot"]) > behind, "it came by a snapshot, not by the log");
+    cluster.wait_snapshot(away);
+    assert!(index(&cluster.group(away, away)["snapshot"]) > Some(behind), "it came by a snapshot, not by the log");
 
     // The node is a full member again. Its vote keeps the quorum when another node is lost.
     let leader = cluster.wait_ready();

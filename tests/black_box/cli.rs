@@ -34,6 +34,8 @@ pub fn expect_code(output: &Output, code: i32) {
     let error = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{error}");
     assert!(!error.contains("panicked"), "{error}");
+    // A command prints this note after one second.
+    let error = error.trim_start_matches("confman: no response yet, still trying (see --timeout)\n");
     assert_eq!(error.starts_with("error: "), code != 0, "{error:?}");
 }
 
@@ -171,6 +173,7 @@ fn entries_are_set_read_listed_and_deleted() {
     assert_eq!(transact(held, 3), "");
     assert_eq!(transact("{}", 2), "");
 
+    cluster.wait_same_state();
     let list = run(admin(&["list", "payments"]), 0);
     let rows: Vec<Vec<&str>> = list.lines().map(|line| line.split('\t').collect()).collect();
     assert_eq!(rows.iter().map(|row| row[0]).collect::<Vec<_>>(), ["ca/pem", "db.url", "offset"]);
@@ -299,6 +302,8 @@ fn writes_survive_a_lost_leader_but_not_a_lost_quorum() {
     cluster.node(leader).kill();
     // The client finds the new leader, although one of its addresses is that of the killed node.
     run(confman(&all, ADMIN, &["set", "app", "a", "1", "--timeout", "20s"]), 0);
+    // The follower must learn of the commit before it loses this leader too.
+    cluster.wait_same_state();
     let next = cluster.wait_ready();
     cluster.node(next).kill();
     let output = confman(&all, ADMIN, &["set", "app", "a", "2", "--timeout", "3s"]).output().expect("it runs");

@@ -103,12 +103,19 @@ fn a_thousand_readers_wait_for_one_version() {
     for connection in &mut waiting {
         connection.send(&request).expect("the kernel takes it");
     }
-    for number in 0..20 {
-        cluster.set("app", "key", &number.to_string());
+    // The last write up to that version. It is the twentieth, unless the new cluster adds entries of its own.
+    let mut due = 0;
+    for number in 0..20u64 {
+        let written = cluster.set("app", "key", &number.to_string());
+        let (_, at) = written.header("x-confman-version").split_once(':').expect("two numbers");
+        if at.parse::<u64>().expect("a number") <= index {
+            due = number;
+        }
     }
     signal(pid, libc::SIGCONT);
     for connection in &mut waiting {
         let answer = connection.answer(false).expect("an answer").expect("an answer");
-        assert_eq!((answer.status, answer.json()["value"].as_str()), (200, Some("19")), "{}", answer.text());
+        let value = answer.json()["value"].as_str().and_then(|value| value.parse().ok());
+        assert!(answer.status == 200 && value >= Some(due), "expected write {due}: {}", answer.text());
     }
 }

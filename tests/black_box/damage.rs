@@ -29,6 +29,7 @@ fn damaged_files_never_give_wrong_data() {
     }
     cluster.wait_same_state();
     let victim = cluster.follower();
+    cluster.wait_snapshot(victim);
     cluster.node(victim).kill();
     let data = cluster.node(victim).data.clone();
     let pristine = data.with_file_name("pristine");

@@ -21,6 +21,13 @@ use crate::support::{binary, free_port, skip, within};
 const PATIENCE: Duration = Duration::from_secs(300);
 const STAND_INS: &[&str] = &["cargo", "install", "journalctl", "scp", "ssh", "sudo", "systemctl", "useradd"];
 
+/// Waits until all nodes of `confman dev` have applied all writes. A person is much slower from one block to the next.
+const CATCH_UP: &str = r#"for dev_node in http://127.0.0.1:7400 http://127.0.0.1:7401 http://127.0.0.1:7402; do
+  curl -fsS --retry 5 "$dev_node/api/v1/namespaces?consistency=linearizable" \
+    -H "X-API-Key: $(jq -r .adminKey ~/repository/confman-data/dev.json)" > /dev/null
+done
+"#;
+
 /// Each page continues from the previous one.
 #[test]
 fn three_hosts_and_operating_them_as_the_pages_say() {
@@ -88,7 +95,7 @@ impl Tried {
             return None;
         }
         let mut folder = Folder::new();
-        let mut script = script(pages);
+        let mut script = script(pages, if dev { CATCH_UP } else { "" });
         if dev {
             for (port, url) in (7400..).zip(folder.run_dev()) {
                 script = script.replace(&format!("http://127.0.0.1:{port}"), &url);
@@ -145,7 +152,7 @@ fn missing() -> Option<String> {
 }
 
 /// The commands of the pages, with the addresses of this process.
-fn script(pages: &[&str]) -> String {
+fn script(pages: &[&str], before_block: &str) -> String {
     // Each test in each process has its own network.
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let network = 64 + std::process::id() % 16 * 8 + NEXT.fetch_add(1, Ordering::Relaxed) % 8;
@@ -158,6 +165,7 @@ fn script(pages: &[&str]) -> String {
             if line != "```sh" {
                 continue;
             }
+            script += before_block;
             script += &format!("echo '---- {page}:{}'\n", number + 1);
             for (_, line) in lines.by_ref().take_while(|(_, line)| *line != "```") {
                 script += &line.replace("10.0.", &network);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::metrics::{scrape, value};
 use crate::support::{ADMIN, Cluster, READER, confman, printed, wait_for};
 
 /// The responses of all nodes to a path, once each has the expected status.
@@ -33,6 +34,7 @@ fn what_outgrows_its_bytes_goes_on_all_nodes_and_what_is_current_stays() {
     let constant = cluster.set("app", "constant", "from the beginning").json();
     let first = cluster.set("app", "key-0", "first").json();
     let second = cluster.set("app", "key-1", "second").json();
+    cluster.wait_same_state();
     let list = everywhere(&cluster, "/config/app?limit=1", 200);
     let cursor = list[0]["pagination"]["nextCursor"].as_str().expect("a cursor").to_owned();
     for n in 0..120 {
@@ -62,7 +64,10 @@ fn what_outgrows_its_bytes_goes_on_all_nodes_and_what_is_current_stays() {
         assert_eq!(history["items"][0]["revision"], constant["revision"]);
     }
     // Trimming completes without further writes.
-    std::thread::sleep(Duration::from_secs(3));
+    wait_for("the history to fit its limit", || {
+        let bytes = value(&scrape(&cluster, cluster.leader()?), "confman_history_bytes")?;
+        (bytes <= f64::from(64 << 10)).then_some(())
+    });
     cluster.wait_same_state();
     for id in 1..=3 {
         assert!(cluster.node(id).stop().success());

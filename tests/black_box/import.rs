@@ -100,8 +100,10 @@ fn prune_keeps_entries_that_others_change() {
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary runs");
     let mut output = BufReader::new(child.stdout.take().expect("its output"));
     output.read_line(&mut String::new()).expect("a line");
+    node::pause(child.id());
     cluster.set("app", "old/2", "new");
     run(confman(&addresses(&cluster), ADMIN, &["delete", "app", "old/3"]), 0);
+    node::signal(child.id(), libc::SIGCONT);
     let told: Vec<String> = output.lines().map(|line| line.expect("a line")).collect();
     expect_code(&child.wait_with_output().expect("it ends"), 0);
     assert_eq!(told[10..], ["kept\tapp\told/2", "created\tapp\t0011", "deleted\tapp\told/1"]);

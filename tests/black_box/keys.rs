@@ -65,8 +65,9 @@ fn a_new_key_works_at_once_on_all_nodes_and_outlives_them() {
 fn a_key_expires_where_nobody_writes() {
     let keys = Keys::start();
     keys.cluster.set("a", "k", "v");
-    let in_3_s = SystemTime::now() + Duration::from_secs(3);
-    let since_1970 = in_3_s.duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970").as_millis() as u64;
+    // The key must outlast a slow sync of its own creation.
+    let expiry = SystemTime::now() + Duration::from_secs(8);
+    let since_1970 = expiry.duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970").as_millis() as u64;
     let time = confman::base::WallTime(since_1970).to_string();
     let new = json!({ "name": "short", "grants": [{ "role": "reader" }], "expiresAt": time });
     let key = secret(&keys.post("", &new));
@@ -74,5 +75,5 @@ fn a_key_expires_where_nobody_writes() {
     for node in 1..=3 {
         wait_for("the key to expire", || (keys.status(node, &key, "a") == 401).then_some(()));
     }
-    assert!(SystemTime::now() >= in_3_s, "it expired early");
+    assert!(SystemTime::now() >= expiry, "it expired early");
 }

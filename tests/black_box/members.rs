@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, Cluster, READER, wait_for, within};
+use crate::support::{ADMIN, Cluster, PATIENCE, READER, wait_for, within};
 
 /// Settings for a busy machine. Leaders change only when a test requests it, and not because a process had to wait.
 pub const CALM: &str = "[raft]\nheartbeat = \"100ms\"\nelectionTimeoutMin = \"500ms\"\nelectionTimeoutMax = \"1s\"\n";
@@ -62,14 +62,14 @@ fn a_node_is_added_catches_up_and_votes() {
         standing(&cluster, 4).filter(|slug| slug == "not-a-member")
     });
     assert_eq!(outside, "not-a-member");
-    let log = cluster.node(4).log_text();
     let command = format!("confman cluster add 4 --peer {} --url {}", cluster.peer(4), cluster.url(4));
-    assert!(log.contains(&command), "the log says how to add it:\n{log}");
+    wait_for("the log to say how to add the node", || cluster.node(4).log_text().contains(&command).then_some(()));
 
     let mut learner = newcomer(&cluster, 4);
     learner["promote"] = json!(false);
     ask(&cluster, follower, "POST", "members", Some(&learner)).expect(201);
-    assert_eq!(voters(&cluster, follower).expect("a list").get(&4), Some(&false));
+    let votes = wait_for("the follower to know the new node", || voters(&cluster, follower)?.remove(&4));
+    assert!(!votes, "it was added as a learner");
     ask(&cluster, follower, "PUT", "members/4", Some(&json!({ "voter": true }))).expect(200);
     wait_voters(&cluster, follower, &[1, 2, 3, 4]);
     cluster.wait_ready();
@@ -96,7 +96,7 @@ fn a_node_that_is_lost_is_replaced_and_says_so_when_it_comes_back() {
     cluster.node(lost).kill();
     cluster.prepare_another(4);
     cluster.node(4).run();
-    let leader = cluster.leader().expect("two of three go on");
+    let leader = wait_for("two of three to have a leader", || cluster.leader());
     let replaced = wait_for("the new node to be there", || {
         let answer = ask(&cluster, leader, "POST", &format!("members/{lost}/replace"), Some(&newcomer(&cluster, 4)));
         (answer.status != 409).then_some(answer)
@@ -141,7 +141,7 @@ fn a_node_with_data_or_of_another_cluster_is_not_added() {
     let peer = cluster.peer(wiped);
     let command = format!("confman cluster replace {wiped} 4 --peer {peer} --url {}", cluster.url(wiped));
     for id in [wiped, leader] {
-        let found = within(Duration::from_secs(8), || cluster.node(id).log_text().contains(&command).then_some(()));
+        let found = within(PATIENCE, || cluster.node(id).log_text().contains(&command).then_some(()));
         assert_eq!(found, Some(()), "node {id} logs {command}:\n{}", cluster.node(id).log_text());
     }
 }

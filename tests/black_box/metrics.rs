@@ -17,7 +17,7 @@ const ACCEPT: (&str, &str) = (
      text/plain;version=0.0.4;q=0.5,*/*;q=0.1",
 );
 
-fn scrape(cluster: &Cluster, node: u64) -> String {
+pub fn scrape(cluster: &Cluster, node: u64) -> String {
     let url = format!("{}/metrics", cluster.url(node));
     let key = format!("Bearer {READER}");
     let answer =
@@ -27,7 +27,7 @@ fn scrape(cluster: &Cluster, node: u64) -> String {
 }
 
 /// The value of a sample with all its labels.
-fn value(text: &str, sample: &str) -> Option<f64> {
+pub fn value(text: &str, sample: &str) -> Option<f64> {
     text.lines().find_map(|line| line.strip_prefix(sample)?.strip_prefix(' ')?.parse().ok())
 }
 

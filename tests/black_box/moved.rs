@@ -73,7 +73,8 @@ fn a_copy_of_a_data_directory_does_not_take_over() {
     assert_eq!(away, None, "the copy has disturbed the node");
     cluster.set("app", "a", "2");
     let leader = cluster.wait_ready();
-    assert!(cluster.node(leader).log_text().contains("a node with a copy of a member's data directory is running"));
+    let line = "a node with a copy of a member's data directory is running";
+    wait_for("the leader to log the copy", || cluster.node(leader).log_text().contains(line).then_some(()));
     // The node has acknowledged writes that the copy does not have. So the copy must not vote in its place.
     let other = (1..=3).find(|id| ![leader, copied].contains(id)).expect("a third node");
     for id in [copied, other] {

@@ -67,6 +67,7 @@ fn what_came_of_a_request_is_told_again_after_a_failover_and_by_nodes_that_start
     for first in 0..3 {
         assert_eq!(all(first), told);
     }
+    cluster.wait_same_state();
     assert_eq!(cluster.pages(1, "/audit/once").len(), 4, "the namespace, the set, the transaction, the delete");
     wait_for("nothing was made again", || {
         cluster.get(2, "once", "a").ok().filter(|answer| answer.status == 404).map(drop)

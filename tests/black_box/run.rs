@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use confman::wire::ValueType;
+use confman::wire::{TxnOp, TxnRequest, ValueType};
 
 use crate::cli::{addresses, confman, expect_code, run};
 use crate::client::{block_on, client};
@@ -91,6 +91,7 @@ fn errors_before_the_start_are_explained() {
 fn with_watch_a_change_restarts_the_command() {
     let mut cluster = Cluster::start(3, "");
     cluster.set("app", "p/a", "1");
+    cluster.wait_same_state();
     let script = "trap 'echo bye $P_A; exit 7' TERM; echo $P_A; while :; do sleep 0.05; done";
     let mut command = started(&cluster, &["--watch", "--prefix", "p/"], &["sh", "-c", script]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
@@ -105,17 +106,23 @@ fn with_watch_a_change_restarts_the_command() {
     cluster.set("app", "p/a", "1");
     cluster.set("app", "q", "2");
     cluster.set("app", "p-a", "3");
-    cluster.set("app", "p/9", "x");
-    cluster.set("app", "p/@", "x");
-    cluster.set("app", "p/-", "x");
+    // One transaction, because each of these keys alone is a valid change.
+    let set = |key: &str| {
+        let (namespace, key, value) = ("app".to_owned(), key.to_owned(), "x".to_owned());
+        TxnOp::Set { namespace, key, value, value_type: ValueType::String }
+    };
+    let txn = TxnRequest { compare: Vec::new(), ops: ["p/9", "p/@", "p/-"].map(set).to_vec() };
+    block_on(client(&cluster, ADMIN).txn(&txn)).expect("an answer");
+    cluster.wait_same_state();
     std::thread::sleep(Duration::from_secs(2));
     let leader = cluster.wait_ready();
     cluster.node(leader).kill();
     cluster.wait_ready();
     let client = client(&cluster, ADMIN);
     block_on(async {
-        client.delete("app", "p/-").await.expect("an answer");
+        // The conflict ends last, so there is one restart even if the writes are slow.
         client.set("app", "p/a", "2", ValueType::String).await.expect("an answer");
+        client.delete("app", "p/-").await.expect("an answer");
     });
     assert_eq!([line(), line()], ["bye 1\n", "2\n"]);
     node::signal(child.id(), libc::SIGTERM);

@@ -85,6 +85,7 @@ fn sigterm_stops_a_node_gracefully_and_its_data_is_kept() {
 fn a_stopping_leader_transfers_its_leadership() {
     let mut cluster = Cluster::start(3, "");
     cluster.set("app", "a", "1");
+    cluster.wait_same_state();
     let leader = cluster.wait_ready();
     assert_eq!(cluster.node(leader).stop().code(), Some(0));
     let log = cluster.node(leader).log_text();
@@ -109,7 +110,9 @@ fn sighup_reloads_keys_and_log_level() {
     let other = before.replace(READER, "another-key-of-the-black-box-tests").replace("\"data\"", "\"elsewhere\"");
     reload(&mut cluster, &format!("log = \"debug\"\n{other}"), "reloaded API keys and log level");
     assert_eq!((status(&cluster, READER), status(&cluster, "another-key-of-the-black-box-tests")), (401, 404));
-    let log = cluster.nodes[0].log_text();
+    let log = wait_for("the warning about other settings", || {
+        Some(cluster.nodes[0].log_text()).filter(|log| log.contains("these changed settings need a restart"))
+    });
     assert!(log.contains("\"settings\":\"dataDir\""), "settings that need a restart are named: {log}");
     assert!(log.contains("\"level\":\"DEBUG\""), "{log}");
 

@@ -78,7 +78,10 @@ fn a_running_cluster_moves_to_tls_between_nodes_and_refuses_no_write() {
                 assert!(node.stop().success());
                 node.run();
                 cluster.wait_ready();
-                cluster.wait_same_state();
+                // Under load, the nodes are rarely at the same entry. A write shows that all receive the log.
+                let value = format!("node {id} has {step}");
+                cluster.set("app", "step", &value);
+                (1..=3).for_each(|id| cluster.wait_value(id, "app", "step", &value));
             }
         }
         // Only one node receives a signal for the new certificate. The others notice it by themselves.
@@ -118,19 +121,20 @@ fn clients_use_https_and_errors_name_the_cause() {
     let cluster = Cluster::start(1, &settings);
     let (plain, https) = (cluster.url(1).to_owned(), cluster.url(1).replace("http://", "https://"));
     let authority = text(certificates.file("authority.pem"));
-    let with_key = |arguments: &[&str]| confman(&[arguments, &["--key", ADMIN, "--timeout", "1s"]].concat());
+    let with_key = |arguments: &[&str]| confman(&[arguments, &["--key", ADMIN]].concat());
+    let briefly = |arguments: &[&str]| with_key(&[arguments, &["--timeout", "1s"]].concat());
     let address = ["--address", &https, "--ca", &authority];
     printed(&with_key(&[&["set", "demo", "a", "1"][..], &address].concat()), 0);
     assert_eq!(printed(&with_key(&["get", "demo", "a", "--address", &plain]), 0), "1");
     let backup = text(certificates.file("backup"));
     printed(&with_key(&[&["backup", &backup][..], &address].concat()), 0);
 
-    let said = printed(&with_key(&["get", "demo", "a", "--address", &https]), 4);
+    let said = printed(&briefly(&["get", "demo", "a", "--address", &https]), 4);
     assert!(said.contains("is not signed by a trusted authority") && said.contains("--ca"), "{said}");
     let named = https.replace("127.0.0.1", "localhost");
-    let said = printed(&with_key(&["get", "demo", "a", "--address", &named, "--ca", &authority]), 4);
+    let said = printed(&briefly(&["get", "demo", "a", "--address", &named, "--ca", &authority]), 4);
     assert!(said.contains("the certificate is not valid for localhost, only for 127.0.0.1"), "{said}");
-    let said = printed(&with_key(&["get", "demo", "a", "--address", &https, "--ca", &backup]), 2);
+    let said = printed(&briefly(&["get", "demo", "a", "--address", &https, "--ca", &backup]), 2);
     assert!(said.contains("backup contains no certificate"), "{said}");
 
     let url = format!("{https}/api/v1/config/demo/a");

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use self::stream::{Message, Stream};
 use crate::support::raw::Raw;
-use crate::support::{ADMIN, Cluster, READER, number_of, wait_for, within};
+use crate::support::{ADMIN, Cluster, PATIENCE, READER, number_of, wait_for, within};
 
 /// The number of leaders to kill: `CONFMAN_KILLS`, or three.
 fn kills() -> usize {
@@ -53,6 +53,7 @@ fn all_from(cluster: &Cluster, id: u64, from: &str) -> Vec<String> {
 /// it leaves after some messages.
 fn hop(urls: &[String], from: &str, polls: bool, seed: usize, stop: &AtomicBool) -> Vec<String> {
     let (mut heard, mut from, mut turn) = (Vec::new(), from.to_owned(), seed);
+    let mut first_silence = None;
     loop {
         turn += 1;
         let url = &urls[turn % urls.len()];
@@ -78,8 +79,13 @@ fn hop(urls: &[String], from: &str, polls: bool, seed: usize, stop: &AtomicBool)
                 }
             }
         }
+        // A stream may be silent only because its node is slow.
         if was_over && heard.len() == before {
-            return heard;
+            let rest = Stream::poll(url, &format!("/api/v1/watch?from={from}&wait=0s"));
+            if rest.is_some_and(|page| page["events"] == json!([])) {
+                return heard;
+            }
+            assert!(first_silence.get_or_insert_with(Instant::now).elapsed() < PATIENCE, "no changes after {from}");
         }
     }
 }

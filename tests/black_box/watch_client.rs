@@ -81,6 +81,7 @@ fn a_watch_tells_each_change_once_and_in_order_while_leaders_are_killed() {
     let kills = std::env::var("CONFMAN_WATCH_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(KILLS);
     let mut cluster = Cluster::start(3, "");
     cluster.set("app", "before", "x");
+    cluster.wait_same_state();
     let (writer, reader) = (client(&cluster, ADMIN), client(&cluster, READER));
     let (stop, count) = (AtomicBool::new(false), AtomicUsize::new(0));
     let begin = block_on(reader.watch(Some("app"), "", None)).expect("a watch").position().to_owned();

@@ -136,11 +136,12 @@ impl Cluster {
         self.nodes.iter().filter(|node| node.is_running()).map(|node| node.id).collect()
     }
 
-    /// Waits until all running nodes are ready and agree on a leader. Returns the leader.
+    /// Waits until all running nodes are ready and agree on a running leader. Returns the leader.
     pub fn wait_ready(&self) -> u64 {
         wait_for("all running nodes to be ready and to agree on a leader", || {
             let leaders: Vec<_> = self.running().into_iter().map(|id| self.leader_seen_by(id)).collect();
-            let first = (*leaders.first()?)?;
+            // Followers name a killed leader until it has been silent for a while.
+            let first = (*leaders.first()?).filter(|leader| self.running().contains(leader))?;
             leaders.iter().all(|leader| *leader == Some(first)).then_some(first)
         })
     }
@@ -176,6 +177,18 @@ impl Cluster {
     /// Reads an entry from one node.
     pub fn get(&self, id: u64, namespace: &str, key: &str) -> Result<Answer, http::Failed> {
         self.http.get(&entry_url(self.url(id), namespace, key), Some(READER))
+    }
+
+    /// Waits until an entry has this value on one node.
+    pub fn wait_value(&self, id: u64, namespace: &str, key: &str, value: &str) {
+        wait_for(&format!("{namespace}/{key} to be {value:?} on node {id}"), || {
+            (self.get(id, namespace, key).ok()?.value()? == value).then_some(())
+        });
+    }
+
+    /// Waits until a node has a snapshot. It builds them in the background.
+    pub fn wait_snapshot(&self, id: u64) {
+        wait_for("a snapshot", || self.group(id, id)["snapshot"].is_string().then_some(()));
     }
 
     /// All items of a list from one node, read page by page.
