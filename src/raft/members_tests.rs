@@ -219,3 +219,15 @@ async fn the_leadership_is_transferred_to_the_requested_node() {
     let elsewhere = change_by(follower, MemberChange::Lead { node: silent }, false, 1_000).await;
     assert_eq!(elsewhere, Err(ChangeError::NotLeader));
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_leadership_is_not_transferred_to_a_node_that_responds_but_lacks_entries() {
+    let cluster = TestCluster::start(3, DELAY).await;
+    let leader = cluster.leader().await;
+    let lagging = cluster.others(leader.id)[0].id;
+    cluster.net.limit_frames(lagging, 1000);
+    let before = leader.write(&"x".repeat(2000)).await;
+    let why = refusal(change_by(leader, MemberChange::Lead { node: lagging }, false, 10_000).await);
+    assert!(why.contains("lags by 1 "), "{why}");
+    assert_eq!(leader.write("after").await.term, before.term);
+}

@@ -191,13 +191,15 @@ struct Inner {
     listeners: BTreeMap<String, (NodeId, mpsc::Sender<Link>)>,
     /// Pairs of sender and receiver whose frames are lost.
     cut: BTreeSet<(NodeId, NodeId)>,
+    /// Longer frames for these nodes are lost.
+    bytes_max: BTreeMap<NodeId, usize>,
     requests: BTreeMap<FrameKind, u64>,
 }
 
 impl Net {
     fn new(delay: Duration) -> Net {
         let (listeners, cut, requests) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
-        Net(Arc::new(Mutex::new(Inner { delay, listeners, cut, requests })))
+        Net(Arc::new(Mutex::new(Inner { delay, listeners, cut, bytes_max: BTreeMap::new(), requests })))
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -215,6 +217,11 @@ impl Net {
         let mut inner = self.lock();
         let all: Vec<NodeId> = inner.listeners.values().map(|(node, _)| *node).collect();
         inner.cut.extend(all.iter().flat_map(|other| [(node, *other), (*other, node)]));
+    }
+
+    /// Frames for this node are lost if they are longer than `bytes_max`.
+    pub fn limit_frames(&self, node: NodeId, bytes_max: usize) {
+        self.lock().bytes_max.insert(node, bytes_max);
     }
 
     /// Connects all nodes again.
@@ -278,7 +285,8 @@ impl LinkSender for Sender {
                     if let Ok(Frame { role: FrameRole::Request, kind, .. }) = Frame::decode(bytes.clone()) {
                         *inner.requests.entry(kind).or_default() += 1;
                     }
-                    (!inner.cut.contains(&(self.from, self.to))).then(|| Instant::now() + inner.delay)
+                    let fits = inner.bytes_max.get(&self.to).is_none_or(|max| bytes.len() <= *max);
+                    (fits && !inner.cut.contains(&(self.from, self.to))).then(|| Instant::now() + inner.delay)
                 };
                 if let Some(at) = arrives {
                     self.pipe.send((at, bytes)).await.map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe))?;

@@ -33,7 +33,7 @@ impl Trial<'_> {
         writer.finds_all(self.follower).await;
     }
 
-    /// An operator asks for a leader that responds to heartbeats, but cannot store entries. The old one must remain.
+    /// An operator asks for a leader that is connected, but cannot store entries. The old one must remain.
     pub(super) async fn lagging_successor(&self) {
         self.begin("trial: lagging successor");
         let (disk, laws) = (self.cluster.world().disk(self.follower), &self.course.laws);
