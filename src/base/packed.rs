@@ -99,7 +99,8 @@ impl PackedRows {
         self.bytes.slice_ref(part)
     }
 
-    fn count_before(&self, key: &[u8]) -> usize {
+    /// The number of rows whose keys are less than this one.
+    pub fn count_before(&self, key: &[u8]) -> usize {
         let (mut low, mut high) = (0, self.count);
         while low < high {
             let middle = low.midpoint(high);

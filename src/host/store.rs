@@ -47,9 +47,10 @@ impl Batch {
         self.puts_and_removals.push((key, None));
     }
 
-    /// The last operation on each key, in the order of the keys.
-    pub fn sorted(&self) -> Vec<RowRef<'_>> {
+    /// The last operation on each key that `is_wanted`, in the order of the keys.
+    pub fn sorted(&self, is_wanted: impl Fn(&[u8]) -> bool) -> Vec<RowRef<'_>> {
         let mut rows = Vec::from_iter(self.puts_and_removals.iter().map(|(key, value)| (&key[..], value.as_deref())));
+        rows.retain(|(key, _)| is_wanted(key));
         // The sort is stable, and fast for rows that are nearly sorted.
         rows.sort_by_key(|(key, _)| *key);
         rows.reverse();

@@ -81,7 +81,7 @@ impl CurrentRows {
 
     /// Applies a commit to the rows in memory.
     pub fn change(&mut self, batch: &Batch) {
-        let current = batch.sorted().into_iter().filter(|(key, _)| self.holds(key));
+        let current = batch.sorted(|key| self.holds(key)).into_iter();
         let changes = Vec::from_iter(current.map(|(key, value)| (key, value.map(in_memory))));
         self.rows.change(&changes);
     }
@@ -116,10 +116,6 @@ impl CurrentRows {
         direction: Direction,
         on_disk: &dyn StoreView,
     ) -> Result<Vec<Row>, StoreError> {
-        if range.start >= range.end {
-            return Ok(Vec::new());
-        }
-        let rows = self.rows.range(range);
         let row = |(block, position): (&PackedRows, usize)| {
             let key = block.key(position);
             let value = match block.value(position) {
@@ -129,10 +125,7 @@ impl CurrentRows {
             let missing = || StoreError::new(MEMORY, "a row in memory is missing in the store");
             Ok((block.share(key), value.ok_or_else(missing)?))
         };
-        match direction {
-            Direction::Forward => rows.take(limit).map(row).collect(),
-            Direction::Backward => rows.rev().take(limit).map(row).collect(),
-        }
+        self.rows.scan(range, limit, direction).into_iter().map(row).collect()
     }
 }
 

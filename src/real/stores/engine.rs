@@ -131,7 +131,7 @@ impl Engine {
     }
 
     fn commit(self: &Arc<Engine>, batch: Batch) -> Result<(), StoreError> {
-        let changes = batch.sorted();
+        let changes = batch.sorted(|_| true);
         if let Some((key, _)) = changes.iter().find(|(key, _)| key.is_empty() || key.len() > KEY_BYTES_MAX) {
             return Err(failed(&self.name, format!("a key has 1 to {KEY_BYTES_MAX} bytes, not {}", key.len())));
         }
