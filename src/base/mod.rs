@@ -9,12 +9,14 @@ mod sha256;
 mod text;
 mod time;
 mod trace;
+mod versioned;
 
 pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};
-pub use json::{Text, json_bytes};
+pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;
 pub use packed::{PackedRows, RowRef};
 pub use sha256::sha256;
 pub use text::{NotText, text};
 pub use time::{Monotonic, SteadyTime, WallTime};
 pub use trace::TraceContext;
+pub use versioned::encode_versioned;

@@ -37,6 +37,29 @@ impl WallTime {
         WallTime(self.0.saturating_sub(by.as_millis() as u64))
     }
 
+    /// RFC 3339, UTC, milliseconds.
+    pub(super) fn text(self) -> [u8; 24] {
+        let seconds = i64::try_from(self.0 / 1000).ok().and_then(|at| OffsetDateTime::from_unix_timestamp(at).ok());
+        let Some(at) = seconds else { return *b"9999-12-31T23:59:59.999Z" };
+        // Every entry of a list has two times, and general formatting would take an eighth of the time of a list.
+        let mut text = *b"0000-00-00T00:00:00.000Z";
+        let mut put = |place: std::ops::Range<usize>, mut number: u32| {
+            for digit in text[place].iter_mut().rev() {
+                *digit = b'0' + (number % 10) as u8;
+                number /= 10;
+            }
+        };
+        let (year, month, day) = at.to_calendar_date();
+        put(0..4, year.unsigned_abs());
+        put(5..7, u8::from(month).into());
+        put(8..10, day.into());
+        put(11..13, at.hour().into());
+        put(14..16, at.minute().into());
+        put(17..19, at.second().into());
+        put(20..23, (self.0 % 1000) as u32);
+        text
+    }
+
     /// Parses RFC 3339. Times before 1970 become the start of 1970.
     pub fn parse(text: &str) -> Option<WallTime> {
         let at = OffsetDateTime::parse(text, &Rfc3339).ok()?;
@@ -69,24 +92,7 @@ impl SteadyTime {
 impl fmt::Display for WallTime {
     /// RFC 3339, UTC, milliseconds.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = i64::try_from(self.0 / 1000).ok().and_then(|at| OffsetDateTime::from_unix_timestamp(at).ok());
-        let Some(at) = seconds else { return f.write_str("9999-12-31T23:59:59.999Z") };
-        // Every entry of a list has two times, and general formatting would take an eighth of the time of a list.
-        let mut text = *b"0000-00-00T00:00:00.000Z";
-        let mut put = |place: std::ops::Range<usize>, mut number: u32| {
-            for digit in text[place].iter_mut().rev() {
-                *digit = b'0' + (number % 10) as u8;
-                number /= 10;
-            }
-        };
-        put(0..4, at.year().unsigned_abs());
-        put(5..7, u8::from(at.month()).into());
-        put(8..10, at.day().into());
-        put(11..13, at.hour().into());
-        put(14..16, at.minute().into());
-        put(17..19, at.second().into());
-        put(20..23, (self.0 % 1000) as u32);
-        f.write_str(std::str::from_utf8(&text).expect("digits are ASCII"))
+        f.write_str(std::str::from_utf8(&self.text()).expect("digits are ASCII"))
     }
 }
 

@@ -19,8 +19,8 @@ use super::query::{CURSOR, LIMIT};
 use super::shape;
 use super::write::write;
 use crate::api::{ListAnswer, ListRequest, Selection};
-use crate::base::LogId;
 use crate::base::limits::{ENTRY_JSON_BYTES, VALUE_BYTES_MAX};
+use crate::base::{JsonValue, LogId};
 use crate::model::{self, Content, ContentFilter, LabelFilter, Op, Outcome, Role, ValueType};
 use crate::wire::{self, CheckValue, Entry, EntryView, FileFormat, SetRequest, Slug};
 
@@ -136,7 +136,7 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let etag = if is_raw { shape::raw_etag(entry.revision) } else { shape::etag(entry.revision) };
     conditional::read(&call.headers, etag, answer.applied, || {
         if !is_raw {
-            return shape::json(StatusCode::OK, answer.applied, &shape::shown(&entry));
+            return shape::entry(StatusCode::OK, answer.applied, &entry);
         }
         let mut response = shape::empty(StatusCode::OK, answer.applied);
         *response.body_mut() = Body::from(entry.content.value);
@@ -206,7 +206,7 @@ impl PageEncoder {
             if number > 0 || !is_first {
                 bytes.push(b',');
             }
-            shape::append_json(&mut bytes, &EntryView { entry, members: self.shown.as_deref() });
+            EntryView { entry, members: self.shown.as_deref() }.write_json(&mut bytes);
         }
         if answer.unread.is_none() {
             let revision = answer.revision.map(|revision| format!(r#""revision":"{revision}","#)).unwrap_or_default();
@@ -261,7 +261,7 @@ pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Proble
 pub(super) fn was_set(revision: LogId, entry: model::Entry, created: bool) -> Response {
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
     let etag = shape::etag(entry.revision);
-    let mut response = shape::json(status, Some(revision), &shape::shown(&entry));
+    let mut response = shape::entry(status, Some(revision), &entry);
     response.headers_mut().insert(header::ETAG, etag);
     response
 }

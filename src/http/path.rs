@@ -31,6 +31,9 @@ static COLLECTIONS: LazyLock<BTreeMap<&str, bool>> = LazyLock::new(|| {
 /// Returns the path in the form that the router matches. The error says what is malformed.
 pub(super) fn canonical(path: &str) -> Result<Cow<'_, str>, &'static str> {
     decode(path)?;
+    if !path.contains("/-") {
+        return Ok(Cow::Borrowed(path));
+    }
     for (&collection, &has_keys) in &*COLLECTIONS {
         let Some(rest) = path.strip_prefix(collection) else { continue };
         let segments: Vec<&str> = rest.split('/').collect();

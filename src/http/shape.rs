@@ -8,7 +8,8 @@ use sha2::{Digest, Sha256};
 
 use super::endpoint::Header;
 use crate::api;
-use crate::base::LogId;
+use crate::base::limits::ENTRY_JSON_BYTES;
+use crate::base::{JsonValue, LogId};
 use crate::model;
 use crate::wire;
 
@@ -112,9 +113,11 @@ fn with_version(mut response: Response, version_seen: Option<LogId>) -> Response
     response
 }
 
-/// An entry as a response shows it.
-pub(super) fn shown(entry: &model::Entry) -> wire::EntryView<'_> {
-    wire::EntryView { entry, members: None }
+/// A response with an entry.
+pub(super) fn entry(status: StatusCode, version_seen: Option<LogId>, entry: &model::Entry) -> Response {
+    let mut json = Vec::with_capacity(entry.content.value.len() + ENTRY_JSON_BYTES);
+    wire::EntryView { entry, members: None }.write_json(&mut json);
+    json_bytes(status, version_seen, json)
 }
 
 pub(super) fn namespace(namespace: model::NamespaceState) -> wire::Namespace {

@@ -2,6 +2,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::Space;
+use crate::base::encode_versioned;
 use crate::host::StoreError;
 
 /// A row that cannot be read.
@@ -41,15 +42,7 @@ impl RowError {
 
 /// Encodes a record, with its format before it.
 pub(super) fn encode(format: u8, record: &impl Serialize) -> Bytes {
-    // With the exact size, the row needs one allocation.
-    let encode = || {
-        let row = (format, record);
-        let size = postcard::serialize_with_flavor(&row, postcard::ser_flavors::Size::default())?;
-        let mut bytes = vec![0; size];
-        postcard::to_slice(&row, &mut bytes)?;
-        postcard::Result::Ok(bytes)
-    };
-    encode().expect("postcard can encode all records").into()
+    encode_versioned(format, record)
 }
 
 /// Decodes what [`encode`] wrote. Bytes after the record are an error.

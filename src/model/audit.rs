@@ -11,7 +11,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use super::{ApiKeyState, Content, Key, Limits, Namespace};
-use crate::base::{LogId, RequestId, Text, WallTime, sha256};
+use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
 pub type ChainHash = [u8; 32];
@@ -112,18 +112,22 @@ impl Digest {
 impl AuditEvent {
     /// The bytes of the event in its hash, which come after the previous hash.
     pub fn canonical(&self) -> Vec<u8> {
-        canonical_json(&Canonical {
-            action: self.action.as_str(),
-            actor: &self.actor,
-            id: Text(self.id),
-            key: self.key.as_ref().map(Key::as_str),
-            namespace: self.namespace.as_ref().map_or("", Namespace::as_str),
-            new_digest: self.new_digest.map(Text),
-            old_digest: self.old_digest.map(Text),
-            request_id: self.request_id.as_str(),
-            revision: Text(self.id.revision),
-            timestamp: Text(self.timestamp),
-        })
+        // RFC 8785 sorts the members by name (section 3.2.3). All are strings, which are written as section 3.2.2.2
+        // requires.
+        let mut json = Vec::with_capacity(512);
+        let mut event = JsonObject::begin(&mut json, None);
+        event.add("action", self.action.as_str());
+        event.add("actor", self.actor.as_str());
+        event.add("id", &self.id);
+        event.add_some("key", self.key.as_ref().map(Key::as_str));
+        event.add("namespace", self.namespace.as_ref().map_or("", Namespace::as_str));
+        event.add_some("newDigest", self.new_digest.as_ref());
+        event.add_some("oldDigest", self.old_digest.as_ref());
+        event.add("requestId", self.request_id.as_str());
+        event.add("revision", &self.id.revision);
+        event.add("timestamp", &self.timestamp);
+        event.end();
+        json
     }
 
     /// The hash that this event must have after its `previous_hash`.
@@ -132,24 +136,18 @@ impl AuditEvent {
     }
 }
 
-/// The hashed members in the order of RFC 8785 (section 3.2.3: sorted by name). All are strings, for which serde_json
-/// writes exactly what section 3.2.2.2 requires.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Canonical<'a> {
-    action: &'a str,
-    actor: &'a str,
-    id: Text<EventId>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    key: Option<&'a str>,
-    namespace: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    new_digest: Option<Text<Digest>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    old_digest: Option<Text<Digest>>,
-    request_id: &'a str,
-    revision: Text<LogId>,
-    timestamp: Text<WallTime>,
+impl JsonValue for EventId {
+    fn write_json(&self, json: &mut Vec<u8>) {
+        write_joined(json, &[self.revision.term.0, self.revision.index.0, self.n.into()]);
+    }
+}
+
+impl JsonValue for Digest {
+    fn write_json(&self, json: &mut Vec<u8>) {
+        let mut digits = [0; 64];
+        hex::encode_to_slice(self.0, &mut digits).expect("a byte has two digits");
+        write_quoted(json, &[b"sha256:", &digits]);
+    }
 }
 
 fn canonical_json(value: &impl Serialize) -> Vec<u8> {
@@ -181,10 +179,7 @@ impl fmt::Display for Action {
 
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut text = [0; 64];
-        hex::encode_to_slice(self.0, &mut text).expect("a byte has two digits");
-        f.write_str("sha256:")?;
-        f.write_str(std::str::from_utf8(&text).expect("digits are ASCII"))
+        write!(f, "sha256:{}", hex::encode(self.0))
     }
 }
 

@@ -24,7 +24,18 @@ pub struct InvalidName(pub String);
 
 impl Namespace {
     pub fn parse(text: &str) -> Result<Namespace, InvalidName> {
-        Namespace::try_from(text.to_owned())
+        let is_valid_segment = |segment: &str| {
+            let mut bytes = segment.bytes();
+            segment.len() <= 64
+                && bytes.next().is_some_and(|b| b.is_ascii_alphanumeric())
+                && bytes.all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
+        };
+        if text.split('/').count() > 8 || !text.split('/').all(is_valid_segment) {
+            let rule = "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z \
+                        0-9 . _ -";
+            return Err(InvalidName(rule.to_owned()));
+        }
+        Ok(Namespace(text.into()))
     }
 
     pub fn as_str(&self) -> &str {
@@ -46,24 +57,26 @@ impl TryFrom<String> for Namespace {
     type Error = InvalidName;
 
     fn try_from(text: String) -> Result<Namespace, InvalidName> {
-        let is_valid_segment = |segment: &str| {
-            let mut bytes = segment.bytes();
-            segment.len() <= 64
-                && bytes.next().is_some_and(|b| b.is_ascii_alphanumeric())
-                && bytes.all(|b| b.is_ascii_alphanumeric() || b"._-".contains(&b))
-        };
-        if text.split('/').count() > 8 || !text.split('/').all(is_valid_segment) {
-            let rule = "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z \
-                        0-9 . _ -";
-            return Err(InvalidName(rule.to_owned()));
-        }
-        Ok(Namespace(text.into()))
+        Namespace::parse(&text)
     }
 }
 
 impl Key {
     pub fn parse(text: &str) -> Result<Key, InvalidName> {
-        Key::try_from(text.to_owned())
+        let is_valid = |c: &char| {
+            c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '~' | ':' | '@' | '/' | '-' | '[' | ']' | '+' | ',')
+        };
+        let rule = "a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,";
+        if let Some(bad) = text.chars().find(|c| !is_valid(c)) {
+            return Err(InvalidName(format!("invalid character {bad:?} in a key: {rule}")));
+        }
+        if !(1..=512).contains(&text.len()) {
+            return Err(InvalidName(rule.to_owned()));
+        }
+        if text.strip_prefix('/').unwrap_or(text).split('/').any(|segment| matches!(segment, "" | "." | "..")) {
+            return Err(InvalidName("a key has no empty, '.' or '..' segment, and no '/' at its end".to_owned()));
+        }
+        Ok(Key(text.into()))
     }
 
     pub fn as_str(&self) -> &str {
@@ -80,18 +93,7 @@ impl TryFrom<String> for Key {
     type Error = InvalidName;
 
     fn try_from(text: String) -> Result<Key, InvalidName> {
-        let is_valid = |c: &char| c.is_ascii_alphanumeric() || "._~:@/-[]+,".contains(*c);
-        let rule = "a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,";
-        if let Some(bad) = text.chars().find(|c| !is_valid(c)) {
-            return Err(InvalidName(format!("invalid character {bad:?} in a key: {rule}")));
-        }
-        if !(1..=512).contains(&text.len()) {
-            return Err(InvalidName(rule.to_owned()));
-        }
-        if text.strip_prefix('/').unwrap_or(&text).split('/').any(|segment| matches!(segment, "" | "." | "..")) {
-            return Err(InvalidName("a key has no empty, '.' or '..' segment, and no '/' at its end".to_owned()));
-        }
-        Ok(Key(text.into()))
+        Key::parse(&text)
     }
 }
 

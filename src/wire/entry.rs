@@ -6,11 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use serde::ser::{SerializeMap, Serializer};
 use serde::{Deserialize, Serialize};
 
 use super::ValueType;
-use crate::base::Text;
+use crate::base::{JsonObject, JsonValue};
 use crate::model;
 
 /// Up to 16 short `name: value` pairs.
@@ -159,38 +158,28 @@ pub struct EntryView<'a> {
     pub members: Option<&'a [&'static str]>,
 }
 
-impl Serialize for EntryView<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+impl JsonValue for EntryView<'_> {
+    fn write_json(&self, json: &mut Vec<u8>) {
         let model::Entry { namespace, key, content, version, revision, created_at, updated_at, updated_by } =
             self.entry;
-        let mut shown = Members { map: serializer.serialize_map(None)?, members: self.members };
-        shown.add("namespace", namespace.as_str())?;
-        shown.add("key", key.as_str())?;
-        shown.add("value", &content.value)?;
-        shown.add("type", content.value_type.as_str())?;
-        shown.add("version", version)?;
-        shown.add("revision", &Text(*revision))?;
-        shown.add("createdAt", &Text(*created_at))?;
-        shown.add("updatedAt", &Text(*updated_at))?;
-        shown.add("updatedBy", updated_by)?;
-        if let Some(labels) = &content.labels {
-            shown.add("labels", labels)?;
-        }
-        shown.map.end()
+        let mut shown = JsonObject::begin(json, self.members);
+        shown.add("namespace", namespace.as_str());
+        shown.add("key", key.as_str());
+        shown.add("value", content.value.as_str());
+        shown.add("type", content.value_type.as_str());
+        shown.add("version", version);
+        shown.add("revision", revision);
+        shown.add("createdAt", created_at);
+        shown.add("updatedAt", updated_at);
+        shown.add("updatedBy", updated_by.as_str());
+        shown.add_some("labels", content.labels.as_ref());
+        shown.end();
     }
 }
 
-struct Members<'a, M> {
-    map: M,
-    members: Option<&'a [&'static str]>,
-}
-
-impl<M: SerializeMap> Members<'_, M> {
-    fn add(&mut self, name: &'static str, value: &(impl Serialize + ?Sized)) -> Result<(), M::Error> {
-        if self.members.is_some_and(|members| !members.contains(&name)) {
-            return Ok(());
-        }
-        self.map.serialize_entry(name, value)
+impl JsonValue for model::Labels {
+    fn write_json(&self, json: &mut Vec<u8>) {
+        serde_json::to_writer(json, self).expect("labels are strings with names");
     }
 }
 
@@ -289,7 +278,9 @@ mod tests {
             updated_by: "\u{1}é".to_owned(),
         };
         let written = |members: Option<&[&'static str]>| {
-            serde_json::to_value(EntryView { entry: &entry, members }).expect("plain data")
+            let mut json = Vec::new();
+            EntryView { entry: &entry, members }.write_json(&mut json);
+            serde_json::from_slice::<serde_json::Value>(&json).expect("valid JSON")
         };
         let whole = written(None);
         assert_eq!(whole, serde_json::to_value(Entry::from(entry.clone())).expect("plain data"));

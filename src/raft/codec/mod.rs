@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::types::{Payload, RaftEntry, log_id_of, raft_log_id};
-use crate::base::Level;
+use crate::base::{Level, encode_versioned};
 use crate::log::LogEntry;
 
 /// The version at [`Level::FIRST`]. Each level increases it by one.
@@ -51,9 +51,7 @@ pub(super) fn decode<T: Coded>(bytes: &[u8]) -> io::Result<T> {
 
 /// `level` is the lowest level whose nodes can read the value.
 fn write(level: Level, value: &impl Serialize) -> Bytes {
-    let version = vec![level.version(FIRST_VERSION)];
-    // postcard fails only if a serializer does, and derived serializers do not.
-    Bytes::from(postcard::to_extend(value, version).expect("derived serializers do not fail"))
+    encode_versioned(level.version(FIRST_VERSION), value)
 }
 
 fn read<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
