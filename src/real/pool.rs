@@ -1,8 +1,8 @@
 use std::collections::VecDeque;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
-use std::thread;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread::{self, Thread};
 
 use tokio::sync::oneshot;
 
@@ -25,7 +25,6 @@ pub(super) struct Pool {
 
 struct Shared {
     waiting: Mutex<Waiting>,
-    work: Condvar,
     lifeline: Arc<dyn Lifeline>,
 }
 
@@ -33,6 +32,9 @@ struct Shared {
 struct Waiting {
     /// Strands with jobs that no thread is running, in the order in which they were added.
     strands: VecDeque<Arc<Strand>>,
+    /// Threads without a job. The last one gets the next job: its memory is still in the caches of the processor, and
+    /// threads that never run need none.
+    idle: Vec<Thread>,
     closed: bool,
 }
 
@@ -60,7 +62,7 @@ impl Priority {
 impl Pool {
     /// Starts `threads` threads, named `name` with a number. A job that panics stops the node through `lifeline`.
     pub fn start(name: &str, threads: usize, priority: Priority, lifeline: Arc<dyn Lifeline>) -> io::Result<Arc<Pool>> {
-        let shared = Arc::new(Shared { waiting: Mutex::default(), work: Condvar::new(), lifeline });
+        let shared = Arc::new(Shared { waiting: Mutex::default(), lifeline });
         // Created first: if a thread cannot be started, dropping the pool stops the others.
         let pool = Arc::new(Pool { shared: shared.clone() });
         for number in 0..threads {
@@ -74,15 +76,21 @@ impl Pool {
     }
 
     fn schedule(&self, strand: Arc<Strand>) {
-        self.shared.waiting().strands.push_back(strand);
-        self.shared.work.notify_one();
+        let mut waiting = self.shared.waiting();
+        waiting.strands.push_back(strand);
+        let idle = waiting.idle.pop();
+        drop(waiting);
+        if let Some(thread) = idle {
+            thread.unpark();
+        }
     }
 }
 
 impl Drop for Pool {
     fn drop(&mut self) {
-        self.shared.waiting().closed = true;
-        self.shared.work.notify_all();
+        let mut waiting = self.shared.waiting();
+        waiting.closed = true;
+        waiting.idle.iter().for_each(Thread::unpark);
     }
 }
 
@@ -100,7 +108,13 @@ impl Shared {
             if waiting.closed {
                 return None;
             }
-            waiting = self.work.wait(waiting).expect("no code that holds this lock can panic");
+            let own = thread::current();
+            waiting.idle.push(own.clone());
+            drop(waiting);
+            thread::park();
+            waiting = self.waiting();
+            // `park` can also return without a reason.
+            waiting.idle.retain(|thread| thread.id() != own.id());
         }
     }
 
@@ -212,6 +226,20 @@ mod tests {
         assert_eq!(*order.lock().unwrap(), (0..200).collect::<Vec<_>>());
         release.send(()).unwrap();
         stuck.await.unwrap().unwrap();
+    }
+
+    #[tokio::test]
+    async fn the_thread_that_worked_last_gets_the_next_job() {
+        let (pool, mut threads) = (pool(4), Vec::new());
+        for _ in 0..8 {
+            while pool.shared.waiting().idle.len() < 4 {
+                thread::yield_now();
+            }
+            threads.push(Strand::new(&pool).run(|| thread::current().id()).await.unwrap());
+        }
+        threads.dedup();
+        // A thread may also wake without a reason.
+        assert!(threads.len() < 4, "{threads:?}");
     }
 
     #[tokio::test]
