@@ -8,6 +8,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
@@ -22,13 +23,13 @@ use super::watch::{self, Changes};
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
 use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
-use crate::host::{Host, Traces};
+use crate::host::{BoxFuture, Host, Traces};
 use crate::metrics::Durations;
 use crate::model::{Applied, Write};
 use crate::raft::{ChangeRequest, Changed, Steps};
 use crate::watch::Hub;
 
-/// The size of the actor's inbox. The actor only counts requests and spawns tasks, so this has to cover the burst of
+/// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
 /// one scheduling delay. `in_flight_max` bounds the requests that wait for the leader.
 const API_INBOX_MAX: usize = 1024;
 /// How long a membership change may take. It queries nodes, writes two entries, and may wait for a node to catch up.
@@ -92,12 +93,11 @@ impl ApiHandle {
     pub fn start(host: &Host, config: &RequestConfig, identity: Identity, backend: Backend) -> ApiHandle {
         let (inbox, messages) = mpsc::channel(API_INBOX_MAX);
         let in_flight_max = config.in_flight_max.max(1);
-        let (done, completions) = mpsc::channel(in_flight_max);
         let tracer = Arc::new(Tracer::new(host));
         let routing = Arc::new(Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
         let log_time = LogTime::start(routing.clone());
-        let actor = Actor { host: host.clone(), routing, in_flight_max, in_flight: 0, done, stopping: Vec::new() };
-        host.spawn("api", actor.run(messages, completions));
+        let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
+        host.spawn("api", actor.run(messages));
         let watches = Hub::new(host, Arc::new(Changes(backend.state.clone())), watch::encode_event);
         let shared = Shared {
             host: host.clone(),
@@ -219,17 +219,12 @@ impl ApiHandle {
 }
 
 struct Actor {
-    host: Host,
     routing: Arc<Routing>,
     in_flight_max: usize,
-    in_flight: usize,
-    /// It has room for all requests in flight, so a task never waits to report its end.
-    done: mpsc::Sender<Ended>,
+    /// They run in the task of the actor, so that the results of a batch wake one task.
+    in_flight: FuturesUnordered<BoxFuture<'static, ()>>,
     stopping: Vec<oneshot::Sender<()>>,
 }
-
-/// A request has got its response.
-struct Ended;
 
 enum Next {
     Ended,
@@ -238,25 +233,29 @@ enum Next {
 }
 
 impl Actor {
-    async fn run(mut self, mut messages: mpsc::Receiver<Msg>, mut completions: mpsc::Receiver<Ended>) {
+    async fn run(mut self, mut messages: mpsc::Receiver<Msg>) {
         let mut handles_gone = false;
         loop {
             let over = handles_gone || !self.stopping.is_empty();
-            if over && self.in_flight == 0 {
+            if over && self.in_flight.is_empty() {
                 break;
             }
-            // Count old requests before accepting new ones.
+            // Finish old requests before accepting new ones.
             let next = poll_fn(|cx| {
-                if let Poll::Ready(Some(Ended)) = completions.poll_recv(cx) {
+                if let Poll::Ready(Some(())) = self.in_flight.poll_next_unpin(cx) {
                     return Poll::Ready(Next::Ended);
                 }
                 if handles_gone {
                     return Poll::Pending;
                 }
+                // `poll_recv` returns nothing once the requests in flight have used up tokio's budget for this task.
+                if let Ok(message) = messages.try_recv() {
+                    return Poll::Ready(Next::Message(message));
+                }
                 messages.poll_recv(cx).map(|message| message.map_or(Next::HandlesGone, Next::Message))
             });
             match next.await {
-                Next::Ended => self.in_flight -= 1,
+                Next::Ended => {}
                 Next::Message(Msg::Send { request, deadline, reply }) => self.begin(*request, deadline, reply),
                 Next::Message(Msg::Stop { stopped }) => self.stopping.push(stopped),
                 Next::HandlesGone => handles_gone = true,
@@ -279,16 +278,11 @@ impl Actor {
         if !self.stopping.is_empty() {
             return answer(reply, Err(WriteError::Stopping));
         }
-        if self.in_flight >= self.in_flight_max {
+        if self.in_flight.len() >= self.in_flight_max {
             return answer(reply, Err(WriteError::Overloaded));
         }
-        self.in_flight += 1;
-        let (routing, done) = (self.routing.clone(), self.done.clone());
-        self.host.spawn("api-write", async move {
-            answer(reply, routing.send(&request, deadline).await);
-            // An error means that the actor has ended with the node.
-            let _ = done.send(Ended).await;
-        });
+        let routing = self.routing.clone();
+        self.in_flight.push(Box::pin(async move { answer(reply, routing.send(&request, deadline).await) }));
     }
 }
 

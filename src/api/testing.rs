@@ -2,7 +2,7 @@
 
 mod state;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::future::{Future, pending, poll_fn, ready};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -38,7 +38,7 @@ pub struct World(Arc<WorldInner>);
 #[derive(Default)]
 struct WorldInner {
     now: Mutex<Duration>,
-    sleepers: Mutex<BTreeSet<Duration>>,
+    sleepers: Mutex<BTreeMap<Duration, Vec<Waker>>>,
     tasks: Mutex<Vec<Option<BoxFuture<'static, ()>>>>,
 }
 
@@ -80,9 +80,11 @@ impl World {
                 at += 1;
             }
             if !flag.0.load(Ordering::SeqCst) {
-                let next = self.0.sleepers.lock().unwrap().pop_first().expect("all tasks wait, and none for time");
+                let (next, wakers) =
+                    self.0.sleepers.lock().unwrap().pop_first().expect("all tasks wait, and none for time");
                 assert!(next < DEADLOCK, "nothing but timers: a deadlock");
                 *self.0.now.lock().unwrap() = next;
+                wakers.into_iter().for_each(Waker::wake);
             }
         }
     }
@@ -156,11 +158,11 @@ impl Clock for World {
 
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()> {
         let world = self.clone();
-        Box::pin(poll_fn(move |_| {
+        Box::pin(poll_fn(move |cx| {
             if world.elapsed() >= at.0 {
                 return Poll::Ready(());
             }
-            world.0.sleepers.lock().unwrap().insert(at.0);
+            world.0.sleepers.lock().unwrap().entry(at.0).or_default().push(cx.waker().clone());
             Poll::Pending
         }))
     }
