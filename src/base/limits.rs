@@ -124,4 +124,6 @@ limits! {
     /// The number of rows that a page of a list skips before it ends early, such as tombstones and other rows that are
     /// not part of the list. This takes some tens of milliseconds.
     ROWS_PASSED, "rowsPassed", 20_000;
+    /// After this many appends to a follower without a pause, a new commit index waits for the next entries.
+    BUSY_APPENDS, "busyAppends", 64;
 }

@@ -16,7 +16,7 @@ use crate::raft::{self, Member, RaftHandle, RaftRole};
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// The pause after finding that the cluster already exists.
 const EXISTS_PAUSE: Duration = Duration::from_secs(1);
-/// The pause before a leader checks again whether the cluster has its secrets.
+/// The pause before a follower checks again whether the cluster has its secrets.
 const SECRETS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a node without a leader asks the other nodes whether it is a member.
 const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -119,13 +119,12 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
                 Ok(_) => continue,
                 Err(error) => {
                     tracing::debug!(%error, "cannot create the secrets of the cluster yet");
-                    // Every proposal changes the status, even a refused one. Waiting for a change here would propose
-                    // without a pause.
                     host.sleep(SECRETS_PAUSE).await;
+                    continue;
                 }
             }
         }
-        // A follower receives the secrets with the log. A leader tries again after a failed proposal.
+        // A follower receives the secrets with the log.
         let next_check = host.clock.now().after(SECRETS_CHECK_INTERVAL);
         if let Some(Err(_)) = host.until(next_check, status.changed()).await {
             return;

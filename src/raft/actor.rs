@@ -214,7 +214,7 @@ impl RaftHandle {
         self.status.borrow().standing
     }
 
-    /// A receiver for changes of the status.
+    /// A receiver for changes of the status. It is not woken if only `last_log`, `committed` or `applied` change.
     pub fn subscribe(&self) -> watch::Receiver<RaftStatus> {
         self.status.clone()
     }

@@ -5,23 +5,24 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{Either, select};
+use futures_util::stream::{BoxStream, Stream};
 use openraft::alias::SnapshotOf;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
-
+use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, OptionalSend};
 use serde::{Deserialize, Serialize};
 
 use super::codec::{self, Coded};
+use super::commit_notice;
 use super::status::Member;
 use super::types::{Types, Vote};
 use crate::base::limits::SNAPSHOT_CHUNK_BYTES;
 use crate::base::{GroupId, LogId, LogIndex, NodeId};
-use crate::host::Host;
+use crate::host::{BoxFuture, Host};
 use crate::log::{LogError, Replication, SnapshotFile, Wal};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
@@ -54,6 +55,8 @@ pub(super) struct Client<R> {
     wal: Wal,
     runtime: PhantomData<fn() -> R>,
 }
+
+type AppendResults<'a, R> = BoxStream<'a, Result<StreamAppendResult<Types<R>>, RPCError<Types<R>>>>;
 
 /// A part of a snapshot file.
 #[derive(Serialize, Deserialize)]
@@ -199,6 +202,18 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
             self.wal.timeline().record_replication(Replication { to, first, last, sent, acknowledged });
         }
         Ok(response)
+    }
+
+    fn stream_append<'s, S>(
+        &'s mut self,
+        appends: S,
+        option: RPCOption,
+    ) -> BoxFuture<'s, Result<AppendResults<'s, R>, RPCError<Types<R>>>>
+    where
+        S: Stream<Item = AppendEntriesRequest<Types<R>>> + OptionalSend + Unpin + 'static,
+    {
+        let appends = commit_notice::merge(appends, |append| append.entries.is_empty(), self.host.clock.clone());
+        stream_append_sequential(self, Box::pin(appends), option)
     }
 
     async fn vote(

@@ -86,8 +86,11 @@ impl<R: AsyncRuntime> Publisher<R> {
         let membership_id = seen.membership_config.log_id().as_ref().map(log_id_of);
         let new_members = *members_at != Some(membership_id);
         *members_at = Some(membership_id);
-        // Most changes of the metrics are only times of responses, which nobody waits for.
+        // Most changes of the metrics are only positions in the log and times of responses, which nobody waits for.
         self.publish.send_if_modified(|status| {
+            status.last_log = self.wal.last();
+            status.committed = seen.local_committed.as_ref().map(log_id_of);
+            status.applied = seen.last_applied.as_ref().map(log_id_of);
             let before = status.clone();
             let role = match seen.state {
                 ServerState::Learner => RaftRole::Learner,
@@ -109,9 +112,6 @@ impl<R: AsyncRuntime> Publisher<R> {
             status.role = role;
             status.term = Term(seen.current_term);
             status.leader = leader;
-            status.last_log = self.wal.last();
-            status.committed = seen.local_committed.as_ref().map(log_id_of);
-            status.applied = seen.last_applied.as_ref().map(log_id_of);
             status.snapshot = seen.snapshot.as_ref().map(log_id_of);
             status.purged = seen.purged.as_ref().map(log_id_of);
             status.caught_up = caught_up;
@@ -148,8 +148,7 @@ impl<R: AsyncRuntime> Publisher<R> {
         }
     }
 
-    /// Requests a snapshot if the log since the last one is larger than both the configured size and the last snapshot.
-    /// The cost of snapshots thus stays proportional to the writes between them, up to [`SNAPSHOT_ENTRIES`].
+    /// Requests a snapshot if one is due.
     async fn ask_for_snapshot(&self, seen: &RaftMetrics<Types<R>>, asked_at: &mut Option<(Option<LogId>, Monotonic)>) {
         let last = self.snapshots.current();
         let last_id = last.as_ref().map(|file| file.meta().last);
@@ -157,9 +156,9 @@ impl<R: AsyncRuntime> Publisher<R> {
         if last_id.is_some_and(|last| last >= applied) {
             return;
         }
-        let due = self.snapshot_log_bytes.max(last.map_or(0, |file| file.bytes()));
         let entries = applied.index.0 - last_id.map_or(0, |id| id.index.0);
-        if self.wal.bytes_after(last_id.map(|id| id.index)) < due && entries < SNAPSHOT_ENTRIES.get() as u64 {
+        let log = LogSinceSnapshot { entries, bytes: self.wal.bytes_after(last_id.map(|id| id.index)) };
+        if !log.needs_snapshot(self.snapshot_log_bytes, last.map_or(0, |file| file.bytes())) {
             return;
         }
         let now = self.host.clock.now();
@@ -168,6 +167,19 @@ impl<R: AsyncRuntime> Publisher<R> {
             *asked_at = Some((last_id, now));
             self.raft.trigger().snapshot().await.ok();
         }
+    }
+}
+
+struct LogSinceSnapshot {
+    entries: u64,
+    bytes: u64,
+}
+
+impl LogSinceSnapshot {
+    /// Whether the log is larger than both the configured size and the last snapshot. The cost of snapshots thus stays
+    /// proportional to the writes between them, up to [`SNAPSHOT_ENTRIES`].
+    fn needs_snapshot(&self, configured_bytes: u64, snapshot_bytes: u64) -> bool {
+        self.bytes >= configured_bytes.max(snapshot_bytes) || self.entries >= SNAPSHOT_ENTRIES.get() as u64
     }
 }
 
@@ -217,6 +229,14 @@ impl Recovery {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_snapshot_is_due_after_many_bytes_or_many_entries() {
+        let log = LogSinceSnapshot { entries: 999_999, bytes: 100 };
+        assert!(log.needs_snapshot(100, 100));
+        assert!(!log.needs_snapshot(101, 100) && !log.needs_snapshot(100, 101));
+        assert!(LogSinceSnapshot { entries: 1_000_000, ..log }.needs_snapshot(101, 101));
+    }
 
     #[test]
     fn a_node_has_caught_up_when_its_old_log_is_committed_and_applied() {

@@ -224,11 +224,12 @@ impl<R: AsyncRuntime> Actor<R> {
                     self.readers.extend(unserved);
                     self.remove_cancelled();
                 }
-                Next::Message(Msg::Read { response }) => self.readers.push(response),
-                Next::Message(Msg::Confirm { response }) => self.peers.push(response),
+                Next::Message(msg) => self.add(msg),
                 // Without handles there are no callers.
                 Next::HandlesDropped => return,
             }
+            // Reads that arrived together share a round.
+            (0..inbox.len()).map_while(|_| inbox.try_recv().ok()).for_each(|msg| self.add(msg));
             // The permits limit the number of waiting reads. Cancelled reads are removed before there are more of them
             // than that.
             if self.readers.len() > 2 * READERS_MAX || self.peers.len() > 2 * PEER_ROUNDS_MAX {
@@ -238,6 +239,13 @@ impl<R: AsyncRuntime> Actor<R> {
             if is_needed && !self.round_is_running {
                 self.begin_round();
             }
+        }
+    }
+
+    fn add(&mut self, msg: Msg) {
+        match msg {
+            Msg::Read { response } => self.readers.push(response),
+            Msg::Confirm { response } => self.peers.push(response),
         }
     }
 

@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use super::generate::pick;
 
 /// The low values of each limit. Each must allow at least one item, because a node does not work with less.
-const LOW: [(&str, &[usize]); 25] = [
+const LOW: [(&str, &[usize]); 26] = [
     ("pageBytes", &[1, 700, 4_000]),
     ("appendBytes", &[1, 500, 4_000]),
     // A node sends the next chunk only after the response to the previous one. With smaller chunks, the largest states
@@ -38,6 +38,7 @@ const LOW: [(&str, &[usize]); 25] = [
     // Heartbeats wait for a disk that hangs, and count too. With less, a node would refuse them after a second.
     ("linkRequests", &[56]),
     ("rowsPassed", &[1, 5]),
+    ("busyAppends", &[0, 2]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.
