@@ -180,9 +180,14 @@ async fn check_size(arguments: &Arguments, variables: &Variables) -> Result<(), 
 /// Waits for a change, and then until no more changes follow.
 async fn next_change(watch: &mut Watch) -> Result<(), Error> {
     watch.next().await?;
-    let deadline = Instant::now() + QUIET_PERIOD_WAIT_MAX;
-    while Instant::now() < deadline && matches!(timeout(QUIET_PERIOD, watch.next()).await, Ok(Ok(_))) {}
+    wait_until_quiet(async || watch.next().await.is_ok()).await;
     Ok(())
+}
+
+/// `has_changed` returns after each change, or with `false` after an error.
+async fn wait_until_quiet(mut has_changed: impl AsyncFnMut() -> bool) {
+    let deadline = Instant::now() + QUIET_PERIOD_WAIT_MAX;
+    while Instant::now() < deadline && timeout(QUIET_PERIOD, has_changed()).await == Ok(true) {}
 }
 
 /// Reads the variables. Retries until a node responds; an error means that the entries themselves are unusable.
@@ -204,4 +209,22 @@ async fn read_variables(client: &Client, arguments: &Arguments) -> Result<Variab
 
 fn note_unchanged(failure: &Failure) {
     output::note(&format!("the command continues with the current configuration: {}", failure.what));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_restart_waits_for_the_end_of_the_changes_but_not_for_ever() {
+        for (changes, expected_ms) in [(0, 500), (3, 800), (1000, 5000)] {
+            let (began, mut changes) = (Instant::now(), 0..changes);
+            let has_changed = async || {
+                tokio::time::sleep(Duration::from_millis(changes.next().map_or(60_000, |_| 100))).await;
+                true
+            };
+            wait_until_quiet(has_changed).await;
+            assert_eq!(began.elapsed().as_millis(), expected_ms);
+        }
+    }
 }
