@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
@@ -37,7 +37,9 @@ fn it_measures_all_kinds_of_requests_and_deletes_its_entries() {
         assert_eq!(summary["errors"], serde_json::json!({}), "{report}");
     }
     // With followers only, writes are still sent to the leader.
-    let text = run(confman(&everyone, ADMIN, &[&load[..], &["--nodes", "followers"]].concat()), 0);
+    let began = Instant::now();
+    let text = run(confman(&everyone, ADMIN, &[&load[..], &["--nodes", "followers", "--warmup", "3s"]].concat()), 0);
+    assert!(began.elapsed() >= Duration::from_secs(4));
     let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split('\t').collect()).collect();
     assert_eq!(rows.iter().map(|row| (row[0], row[7])).collect::<Vec<_>>(), [("get", "0"), ("put", "0")], "{text}");
 

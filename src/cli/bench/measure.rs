@@ -13,11 +13,10 @@ use super::fanout::{Audience, Watcher};
 use super::load::{self, Latencies, Mix, Operation, Session, Summary, rounded};
 use super::processes::{Usage, Used};
 
-/// The load before the measurement begins: connections are made, and caches are filled.
-const WARMUP: Duration = Duration::from_secs(1);
-
 pub struct Plan {
     pub mix: Mix,
+    /// The load before the measurement begins: connections are made, and caches are filled.
+    pub warmup: Duration,
     pub duration: Duration,
     /// The processes whose usage is of interest.
     pub processes: Vec<u32>,
@@ -46,14 +45,14 @@ pub async fn measure<S: Session + 'static, W: Watcher + 'static>(
     watchers: Vec<W>,
     mut writer: S,
 ) -> Result<Report, String> {
-    let Plan { mix, duration, processes } = plan;
+    let Plan { mix, warmup, duration, processes } = plan;
     // Reports a wrong process before the load instead of after it.
     Usage::of(&processes)?;
     let audience = match watchers.is_empty() {
         true => None,
         false => Some(Audience::gather(watchers, mix.timeout).await?),
     };
-    let begin = Instant::now() + WARMUP;
+    let begin = Instant::now() + warmup;
     let end = begin + duration;
     let (watched, value) = (mix.keys, "w".repeat(mix.value_bytes));
     let watch = async {

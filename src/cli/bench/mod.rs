@@ -68,7 +68,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "BYTES", default_value_t = 256,
         value_parser = value_parser!(u64).range(..=VALUE_BYTES_MAX as u64))]
     value_size: u64,
-    /// How long to measure, after a second of the same load.
+    /// How long the load runs before it is measured.
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = duration)]
+    warmup: Duration,
+    /// How long to measure.
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = duration)]
     duration: Duration,
     /// The nodes that are read. Writes go to the leader.
@@ -222,7 +225,7 @@ impl Arguments {
         let sessions = (0..self.connections).map(|number| Session::new(target.clone(), node(number))).collect();
         let watchers = (0..self.watchers).map(|number| Stream::new(target.clone(), node(number), self.keys)).collect();
         let writer = Session::new(target.clone(), target.leader);
-        let plan = Plan { mix, duration: self.duration, processes: self.processes.clone() };
+        let plan = Plan { mix, warmup: self.warmup, duration: self.duration, processes: self.processes.clone() };
         measure(plan, sessions, watchers, writer).await
     }
 }

@@ -93,7 +93,8 @@ async fn run(arguments: Arguments) -> Result<(), String> {
     let sessions = (0..arguments.connections).map(|number| Session::new(target.clone(), number)).collect();
     let watchers = (0..arguments.watchers).map(|number| Stream::new(target.clone(), number, keys)).collect();
     let writer = Session::new(target.clone(), 0);
-    let plan = Plan { mix, duration: Duration::from_secs_f64(arguments.duration), processes };
+    let (warmup, duration) = (Duration::from_secs(1), Duration::from_secs_f64(arguments.duration));
+    let plan = Plan { mix, warmup, duration, processes };
     let report = measure(plan, sessions, watchers, writer).await?;
     println!("{}", serde_json::to_string(&report).map_err(|error| error.to_string())?);
     Ok(())
