@@ -43,7 +43,7 @@ impl Machine {
                 _ => {}
             }
         }
-        self.look_at_snapshots(files);
+        self.look_at_snapshots(files)?;
         if change == Change::PowerLoss {
             self.compare(files)?;
         }
@@ -75,7 +75,8 @@ impl Machine {
         Ok(())
     }
 
-    fn look_at_snapshots(&mut self, files: &dyn DurableFiles) {
+    /// Fails if a snapshot appears after a newer one. It would replace that one, up to which the log may be purged.
+    fn look_at_snapshots(&mut self, files: &dyn DurableFiles) -> Result<(), String> {
         let mut now = BTreeMap::new();
         for path in files.paths() {
             let Some(id) = reader::snapshot_id(path) else { continue };
@@ -85,7 +86,12 @@ impl Machine {
             }
             now.insert(id, whole);
         }
-        self.snapshots = now;
+        let before = std::mem::replace(&mut self.snapshots, now);
+        let newest_kept = self.snapshots.keys().rfind(|id| before.contains_key(id));
+        match (self.snapshots.keys().find(|id| !before.contains_key(id)), newest_kept) {
+            (Some(new), Some(kept)) if new < kept => Err(format!("the snapshot {new} follows the newer one {kept}")),
+            _ => Ok(()),
+        }
     }
 
     /// Reads the whole log again and compares it with the known records: synced data must not have changed.
