@@ -143,8 +143,8 @@ impl Watcher {
         // Leave a node that did not respond, as all clients do.
         if self.rng.random_bool(0.4) || !self.answered {
             let mut nodes = self.cluster.in_service();
-            // A lost machine never responds, and the final check has no time to wait for it.
-            nodes.retain(|node| !self.cluster.is_lost(*node));
+            // A lost or damaged machine never responds, and the final check has no time to wait for it.
+            nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
             nodes.retain(|node| self.answered || *node != self.node);
             if !nodes.is_empty() {
                 self.node = nodes[self.rng.random_range(0..nodes.len())];

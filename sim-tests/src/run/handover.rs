@@ -13,10 +13,13 @@ use crate::cluster::Cluster;
 use crate::laws::handover::{self, HandedOver};
 use crate::laws::members::Asked;
 use crate::runtime::cause::Caused;
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::{elapsed, sleep, within};
+use crate::schedule::What;
 use crate::seed::stream;
 
 const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a node waits for the response to an operator's request that it has forwarded.
+const OPERATOR_REQUEST_MAX: Duration = Duration::from_secs(20);
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// The new leader must first get the entries that are not committed yet. With more of them, such as the steps that trim
 /// the history, that alone can take an election timeout: some runs send one entry at a time.
@@ -25,7 +28,11 @@ const UNCOMMITTED_MAX: u64 = 3;
 impl Course {
     /// Transfers the leadership to another voter, or stops the leader as an operator does. Does nothing if the network
     /// and the disks are too slow to distinguish that from an election timeout.
-    pub(super) async fn hands_the_leadership_over(&self, cluster: &Cluster) -> Result<(), Stopped> {
+    pub(super) async fn hands_the_leadership_over(
+        &self,
+        cluster: &Cluster,
+        calm_since: Duration,
+    ) -> Result<(), Stopped> {
         let schedule = &self.schedule;
         let election_timeout = Duration::from_millis(schedule.knobs.election_timeout_ms.0);
         // Two redirects, the message to the new leader, its election and its first entry.
@@ -38,7 +45,18 @@ impl Course {
         others.retain(|node| *node != leader && members.contains(node));
         let others: Vec<u64> = others.into_iter().collect();
         let Some(next) = others.choose(&mut rng).copied().filter(|_| ways < election_timeout) else { return Ok(()) };
-        let (ends, began) = (rng.random_bool(0.5), elapsed());
+        let ends = rng.random_bool(0.5);
+        if !ends {
+            // The leader would wait for that too, and accept writes in the meantime.
+            within(PATIENCE, has_the_log_of(cluster, next, leader)).await;
+        } else if schedule.changes_members() || schedule.faults.iter().any(|fault| fault.what == What::TransferLeader) {
+            // A node that stops waits for its requests first, also for one whose response was lost in a fault.
+            sleep((calm_since + OPERATOR_REQUEST_MAX).saturating_sub(elapsed())).await;
+        }
+        if who_leads(cluster) != Some((term, leader)) {
+            return Ok(());
+        }
+        let began = elapsed();
         let asked = *members.choose(&mut rng).expect("a leader is a member");
         let (laws, on) = (self.laws.clone(), cluster.clone());
         let asking = madsim::task::spawn(Caused::new(async move {
@@ -54,8 +72,7 @@ impl Course {
             let operator = Operator { cluster: on, laws, patience: PATIENCE };
             operator.ask_at(asked, Asked::Lead { node: next }).await;
         }));
-        // The leader learns only by a timeout that its entries went to an earlier process of that node.
-        let mut is_excused = !ends && cluster.world().net.is_half_open(leader, next);
+        let mut is_excused = false;
         let took = loop {
             let seen = cluster.node(leader).map(|(_, serving)| serving.observe()).unwrap_or_default();
             let [last, committed] = [seen.last_log, seen.committed].map(|id| id.unwrap_or_default().index.0);
@@ -77,5 +94,13 @@ impl Course {
             self.serves(cluster, &BTreeSet::new(), 2_500).await?;
         }
         Ok(())
+    }
+}
+
+/// Completes when a follower has all entries of the leader.
+async fn has_the_log_of(cluster: &Cluster, follower: u64, leader: u64) {
+    let last_of = |node| cluster.node(node).and_then(|(_, serving)| serving.observe().last_log);
+    while last_of(follower) < last_of(leader) {
+        sleep(LOOK_EVERY).await;
     }
 }

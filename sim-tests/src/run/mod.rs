@@ -216,6 +216,7 @@ impl Course {
         self.finishes_the_upgrade(&cluster).await?;
 
         self.phase("calm");
+        let calm_since = elapsed();
         self.answers_at_once(&cluster).await?;
         self.hears_at_once(&cluster).await?;
         self.keeps_small_promises(&cluster).await?;
@@ -224,7 +225,7 @@ impl Course {
         self.ends_secrets(&cluster).await?;
         self.takes_a_member_back(&cluster).await?;
         self.limits_wrong_clocks(&cluster).await?;
-        self.hands_the_leadership_over(&cluster).await?;
+        self.hands_the_leadership_over(&cluster, calm_since).await?;
         self.keeps_its_quorum(&cluster).await?;
         self.loses_its_leader(&cluster).await?;
         self.serves(&cluster, &nobody, 2_800).await?;

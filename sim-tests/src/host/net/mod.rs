@@ -168,12 +168,6 @@ impl Net {
         DeadLinks(pipes)
     }
 
-    /// Whether a running node has sent something to a process that is gone, and still has that connection.
-    pub fn is_half_open(&self, from: Place, to: Place) -> bool {
-        let pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
-        pipes.iter().any(|pipe| (pipe.from(), pipe.to()) == (from, to) && pipe.is_half_open())
-    }
-
     fn release(&self) {
         let pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
         for pipe in pipes {

@@ -220,11 +220,6 @@ impl Pipe {
         }
     }
 
-    /// Whether the receiver is gone, and the next send will fail.
-    pub(super) fn is_half_open(&self) -> bool {
-        self.from.is_alive() && !self.to.is_alive() && self.state().broken_at.is_some()
-    }
-
     /// From now on, everything that is sent is lost.
     pub(super) fn silence(&self) {
         self.state().unheard = Some(Vec::new());
