@@ -422,9 +422,9 @@ impl Actor {
             }
             Err(Failed::Commit(error)) => Err(self.failed.insert(ApplyError::NotCommitted(error)).clone()),
             Err(Failed::Read(error)) => {
-                let failed = self.failed.insert(ApplyError::Store(error)).clone();
+                let failed = self.failed.insert(ApplyError::Unreadable(error.clone())).clone();
                 // The row cannot be read, so the next start must not use this store.
-                ApplyHandle::set_aside(&self.host, self.group, &failed.to_string()).await?;
+                ApplyHandle::set_aside(&self.host, self.group, &error.to_string()).await?;
                 Err(failed)
             }
         }

@@ -8,10 +8,15 @@ pub enum ApplyError {
     /// The node is stopping.
     #[error("the node is stopping")]
     Stopped,
-    /// The store has failed, and the node must stop. If the store may be damaged, it has been set aside, and the next
-    /// start rebuilds it from snapshot and log.
+    /// The store has failed, and the node must stop.
     #[error("{0}")]
     Store(#[from] StoreError),
+    /// A row cannot be read, and the node must stop. The store has been set aside.
+    #[error(
+        "{0}. Start the node again: it rebuilds its state from snapshot and log. If the error returns, replace the \
+         disk and the node"
+    )]
+    Unreadable(StoreError),
     /// The store accepts no more commits, probably because its disk was full. Nothing of the batch was applied. See
     /// [`ApplyHandle::reopen`](super::ApplyHandle::reopen).
     #[error("{0}")]

@@ -48,6 +48,9 @@ fn damaged_files_never_give_wrong_data() {
             }
             let case = format!("{harm:?} of {}", file.display());
             match run_harmed(&mut cluster, victim, &case) {
+                Outcome::AskedForRestart => {
+                    assert!(matches!(run_harmed(&mut cluster, victim, &case), Outcome::Recovered), "{case}");
+                }
                 Outcome::Stopped => stopped += 1,
                 Outcome::Recovered => recovered += 1,
             }
@@ -69,6 +72,7 @@ fn value(n: u64) -> String {
 }
 
 enum Outcome {
+    AskedForRestart,
     Stopped,
     Recovered,
 }
@@ -84,6 +88,9 @@ fn run_harmed(cluster: &mut Cluster, victim: u64, case: &str) -> Outcome {
             assert!(!status.success(), "{case}: it ended as if all were well:\n{log}");
             assert!(!log.contains("panicked at"), "{case}: a panic is no way to say it:\n{log}");
             let says = log.to_lowercase();
+            if says.contains("start the node again: it rebuilds") {
+                return Some(Outcome::AskedForRestart);
+            }
             if says.contains("replace") || says.contains("restore") {
                 return Some(Outcome::Stopped);
             }
