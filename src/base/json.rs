@@ -1,4 +1,4 @@
-//! Writes the JSON of entries and audit events. The bytes are those of serde_json, which takes several times as long:
+//! Writes the JSON of entries and audit events. The bytes are those of serde_json, which is slower:
 //! it examines each byte of each name and value separately.
 
 use super::{LogId, WallTime};

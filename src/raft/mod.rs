@@ -8,7 +8,7 @@
 //! | `log_store`, `recent` | openraft's log storage on [`crate::log::Wal`], and its last entries in memory |
 //! | `state_machine` | openraft's state machine on [`crate::apply::ApplyHandle`] and snapshot files |
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
-//! | `commit_notice` | saves appends that only carry the commit index |
+//! | `commit_notice` | omits appends that only carry the commit index |
 //! | `server` | passes frames of other nodes to openraft |
 //! | `read_index` | finds the entry that a linearizable read must see |
 //! | `actor` | the Raft actor: checks, stamps and proposes commands, and runs one membership change at a time |

@@ -13,7 +13,7 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
     cluster.set("app", "early", "1");
     cluster.wait_same_state();
     let away = cluster.follower();
-    let behind = cluster.group(away, away)["lastLogIndex"].as_u64().expect("a log with entries");
+    let last_index = cluster.group(away, away)["lastLogIndex"].as_u64().expect("a log with entries");
     cluster.node(away).kill();
 
     let value = |n: u64| format!("{n}-{}", "x".repeat(4096));
@@ -25,7 +25,7 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
         }
         let leader = cluster.leader()?;
         let purged = index(&cluster.group(leader, leader)["purged"])?;
-        (purged > behind).then_some(())
+        (purged > last_index).then_some(())
     });
 
     cluster.node(away).run();
@@ -36,7 +36,7 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
         assert_eq!(read.value(), Some(value(n)));
     }
     cluster.wait_snapshot(away);
-    assert!(index(&cluster.group(away, away)["snapshot"]) > Some(behind), "it came by a snapshot, not by the log");
+    assert!(index(&cluster.group(away, away)["snapshot"]) > Some(last_index), "the node has no newer snapshot");
 
     // The node is a full member again. Its vote keeps the quorum when another node is lost.
     let leader = cluster.wait_ready();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, Cluster, PATIENCE, READER, wait_for, within};
+use crate::support::{ADMIN, Cluster, READER, wait_for, within};
 
 /// Settings for a busy machine. Leaders change only when a test requests it, and not because a process had to wait.
 pub const CALM: &str = "[raft]\nheartbeat = \"100ms\"\nelectionTimeoutMin = \"500ms\"\nelectionTimeoutMax = \"1s\"\n";
@@ -141,7 +141,7 @@ fn a_node_with_data_or_of_another_cluster_is_not_added() {
     let peer = cluster.peer(wiped);
     let command = format!("confman cluster replace {wiped} 4 --peer {peer} --url {}", cluster.url(wiped));
     for id in [wiped, leader] {
-        let found = within(PATIENCE, || cluster.node(id).log_text().contains(&command).then_some(()));
+        let found = within(Duration::from_secs(8), || cluster.node(id).log_text().contains(&command).then_some(()));
         assert_eq!(found, Some(()), "node {id} logs {command}:\n{}", cluster.node(id).log_text());
     }
 }
