@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -11,10 +11,12 @@ use bytes::Bytes;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
+use super::State;
 use super::backend::Backend;
 use super::backup::BACKUPS_MAX;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
 use super::forward::{self, ForwardReply, ForwardRequest};
+use super::groups::GroupTable;
 use super::log_time::LogTime;
 use super::tickets::Tickets;
 use super::trace::Tracer;
@@ -79,6 +81,23 @@ pub(super) struct Shared {
     /// See [`ApiHandle::publish_formats`].
     pub formats: Mutex<Formats>,
     pub started: Monotonic,
+    /// The other groups. Used only in group 0.
+    pub groups: Arc<GroupTable>,
+    /// The state of group 0, if this is another group.
+    pub parent: OnceLock<Arc<dyn State>>,
+}
+
+/// A handle that does not keep the actor alive.
+#[derive(Clone)]
+pub(super) struct WeakApi {
+    inbox: mpsc::WeakSender<Msg>,
+    shared: Weak<Shared>,
+}
+
+impl WeakApi {
+    pub fn upgrade(&self) -> Option<ApiHandle> {
+        Some(ApiHandle { inbox: self.inbox.upgrade()?, shared: self.shared.upgrade()? })
+    }
 }
 
 type Reply = oneshot::Sender<Result<Done, WriteError>>;
@@ -98,8 +117,10 @@ impl ApiHandle {
         let log_time = LogTime::start(routing.clone());
         let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
         host.spawn("api", actor.run(messages));
-        let watches = Hub::new(host, Arc::new(Changes(backend.state.clone())), watch::encode_event);
-        let shared = Shared {
+        let (state, groups) = (backend.state.clone(), Arc::new(GroupTable::new(backend.peers.heard())));
+        let changes =
+            |shared: &Weak<Shared>| Changes(state, WeakApi { inbox: inbox.downgrade(), shared: shared.clone() });
+        let shared = Arc::new_cyclic(|shared| Shared {
             host: host.clone(),
             identity,
             backend,
@@ -112,14 +133,20 @@ impl ApiHandle {
             tracer,
             last_backup: AtomicU64::new(0),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
-            watches,
+            watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),
             log_time,
             history: Mutex::default(),
             formats: Mutex::default(),
             started: host.clock.now(),
-        };
-        ApiHandle { inbox, shared: Arc::new(shared) }
+            groups,
+            parent: OnceLock::new(),
+        });
+        ApiHandle { inbox, shared }
+    }
+
+    pub(super) fn downgrade(&self) -> WeakApi {
+        WeakApi { inbox: self.inbox.downgrade(), shared: Arc::downgrade(&self.shared) }
     }
 
     /// The identity of this node.
@@ -129,8 +156,8 @@ impl ApiHandle {
 
     /// Executes a write. Returns `Ok` once the entry is committed and applied by this node. The write continues even
     /// if the caller drops the future.
-    pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
-        let request = request.map(|write| Operation::Write(Arc::new(write)));
+    pub async fn write(&self, request: LeaderRequest<impl Into<Arc<Write>>>) -> Result<Applied, WriteError> {
+        let request = request.map(|write| Operation::Write(write.into()));
         let clock = &self.shared.host.clock;
         let began = clock.now();
         let done = self.send(request, self.shared.write_timeout).await;

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use super::read::ReadError;
 use crate::apply::{ApplyHandle, ApplyStatus};
 use crate::audit::AuditHandle;
-use crate::base::{GroupId, LogId, LogIndex, Monotonic, WallTime};
+use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, WallTime};
 use crate::host::BoxFuture;
 use crate::keys::StateView;
 use crate::model::{Applied, Command};
@@ -137,6 +137,11 @@ pub trait Peers: Send + Sync {
         body: Bytes,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>>;
+
+    /// See [`PeerHandle::heard`].
+    fn heard(&self) -> HeardTime {
+        HeardTime::default()
+    }
 }
 
 impl Peers for PeerHandle {
@@ -149,6 +154,12 @@ impl Peers for PeerHandle {
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         let peers = self.clone();
-        Box::pin(async move { peers.call(&to, Lane::Control, group, kind, body, deadline).await })
+        // The responses of a replica can be large, and must not delay votes.
+        let lane = if kind == FrameKind::Group { Lane::Bulk } else { Lane::Control };
+        Box::pin(async move { peers.call(&to, lane, group, kind, body, deadline).await })
+    }
+
+    fn heard(&self) -> HeardTime {
+        self.heard().clone()
     }
 }

@@ -2,10 +2,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use futures_util::TryStreamExt;
 use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::sync::OwnedSemaphorePermit;
 
+use super::Wanted;
 use super::actor::{ApiHandle, Shared};
 use super::read::ReadError;
 use crate::base::LogId;
@@ -38,10 +39,14 @@ impl Backup {
 impl ApiHandle {
     /// Starts a backup of this node's current state. Fails with [`ReadError::Overloaded`] if `BACKUPS_MAX` are being
     /// sent.
-    pub async fn backup(&self) -> Result<Backup, ReadError> {
+    ///
+    /// In group 0, a section for each other group follows.
+    pub async fn backup(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
         let permit = self.shared.backups.clone().try_acquire_owned().map_err(|_| ReadError::Overloaded)?;
         self.readable()?;
         let (revision, bytes) = (self.shared.backend.open_backup)().await?;
+        let others = self.groups().backup_sections(wanted).await?;
+        let bytes = bytes.chain(stream::iter(others).flatten()).boxed();
         Ok(Backup { revision, bytes, shared: self.shared.clone(), _permit: permit })
     }
 }

@@ -231,6 +231,12 @@ impl ApiHandle {
 
     /// The report of this node.
     pub fn report(&self) -> NodeReport {
+        let mut report = self.report_of_group();
+        report.groups.extend(self.groups().replicas().iter().flat_map(|replica| replica.report_of_group().groups));
+        report
+    }
+
+    fn report_of_group(&self) -> NodeReport {
         let raft = self.members();
         // The hash and the applied id must match. So both come from the state, and not from Raft's status.
         let state = self.shared.backend.state.status();

@@ -12,7 +12,7 @@ use sha2::Sha256;
 
 use super::past::Moment;
 use super::read::ReadError;
-use crate::base::{LogId, LogIndex};
+use crate::base::{LogId, LogIndex, WallTime};
 use crate::keys::StateView;
 use crate::model::{EventId, Key, LabelFilter, Namespace, ValueType};
 
@@ -77,6 +77,16 @@ pub(super) enum Position {
     AfterDifference {
         key: Key,
         from: LogId,
+    },
+    /// The position in a list over several groups, which shows each of them at this log time.
+    AfterNamespaceAt {
+        namespace: Namespace,
+        time: WallTime,
+    },
+    /// The position in the audit logs of several groups, which are complete up to `until`.
+    BeforeInGroups {
+        event: (WallTime, EventId),
+        until: WallTime,
     },
 }
 

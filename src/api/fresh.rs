@@ -9,7 +9,7 @@ use super::actor::ApiHandle;
 use super::cursor::Cursor;
 use super::past::Moment;
 use super::read::ReadError;
-use crate::base::{LogId, Monotonic};
+use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::StateView;
 use crate::raft::ReadIndexError;
 
@@ -77,6 +77,8 @@ impl ApiHandle {
 
     /// The newest view, once it includes `version`.
     pub(super) async fn view_with(&self, version: LogId, deadline: Monotonic) -> Result<StateView, ReadError> {
+        let is_plain = version.group() == GroupId::MAIN && self.identity().group == GroupId::MAIN;
+        let version = if is_plain { version } else { Box::pin(self.own_version(version, deadline)).await? };
         loop {
             let view = self.view()?;
             if view.applied().is_some_and(|applied| applied.index >= version.index) {
@@ -86,6 +88,25 @@ impl ApiHandle {
             // Drop the view before the wait, because a view keeps all superseded rows.
             drop(view);
             self.reach_version(version, deadline).await?;
+        }
+    }
+
+    /// The log id of a version. Fails if that cannot be in the history of this group.
+    async fn own_version(&self, version: LogId, deadline: Monotonic) -> Result<LogId, ReadError> {
+        let group = self.identity().group;
+        let is_unknown = || group == GroupId::MAIN && !self.shared.backend.state.view().registry().has(version.group());
+        if is_unknown() {
+            // This node may not have applied the split yet.
+            self.shared.backend.consensus.read_index(deadline).await?;
+            if is_unknown() {
+                return Err(ReadError::UnknownVersion(version));
+            }
+        }
+        let registry = self.view()?.registry().clone();
+        if registry.is_in_history(group, version) {
+            Ok(registry.resolve(version))
+        } else {
+            Err(ReadError::OtherGroup { revision: version, group })
         }
     }
 

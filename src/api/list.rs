@@ -126,7 +126,13 @@ impl ApiHandle {
         unread: UnreadEntries,
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<T, ReadError> {
-        let (view, _) = kept(self.view()?, unread.at.expect("a part with entries has a revision"))?;
+        let mut view = self.view()?;
+        let group = view.registry().routes.group_of(&unread.namespace);
+        // The rows may be gone from group 0 by now. The new group has the same history.
+        if group != view.group() && view.registry().is_born(group) {
+            view = self.groups().local(group).ok_or(ReadError::GroupUnavailable(group))?.view()?;
+        }
+        let (view, _) = kept(view, unread.at.expect("a part with entries has a revision"))?;
         self.look(&view, move |view| unread.read_part(view).map(&shape)).await
     }
 

@@ -18,6 +18,7 @@ impl ApiHandle {
             let status = api.members();
             api.report_node(report, &status)?;
             api.report_raft(report, &status)?;
+            api.report_groups(report)?;
             api.report_alarms(report, &status)
         });
     }
@@ -76,6 +77,28 @@ impl ApiHandle {
             "Log entries that this node knows to be committed, but has not applied.",
             committed.saturating_sub(applied) as f64,
         )
+    }
+
+    /// The replicas of the other groups on this node.
+    fn report_groups(&self, report: &mut Report<'_>) -> fmt::Result {
+        let replicas = self.groups().replicas();
+        if replicas.is_empty() {
+            return Ok(());
+        }
+        let mut gauges = |name, help, value: fn(RaftStatus) -> f64| {
+            report.gauges(
+                name,
+                help,
+                replicas.iter().map(|api| ([("group", api.identity().group.0)], value(api.members()))),
+            )
+        };
+        gauges("confman_group_has_leader", "1 if this replica knows a leader that responds.", |it| {
+            flag(it.leader.is_some())
+        })?;
+        gauges("confman_group_is_leader", "1 if this replica leads.", |it| flag(it.leader == Some(it.node)))?;
+        gauges("confman_group_applied_index", "The last log entry in this replica.", |it| {
+            it.applied.unwrap_or_default().index.0 as f64
+        })
     }
 
     /// The alarms of `GET /api/v1/cluster`: those of this node, and on the leader also those of the last comparison of

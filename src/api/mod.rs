@@ -8,6 +8,8 @@
 //!
 //! **Eventual reads** do not involve the actor. The handle reads the newest applied view, once the node has recovered.
 //!
+//! Each replica of a Raft group has such an actor. `groups` finds the group for a request, and combines several.
+//!
 //! `backend` defines the layers below. Their types are used directly, and re-exported here if users of this module
 //! need them.
 
@@ -20,6 +22,7 @@ mod cluster;
 mod cursor;
 mod forward;
 mod fresh;
+mod groups;
 mod list;
 mod log_time;
 mod metrics;
@@ -41,13 +44,14 @@ pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use fresh::Freshness;
+pub use groups::{GroupView, GroupWatcher, Groups, Readied, Wanted};
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
 pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
 pub use upgrade::{Formats, Reads, Upgrade, Waits};
 pub use write::{LeaderRequest, OnFollower, WriteError};
 
-pub use crate::audit::AuditRecord;
+pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Difference, Selection};
 pub use crate::peer::PeerError;
 pub use crate::raft::{

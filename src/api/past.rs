@@ -10,6 +10,7 @@ use super::cursor::{Cursor, Position, Query};
 use super::read::{PageRequest, ReadAnswer, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{LogId, LogIndex, Monotonic, WallTime};
+use crate::host::StoreError;
 use crate::keys::{Difference, StateView};
 use crate::model::{Entry, Key, KeyState, Namespace};
 
@@ -154,27 +155,44 @@ impl ApiHandle {
         match at {
             Moment::Revision(revision) => kept(self.view_with(revision, deadline).await?, revision),
             Moment::Time(time) => {
-                let mut view = self.view()?;
-                // Until log time has passed this millisecond, another change may get the same time.
-                while view.log_time() <= time {
-                    // Drop the view before the wait, because a view keeps all superseded rows.
-                    drop(view);
-                    let _waiter = self.shared.log_time.wait(time);
-                    let state = &self.shared.backend.state;
-                    let passed = state.wait_log_time(time.after(Duration::from_millis(1)));
-                    match self.shared.host.until(deadline, passed).await {
-                        Some(true) => view = self.view()?,
-                        Some(false) => return Err(ReadError::Stopping),
-                        None => return Err(ReadError::BehindTime { log_time: state.status().log_time }),
-                    }
-                }
-                let revision = self.look(&view, move |view| match view.revision_at(time)? {
-                    Some(revision) => Ok(revision),
-                    None => Ok(LogId { term: view.term_at(LogIndex(0))?.unwrap_or_default(), index: LogIndex(0) }),
-                });
-                let revision = revision.await?;
+                let (view, revision) = self.at_time(time, deadline).await?;
                 kept(view, revision)
             }
+        }
+    }
+
+    /// Waits until log time has passed a time. Returns a view, and the last revision at or before that time.
+    pub(super) async fn at_time(&self, time: WallTime, deadline: Monotonic) -> Result<(StateView, LogId), ReadError> {
+        let mut view = self.view()?;
+        // Until log time has passed this millisecond, another change may get the same time.
+        while view.log_time() <= time {
+            // Drop the view before the wait, because a view keeps all superseded rows.
+            drop(view);
+            let _waiter = self.shared.log_time.wait(time);
+            let state = &self.shared.backend.state;
+            let passed = state.wait_log_time(time.after(Duration::from_millis(1)));
+            match self.shared.host.until(deadline, passed).await {
+                Some(true) => view = self.view()?,
+                Some(false) => return Err(ReadError::Stopping),
+                None => return Err(ReadError::BehindTime { log_time: state.status().log_time }),
+            }
+        }
+        let revision_at = self.revision_finder();
+        let revision = self.look(&view, move |view| match revision_at(view, time)? {
+            Some(revision) => Ok(revision),
+            None => Ok(LogId { term: view.term_at(LogIndex(0))?.unwrap_or_default(), index: LogIndex(0) }),
+        });
+        let revision = revision.await?;
+        Ok((view, revision))
+    }
+
+    /// A function like [`StateView::revision_at`] that also finds revisions before the split of this group. Their audit
+    /// events are in group 0.
+    pub fn revision_finder(&self) -> impl Fn(&StateView, WallTime) -> Result<Option<LogId>, StoreError> + use<> {
+        let parent = self.shared.parent.get().cloned();
+        move |view, time| match (view.revision_at(time)?, &parent) {
+            (None, Some(parent)) => parent.view().revision_at(time),
+            (found, _) => Ok(found),
         }
     }
 }

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
 use crate::audit::{AuditError, AuditRecord, Verification};
 use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{LogId, WallTime};
+use crate::base::{GroupId, LogId, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
 use crate::model::{Entry, Grants, Key, Namespace, NamespaceState};
@@ -47,8 +49,8 @@ pub struct AuditAnswer {
     pub next_cursor: Option<String>,
 }
 
-/// The reason why a read failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+/// The reason why a read failed. It is sent between nodes, so the order of variants is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum ReadError {
     /// The node has not caught up since it started. Its state may be older than the state that it served before.
     #[error("the node has not caught up since it started")]
@@ -98,6 +100,12 @@ pub enum ReadError {
     /// The store failed.
     #[error("{0}")]
     Failed(String),
+    /// The revision is of another group than the namespace.
+    #[error("{revision} is not a revision of group {group}")]
+    OtherGroup { revision: LogId, group: GroupId },
+    /// No replica of the group responds.
+    #[error("group {0} does not respond")]
+    GroupUnavailable(GroupId),
 }
 
 impl From<StoreError> for ReadError {

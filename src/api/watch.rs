@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use super::actor::ApiHandle;
+use super::actor::{ApiHandle, WeakApi};
 use super::backend::State;
 use super::past::kept;
 use super::read::{ReadAnswer, ReadError};
-use crate::base::{LogId, LogIndex};
+use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError};
-use crate::keys::KeyChange;
+use crate::keys::{KeyChange, StateView};
 use crate::model::{Key, KeyState, Namespace};
 use crate::watch::{Ended, Filter, Since, Source, Watcher};
 use crate::wire::{WatchAction, WatchEvent};
@@ -35,12 +35,13 @@ impl ApiHandle {
 
     /// Ends all watches on this node, permanently.
     pub fn end_watches(&self) {
+        self.groups().end_watches();
         self.shared.watches.end();
     }
 }
 
 /// The changes in the applied state.
-pub(super) struct Changes(pub Arc<dyn State>);
+pub(super) struct Changes(pub Arc<dyn State>, pub WeakApi);
 
 impl Source for Changes {
     fn changed_since(
@@ -54,6 +55,7 @@ impl Source for Changes {
             Some(oldest) if after < oldest.index => {
                 Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() })
             }
+            _ if swept_after(&view, after).next().is_some() => Ok(Since::Elsewhere),
             _ => view.changed_since(after, wanted, bytes_max).map(Since::Changed),
         }
     }
@@ -62,6 +64,7 @@ impl Source for Changes {
         let view = self.0.view();
         let Some(applied) = view.applied() else { return Ok(LogId::default()) };
         let index = LogIndex(applied.index.0.saturating_sub(entries));
+        let index = swept_after(&view, index).map(|(_, birth)| birth).max().unwrap_or(index);
         let term = view.term_at(index)?.unwrap_or_default();
         Ok(LogId { term, index })
     }
@@ -69,6 +72,17 @@ impl Source for Changes {
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
         self.0.wait_applied(index)
     }
+
+    fn fetch(&self, after: LogIndex, filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
+        let api = self.1.upgrade();
+        Box::pin(async move { api.ok_or(Ended::Stopped)?.groups().changes_before_splits(after, filter).await })
+    }
+}
+
+/// The groups that have taken changes after this index away from the view, each with the index of its birth.
+pub(super) fn swept_after(view: &StateView, after: LogIndex) -> impl Iterator<Item = (GroupId, LogIndex)> {
+    let births = view.registry().groups.iter().map(|(group, state)| (*group, state.birth.index));
+    births.filter(move |(group, birth)| *group != view.group() && *birth > after && view.registry().is_born(*group))
 }
 
 /// Encodes an event for clients. All watchers share the result, so each event is encoded once.
@@ -90,6 +104,7 @@ impl From<Ended> for ReadError {
         match ended {
             Ended::Compacted { oldest, current } => ReadError::Compacted { oldest, current },
             Ended::Stopped => ReadError::Stopping,
+            Ended::Unavailable(group) => ReadError::GroupUnavailable(group),
             Ended::Failed(error) => error.into(),
         }
     }

@@ -28,7 +28,7 @@ const RETRY_MAX: Duration = Duration::from_millis(100);
 const MEMBERS_APPLIED_WAIT: Duration = Duration::from_secs(1);
 
 /// A request to the leader: a [`Write`], which includes its condition and its idempotency key, or a [`ChangeRequest`].
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderRequest<T> {
     pub operation: T,
     /// The principal that sent the request.
@@ -40,7 +40,7 @@ pub struct LeaderRequest<T> {
 }
 
 /// How a node that is not the leader handles a [`LeaderRequest`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnFollower {
     /// Redirects the client to the leader.
     Redirect,
@@ -51,7 +51,8 @@ pub enum OnFollower {
 }
 
 impl<T> LeaderRequest<T> {
-    pub(super) fn map<U>(self, operation: impl FnOnce(T) -> U) -> LeaderRequest<U> {
+    /// The same request with another operation.
+    pub fn map<U>(self, operation: impl FnOnce(T) -> U) -> LeaderRequest<U> {
         let LeaderRequest { operation: of, actor, request_id, on_follower, trace } = self;
         LeaderRequest { operation: operation(of), actor, request_id, on_follower, trace }
     }
@@ -89,8 +90,8 @@ pub(super) enum Done {
     MembersChanged(Changed),
 }
 
-/// The reason why a [`LeaderRequest`] failed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+/// The reason why a [`LeaderRequest`] failed. It is sent between nodes, so the order of variants is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum WriteError {
     /// Not executed. The client should send the request to the leader at `leader_url`.
     #[error("the leader is at {leader_url}")]

@@ -10,12 +10,12 @@ use super::machine::{Committed, Failed, Loaded, Machine};
 use super::open::{self, OpenStore, StoreSet, Unusable};
 use super::pointer::Pointer;
 use super::waiters::Waiters;
-use super::{ApplyError, Stopped, scrub};
-use crate::base::{GroupId, Level, LogId, LogIndex, WallTime};
+use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, Fork, SnapshotMetaParts, Stopped, scrub};
+use crate::base::{GroupId, LogId, LogIndex, WallTime};
 use crate::host::{Host, KeyRange, StoreError, StoreView, Work};
 use crate::keys::meta::Summary;
 use crate::keys::{CurrentRows, StateView, Views, everything};
-use crate::model::{Applied, Command};
+use crate::model::Applied;
 
 /// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
 const INBOX_MAX: usize = 16;
@@ -23,72 +23,6 @@ const INBOX_MAX: usize = 16;
 const RETIRE_PAUSE: Duration = Duration::from_secs(1);
 /// How often to check whether a store that must be reopened is still in use.
 const REOPEN_PAUSE: Duration = Duration::from_millis(20);
-
-/// A committed log entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ApplyEntry {
-    pub id: LogId,
-    pub payload: ApplyPayload,
-}
-
-/// See [`ApplyEntry`].
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ApplyPayload {
-    /// A new leader's first entry.
-    Blank,
-    Command(Arc<Command>),
-    /// A membership, in Raft's own encoding.
-    Membership(Bytes),
-}
-
-/// The state that the actor has published last.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ApplyStatus {
-    /// The last applied log entry.
-    pub applied: Option<LogId>,
-    /// The sum of the hashes of all rows. Nodes with the same `applied` have the same sum.
-    pub state_hash: u128,
-    pub log_time: WallTime,
-    /// The hash of the last audit event.
-    pub audit_head: [u8; 32],
-    pub audit_events: u64,
-    /// Set if the stored rows do not match the state hash, until the node is restarted. This node must not serve
-    /// requests. The text says what to do.
-    pub alarm: Option<String>,
-}
-
-/// The metadata of a snapshot.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SnapshotMetaParts {
-    /// The last log entry in the snapshot.
-    pub last: LogId,
-    /// The log entry of its membership.
-    pub membership_at: LogId,
-    /// The last applied membership, as encoded by Raft. Pass it to [`ApplyHandle::install`].
-    pub membership: Bytes,
-    /// The store that the snapshot is made from.
-    pub store: String,
-    /// Set if the view has failed because its rows do not match its state hash. Pass it to
-    /// [`ApplyHandle::report_damage`].
-    pub damage: Arc<OnceLock<String>>,
-}
-
-/// The limits for the store and for memory.
-#[derive(Clone, Copy, Debug)]
-pub struct ApplySettings {
-    /// The current state is kept in memory if it needs no more than this.
-    pub memory_bytes_max: usize,
-    /// See `storage.reserveBytes`.
-    pub reserve_bytes: u64,
-    /// The newest format level that this node can read.
-    pub newest: Level,
-}
-
-#[cfg(test)]
-impl ApplySettings {
-    pub const OF_TESTS: ApplySettings =
-        ApplySettings { memory_bytes_max: 1 << 20, reserve_bytes: 0, newest: Level::NEWEST };
-}
 
 /// The handle of the Apply actor. Cheap to clone.
 #[derive(Clone)]
@@ -113,7 +47,7 @@ impl ApplyHandle {
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
         let time_waiters = Waiters::new(Some(summary.log_time));
         let (state, store) = (machine.state(), Some(machine.store().clone()));
-        let published = Arc::new(Mutex::new(Published { state, store, membership }));
+        let published = Arc::new(Mutex::new(Published { state, store, membership, listener: None }));
         let handle = ApplyHandle {
             group,
             inbox: sender,
@@ -214,7 +148,7 @@ impl ApplyHandle {
         let (view, membership) = {
             let published = lock(&self.published);
             if published.store.is_none() {
-                return Err(ApplyError::Reopening);
+                return Err(if self.inbox.is_closed() { ApplyError::Stopped } else { ApplyError::Reopening });
             }
             (published.state.clone(), published.membership.clone())
         };
@@ -252,6 +186,26 @@ impl ApplyHandle {
     pub async fn report_damage(&self, store: String, what: String) {
         // If the actor has ended, nobody needs the report.
         let _ = self.inbox.send(Msg::Damaged { store, what }).await;
+    }
+
+    /// Calls `listener` with the current state, and with each later one before readers can see it. It must be quick, and
+    /// must not use this handle.
+    pub fn listen(&self, mut listener: impl FnMut(&Summary) + Send + 'static) {
+        let mut published = lock(&self.published);
+        listener(published.state.summary());
+        published.listener = Some(Box::new(listener));
+    }
+
+    /// Begins to derive the group of a split from this one, and ends an earlier fork. `None` if that is not possible
+    /// now.
+    pub async fn fork(&self, group: GroupId) -> Option<Fork> {
+        self.ask(|reply| Msg::Fork { group, reply }).await.ok()?
+    }
+
+    /// Closes the store and ends the actor. Returns when the store is no longer in use.
+    pub async fn stop(&self) {
+        // An error means that the actor has ended before.
+        let _ = self.ask(|reply| Msg::Stop { reply }).await;
     }
 
     async fn ask<T>(&self, msg: impl FnOnce(oneshot::Sender<T>) -> Msg) -> Result<T, Stopped> {
@@ -307,6 +261,13 @@ enum Msg {
     Scrub {
         reply: oneshot::Sender<bool>,
     },
+    Fork {
+        group: GroupId,
+        reply: oneshot::Sender<Option<Fork>>,
+    },
+    Stop {
+        reply: oneshot::Sender<()>,
+    },
 }
 
 /// State that handles read without a message. Replaced after each commit. The lock is held only for a moment.
@@ -315,7 +276,11 @@ struct Published {
     /// `None` if the store is closed. Then `state` contains only what is in memory.
     store: Option<Arc<OpenStore>>,
     membership: Option<(LogId, Bytes)>,
+    listener: Option<Listener>,
 }
+
+/// See [`ApplyHandle::listen`].
+type Listener = Box<dyn FnMut(&Summary) + Send>;
 
 fn lock(published: &Mutex<Published>) -> MutexGuard<'_, Published> {
     published.lock().expect("nothing panics while it holds this lock")
@@ -365,6 +330,16 @@ impl Actor {
                 Msg::Damaged { store, what } => self.damaged(&store, &what).await,
                 Msg::Loaded { of, rows } => self.loaded(of, rows).await,
                 Msg::Scrub { reply } => drop(reply.send(self.scrub().await)),
+                Msg::Fork { group, reply }
+                    if self.machine.is_some() && self.failed.is_none() && self.alarm.is_none() =>
+                {
+                    drop(reply.send(self.work(move |machine| machine.fork(group)).await));
+                }
+                Msg::Fork { reply, .. } => drop(reply.send(None)),
+                Msg::Stop { reply } => {
+                    self.release_store().await;
+                    return reply.send(()).unwrap_or_default();
+                }
             }
         }
     }
@@ -456,7 +431,8 @@ impl Actor {
         Ok(())
     }
 
-    async fn reopen(&mut self) -> Result<Option<LogId>, ApplyError> {
+    /// Closes the store, and waits until it is no longer in use.
+    async fn release_store(&mut self) {
         // `None` if an earlier attempt has closed the store and could not open it.
         if let Some(machine) = self.machine.take() {
             let store = machine.store().clone();
@@ -469,6 +445,10 @@ impl Actor {
                 self.host.sleep(REOPEN_PAUSE).await;
             }
         }
+    }
+
+    async fn reopen(&mut self) -> Result<Option<LogId>, ApplyError> {
+        self.release_store().await;
         let Loaded { machine, membership } = self.stores.open_current().await?;
         self.failed = None;
         let applied = machine.summary().applied;
@@ -562,6 +542,9 @@ impl Actor {
         let mut published = lock(&self.published);
         if membership.is_some() {
             published.membership = membership;
+        }
+        if let Some(listener) = &mut published.listener {
+            listener(summary);
         }
         let before = std::mem::replace(&mut published.state, state);
         let store_before = published.store.replace(store);

@@ -4,16 +4,17 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use tokio::sync::mpsc;
 
 use super::open::{OpenStore, Unusable};
 use super::overlay::{Finished, Overlay};
 use super::scrub::Pass;
-use super::{ApplyEntry, ApplyPayload, ApplySettings};
+use super::{ApplyEntry, ApplyPayload, ApplySettings, Fork};
 use crate::base::{GroupId, LogId};
 use crate::host::{Batch, Direction, StoreError};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{ApiKeys, CurrentRows, MissedChanges, StateView, everything};
-use crate::model::{Applied, CHAIN_START};
+use crate::model::{Applied, CHAIN_START, Phase};
 
 /// The state of a group as of the last commit.
 pub(super) struct Machine {
@@ -24,6 +25,8 @@ pub(super) struct Machine {
     api_keys: ApiKeys,
     settings: ApplySettings,
     pass: Pass,
+    /// See [`Fork::feed`].
+    feed: Option<(GroupId, mpsc::Sender<Vec<ApplyEntry>>)>,
 }
 
 /// The current rows in memory, which answer most reads. Without them, reads use the store.
@@ -88,7 +91,7 @@ impl Machine {
         let (summary, membership) = (view.summary().clone(), view.membership()?);
         let api_keys = view.api_keys().clone();
         let memory = Memory::Loading(MissedChanges::new(group));
-        let machine = Machine { group, store, summary, memory, api_keys, settings, pass: Pass::new() };
+        let machine = Machine { group, store, summary, memory, api_keys, settings, pass: Pass::new(), feed: None };
         Ok(Loaded { machine: Box::new(machine), membership })
     }
 
@@ -120,8 +123,10 @@ impl Machine {
         }
         let state = self.state();
         let mut overlay = Overlay::new(self.group, &self.store.name, state.raw(), self.summary.clone());
+        overlay.inherited = self.feed.as_ref().map(|_| Vec::new());
         let applied = batch.into_iter().map(|entry| overlay.apply(entry));
         let applied = applied.collect::<Result<_, _>>().map_err(Failed::Read)?;
+        let inherited = overlay.inherited.take().unwrap_or_default();
         let Finished { batch, summary, membership } = overlay.finish(|key, delta| self.pass.row_changed(key, delta));
         drop(state);
         // If the commit fails, this state is not used any more.
@@ -136,7 +141,27 @@ impl Machine {
         self.api_keys = api_keys;
         self.summary = summary;
         self.limit_memory();
+        self.send_inherited(inherited);
         Ok(Committed { applied, membership })
+    }
+
+    /// See [`ApplyHandle::fork`](super::ApplyHandle::fork).
+    pub fn fork(&mut self, group: GroupId) -> Option<Fork> {
+        let state = self.state();
+        let (fork, feed) = Fork::new(group, &state, state.membership().ok()??)?;
+        self.feed = feed.map(|feed| (group, feed));
+        Some(fork)
+    }
+
+    fn send_inherited(&mut self, mut entries: Vec<ApplyEntry>) {
+        let Some((group, feed)) = self.feed.take() else { return };
+        let registry = &self.summary.registry;
+        let is_preparing = registry.phase(group) == Some(&Phase::Preparing);
+        // The batch may also contain a part of the next split.
+        entries.retain(|entry| is_preparing || Some(entry.id) <= registry.birth(group));
+        if feed.try_send(entries).is_ok() && is_preparing {
+            self.feed = Some((group, feed));
+        }
     }
 
     /// Uses the result of [`CurrentRows::load`] for the view right after [`Machine::load`].

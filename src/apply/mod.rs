@@ -13,6 +13,7 @@ mod actor;
 mod checked;
 mod disk_space;
 mod error;
+mod fork;
 mod hash;
 mod install;
 mod machine;
@@ -20,17 +21,22 @@ mod open;
 mod overlay;
 mod pointer;
 mod scrub;
+mod sweep;
 mod trim;
+mod types;
 mod waiters;
 
 #[cfg(test)]
 mod tests;
 
-pub use actor::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings, ApplyStatus, SnapshotMetaParts};
+pub use actor::ApplyHandle;
 pub use disk_space::DiskSpace;
 pub use error::{ApplyError, Stopped};
+pub use fork::{Fork, ForkBase};
 pub use hash::row_hash;
 pub use install::RowSource;
+pub use open::remove_stores;
 #[cfg(test)]
 pub(crate) use overlay::apply_one;
 pub use pointer::current_store;
+pub use types::{ApplyEntry, ApplyPayload, ApplySettings, ApplyStatus, SnapshotMetaParts};

@@ -108,7 +108,7 @@ impl StoreSet {
     /// Opens an empty store with a name that was never used.
     pub async fn open_fresh(&mut self) -> Result<Arc<OpenStore>, ApplyError> {
         self.last_number += 1;
-        let name = format!("{}{}", self.prefix(), self.last_number);
+        let name = format!("{}{}", prefix(self.group), self.last_number);
         Ok(self.open_store(&name).await?)
     }
 
@@ -133,12 +133,8 @@ impl StoreSet {
         Ok(names)
     }
 
-    fn prefix(&self) -> String {
-        format!("state-{}-", self.group)
-    }
-
     fn number(&self, name: &str) -> Option<u64> {
-        name.strip_prefix(&self.prefix())?.parse().ok()
+        name.strip_prefix(&prefix(self.group))?.parse().ok()
     }
 
     async fn open(&self, name: &str) -> Result<Loaded, Unusable> {
@@ -162,6 +158,20 @@ impl StoreSet {
         let (group, settings) = (self.group, self.settings);
         self.host.offload(Work::Apply, move || Machine::load(group, store, settings)).await
     }
+}
+
+/// Removes all stores of a group whose Apply actor has stopped.
+pub async fn remove_stores(host: &Host, group: GroupId) -> Result<(), ApplyError> {
+    Pointer::new(host, group).clear().await?;
+    for name in host.stores.list().await?.iter().filter(|name| name.starts_with(&prefix(group))) {
+        remove(host, name).await;
+    }
+    Ok(())
+}
+
+/// What the names of a group's stores begin with.
+fn prefix(group: GroupId) -> String {
+    format!("state-{group}-")
 }
 
 /// Removes a store that is not in use. After an error, it takes up disk space until the next start.

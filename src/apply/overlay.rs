@@ -1,6 +1,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::sync::Arc;
 
 use bytes::Bytes;
 
@@ -15,7 +16,7 @@ use crate::keys::{
 };
 use crate::model::{
     self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, CursorKey, Effects, IdempotencyKey, Key, KeyState,
-    Namespace, NamespaceRecord, QuotaState, Receipt, ReceiptPlace, Usage, View,
+    Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Registry, Usage, View,
 };
 
 /// The number of rows that are in memory at a time while a usage is counted. A value may have a megabyte.
@@ -34,6 +35,8 @@ pub(super) struct Overlay<'a> {
     membership: Option<(LogId, Bytes)>,
     /// The new row with the format of the store, if it changes.
     format: Option<Bytes>,
+    /// If this is set, it collects the entries of the group that a split prepares.
+    pub(super) inherited: Option<Vec<ApplyEntry>>,
 }
 
 /// A row in the overlay.
@@ -77,7 +80,16 @@ impl<'a> Overlay<'a> {
     pub fn new(group: GroupId, store_name: &'a str, store: &'a dyn StoreView, summary: Summary) -> Overlay<'a> {
         // The first commit of a store adds its format.
         let format = summary.applied.is_none().then(|| meta::format_row(Level::FIRST, ""));
-        Overlay { group, store_name, store, rows: RefCell::default(), summary, membership: None, format }
+        Overlay {
+            group,
+            store_name,
+            store,
+            rows: RefCell::default(),
+            summary,
+            membership: None,
+            format,
+            inherited: None,
+        }
     }
 
     /// Applies the next log entry.
@@ -90,6 +102,14 @@ impl<'a> Overlay<'a> {
             ApplyPayload::Command(command) => model::apply(self, at, command)?,
             ApplyPayload::Blank | ApplyPayload::Membership(_) => model::apply_unchanged(self, at),
         };
+        let preparing = self.summary.registry.split.as_ref().filter(|split| split.phase == Phase::Preparing);
+        if let (Some(inherited), Some(split)) = (&mut self.inherited, preparing) {
+            let payload = match &entry.payload {
+                ApplyPayload::Command(_) => ApplyPayload::Command(Arc::new(effects.inherited(split))),
+                other => other.clone(),
+            };
+            inherited.push(ApplyEntry { id: at, payload });
+        }
         let applied = self.absorb(at, effects)?;
         if let ApplyPayload::Membership(membership) = entry.payload {
             self.membership = Some((at, membership));
@@ -151,6 +171,8 @@ impl<'a> Overlay<'a> {
                 Change::Quota(quota) => self.write(quotas::key(group, &quota.prefix), Some(quotas::encode(&quota)))?,
                 Change::DeleteQuota(prefix) => self.write(quotas::key(group, &prefix), None)?,
                 Change::Trim { floor } => self.trim(floor)?,
+                Change::Registry(registry) => self.summary.registry = registry,
+                Change::Sweep => self.sweep()?,
             }
         }
         for event in &effects.events {
@@ -206,7 +228,10 @@ impl<'a> Overlay<'a> {
             self.write_new(past, old);
         }
         if record.revision() == at {
-            self.write(lists::key(self.group, None), Some(lists::encode(at)))?;
+            // With several groups, the ETag of this list is made from its content.
+            if self.group == GroupId::MAIN {
+                self.write(lists::key(self.group, None), Some(lists::encode(at)))?;
+            }
             let is_tombstone = matches!(record, NamespaceRecord::Deleted { .. });
             let superseded = Superseded { replaced: replaces.map(|replaced| replaced.index), bytes, is_tombstone };
             let key = namespace_changes::key(self.group, at.index, record.path());
@@ -253,6 +278,12 @@ impl<'a> Overlay<'a> {
     /// Removes a row if it exists. Returns its size.
     pub(super) fn remove(&mut self, key: Bytes) -> Result<usize, StoreError> {
         self.replace_row(key, None)
+    }
+
+    /// Removes a row that [`Self::scan`] has returned, without reading it again.
+    pub(super) fn remove_scanned(&mut self, (key, value): Row) -> Result<(), StoreError> {
+        self.rows.get_mut().entry(key.clone()).or_insert(OverlayRow::Read(Some(value)));
+        self.write(key, None)
     }
 
     /// Returns the size that the row had before, in the store or in the batch. It does not depend on how the log is
@@ -403,6 +434,22 @@ impl View for Overlay<'_> {
 
     fn level(&self) -> Level {
         self.summary.level
+    }
+
+    fn group(&self) -> GroupId {
+        self.group
+    }
+
+    fn registry(&self) -> &Registry {
+        &self.summary.registry
+    }
+
+    fn membership(&self) -> Result<Option<(LogId, Bytes)>, StoreError> {
+        if self.membership.is_some() {
+            return Ok(self.membership.clone());
+        }
+        let row = self.store.get(&meta::membership_key(self.group))?;
+        row.map(|row| meta::decode_membership(&row).map_err(|e| e.in_store(self.store_name))).transpose()
     }
 
     fn receipt(&self, principal: &str, key: &IdempotencyKey) -> Result<Option<Receipt>, StoreError> {

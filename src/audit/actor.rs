@@ -1,5 +1,6 @@
 use std::sync::{Arc, Mutex};
 
+use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::verifier::{self, Verification};
@@ -38,7 +39,7 @@ pub struct AuditStatus {
 }
 
 /// An event with its values, if they are still kept.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
     pub event: AuditEvent,
     pub old_value: Option<String>,
@@ -46,7 +47,7 @@ pub struct AuditRecord {
 }
 
 /// A page of the audit log, newest events first.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditPage {
     pub records: Vec<AuditRecord>,
     /// If there may be older events, they are before this one, which is not necessarily in the page.
@@ -182,7 +183,7 @@ fn page(
 
 impl AuditRecord {
     /// The maximum length of the record as JSON.
-    fn bytes(&self) -> usize {
+    pub fn bytes(&self) -> usize {
         let value = |value: &Option<String>| value.as_deref().map_or(0, json_bytes);
         let key = self.event.key.as_ref().map_or(0, |key| key.as_str().len());
         let namespace = self.event.namespace.as_ref().map_or(0, |namespace| namespace.as_str().len());
@@ -193,7 +194,7 @@ impl AuditRecord {
 }
 
 /// Adds the values to an event of an entry or of an API key, if they are still kept.
-fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, StoreError> {
+pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, StoreError> {
     let (Some(key), Some(namespace)) = (&event.key, &event.namespace) else {
         return Ok(with_api_key(view, event));
     };

@@ -6,11 +6,13 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
+
 use crate::base::LogIndex;
-use crate::model::{AuditEvent, CHAIN_START, ChainHash, EventId};
+use crate::model::{Action, AuditEvent, CHAIN_START, ChainHash, EventId};
 
 /// The verified part of a chain.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verified {
     /// The hash of the last verified event.
     pub head: ChainHash,
@@ -56,7 +58,9 @@ pub fn verify<'a>(from: Verified, events: impl IntoIterator<Item = &'a AuditEven
         if !follows(verified.last, event.id) {
             return broken("its id does not follow that of the previous event");
         }
-        if event.previous_hash != verified.head {
+        // The chain of a new group begins with a copy of an event of group 0.
+        let is_anchor = verified.last.is_none() && event.action == Action::GroupSplit;
+        if event.previous_hash != verified.head && !is_anchor {
             return broken("its previous hash is not that of the previous event: events are missing, added or altered");
         }
         if event.chained_hash() != event.hash {

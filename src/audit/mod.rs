@@ -8,5 +8,5 @@ mod verifier;
 #[cfg(test)]
 mod tests;
 
-pub use actor::{AuditError, AuditHandle, AuditPage, AuditRecord, AuditStatus};
+pub use actor::{AuditError, AuditHandle, AuditPage, AuditRecord, AuditStatus, with_values};
 pub use verifier::{Break, Verification};

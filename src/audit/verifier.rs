@@ -1,6 +1,8 @@
 use std::sync::{Mutex, Weak};
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::actor::AuditStatus;
 use super::chain::{Broken, Verified, verify};
 use crate::base::{GroupId, LogId};
@@ -71,7 +73,7 @@ enum Failed {
 }
 
 /// The result of a verification that a client requested.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verification {
     /// The last log entry in the verified state.
     pub applied: Option<LogId>,
@@ -83,7 +85,7 @@ pub struct Verification {
 }
 
 /// Where and why a chain is broken.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Break {
     /// The first event that does not follow the previous ones, if there is one.
     pub event: Option<EventId>,

@@ -14,13 +14,24 @@ impl From<u64> for NodeId {
     }
 }
 
-/// A Raft group. The first release has only [`GroupId::MAIN`], but frames, keys and handles already contain the group.
+/// A Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct GroupId(pub u32);
 
+/// Each group has 2^40 terms of its own, so a version token identifies its group.
+const TERM_BITS: u32 = 40;
+
 impl GroupId {
+    /// Group 0 has the registry of all groups, and the namespaces that no other group has.
     pub const MAIN: GroupId = GroupId(0);
+    /// The terms of higher groups would be too large for numbers in JavaScript.
+    pub const MAX: GroupId = GroupId((1 << (53 - TERM_BITS)) - 1);
+
+    /// The start of the group's range of terms. All its leaders have higher terms.
+    pub fn base_term(self) -> Term {
+        Term(u64::from(self.0) << TERM_BITS)
+    }
 }
 
 /// A Raft term (Raft, Ongaro and Ousterhout 2014, section 5.1).
@@ -55,6 +66,11 @@ pub type Revision = LogId;
 impl LogId {
     pub const fn new(term: u64, index: u64) -> LogId {
         LogId { term: Term(term), index: LogIndex(index) }
+    }
+
+    /// The group whose leader proposed the entry.
+    pub fn group(self) -> GroupId {
+        GroupId((self.term.0 >> TERM_BITS) as u32)
     }
 }
 

@@ -21,6 +21,8 @@ impl Level {
     pub const API_KEYS: Level = Level(2);
     /// Namespaces can have quotas.
     pub const QUOTAS: Level = Level(2);
+    /// Namespaces can be in several Raft groups.
+    pub const GROUPS: Level = Level(2);
     /// The highest level that this version supports.
     pub const NEWEST: Level = Level::LABELS;
 

@@ -26,6 +26,10 @@ pub const TXN_OPS_MAX: usize = 512;
 pub const DESCRIPTION_BYTES_MAX: usize = 4 << 10;
 /// The maximum length of a namespace's owner, in UTF-8 bytes.
 pub const OWNER_BYTES_MAX: usize = 256;
+/// The maximum number of Raft groups, with group 0.
+pub const GROUPS_MAX: usize = 64;
+/// The maximum number of routes by prefix.
+pub const ROUTED_PREFIXES_MAX: usize = 256;
 /// The maximum length of a frame between nodes. Appends and snapshot chunks are split to stay well below it.
 pub const FRAME_BYTES_MAX: usize = 16 << 20;
 /// The maximum length of a frame during the handshake. An unknown peer cannot make a node allocate more than this.

@@ -5,6 +5,7 @@ mod json;
 mod level;
 pub mod limits;
 mod packed;
+mod session;
 mod sha256;
 mod text;
 mod time;
@@ -15,8 +16,9 @@ pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revi
 pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;
 pub use packed::{PackedRows, RowRef};
+pub use session::{SessionToken, VersionVector};
 pub use sha256::sha256;
 pub use text::{NotText, text};
-pub use time::{Monotonic, SteadyTime, WallTime};
+pub use time::{HeardTime, Monotonic, SteadyTime, WallTime};
 pub use trace::TraceContext;
 pub use versioned::encode_versioned;

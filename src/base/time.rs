@@ -1,4 +1,6 @@
 use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -86,6 +88,24 @@ impl SteadyTime {
     /// The time `by` after this one.
     pub fn after(self, by: Duration) -> SteadyTime {
         SteadyTime(self.0.saturating_add(by.as_millis() as u64))
+    }
+}
+
+/// The highest log time that a node has heard of, from any group: its hybrid logical clock (Kulkarni and others, 2014).
+/// Zero while the cluster has one group. Clones share the value.
+#[derive(Clone, Debug, Default)]
+pub struct HeardTime(Arc<AtomicU64>);
+
+impl HeardTime {
+    pub fn get(&self) -> WallTime {
+        WallTime(self.0.load(Ordering::Acquire))
+    }
+
+    /// Has no effect if the time is not later.
+    pub fn raise(&self, to: WallTime) {
+        if to > self.get() {
+            self.0.fetch_max(to.0, Ordering::AcqRel);
+        }
     }
 }
 

@@ -121,12 +121,12 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
             let new = AddMemberRequest { id, peer, url, promote: !learner };
             let done =
                 if learner { format!("added node {id} as a learner") } else { format!("added node {id} as a voter") };
-            change_members(&connection, id, &done, async |client| Ok(client.add_member(&new, force).await?))
+            change_members(&connection, id, None, &done, async |client| Ok(client.add_member(&new, force).await?))
         }
         Command::Replace { old, yes, new: NewNode { id, peer, url }, change: Change { force, connection } } => {
             let new = ReplaceMemberRequest { id, peer, url };
             let done = format!("replaced node {old} with node {id}. Node {old} can be stopped");
-            change_members(&connection, id, &done, async |client| {
+            change_members(&connection, id, Some(old), &done, async |client| {
                 let removal = Removal::look_up(client, old).await?;
                 removal.confirm("replace", yes)?;
                 let changed = client.replace_member(old, &new, force).await?;
@@ -136,7 +136,9 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
         }
         Command::Promote { node, change: Change { force, connection } } => {
             let done = format!("promoted node {node} to voter");
-            change_members(&connection, node, &done, async |client| Ok(client.promote_member(node, force).await?))
+            change_members(&connection, node, None, &done, async |client| {
+                Ok(client.promote_member(node, force).await?)
+            })
         }
         Command::Remove { node, yes, change: Change { force, connection } } => {
             let format = connection.format()?;
@@ -200,6 +202,7 @@ impl Removal {
 fn change_members(
     connection: &ConnectionOptions,
     node: u64,
+    replaced: Option<u64>,
     done: &str,
     request: impl AsyncFnOnce(&Client) -> Result<MemberChanged, Failure>,
 ) -> Result<(), Failure> {
@@ -215,7 +218,9 @@ fn change_members(
             let Some(member) = members.items.iter().find(|member| member.id == node) else {
                 return Err(Failure::refused(format!("node {node} was removed in the meantime")));
             };
-            changed.pending = !member.voter || members.changing;
+            // The successor of a learner stays a learner.
+            let is_done = replaced.map_or(member.voter, |old| members.items.iter().all(|member| member.id != old));
+            changed.pending = !is_done || members.changing;
         }
         Ok(changed)
     })?;

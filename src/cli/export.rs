@@ -88,6 +88,10 @@ pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
                 at = at.or(page.revision);
             }
         }
+        if at.is_none() && names.len() > 1 {
+            // With several Raft groups, this list has a revision of each, from the same moment.
+            at = client.namespaces("").with_page_size(1).next_page().await?.and_then(|page| page.revision);
+        }
         let mut missing = Vec::new();
         for name in names {
             let mut pages = client.list_at(&name, "", at.as_deref().unwrap_or_default())?;

@@ -7,7 +7,7 @@ use super::Failure;
 use super::connection::Format;
 use super::offline::{self, damage_line, put_line};
 use super::output::count;
-use crate::base::{GroupId, LogId};
+use crate::base::LogId;
 use crate::inspect::{self, Damage, DirectoryReport, LogReport, Report, SegmentReport, StateReport, StoreFiles};
 use crate::real::{self, OpenError, StoreDamage};
 
@@ -67,7 +67,7 @@ fn check_directory(path: &Path) -> Result<Report, Failure> {
             bytes: checked.bytes,
         }
     };
-    let report = offline::block_on(inspect::directory::<real::Runtime>(&*files, GroupId::MAIN, open_store))?;
+    let report = offline::block_on(inspect::directory::<real::Runtime>(&*files, open_store))?;
     let empty = report.directory.as_ref().is_some_and(|dir| {
         dir.identity.is_none()
             && dir.snapshots.is_empty()
@@ -91,6 +91,10 @@ fn text_of(report: &Report) -> String {
         put_line(&mut text, "bytes", &snapshot.bytes.to_string());
         put_line(&mut text, "sha256", &snapshot.sha256);
         put_state(&mut text, &snapshot.state);
+        for (group, state) in &snapshot.groups {
+            let _ = writeln!(text, "\ngroup {group}");
+            put_state(&mut text, state);
+        }
     }
     if let Some(segment) = &report.segment {
         put_segment(&mut text, segment);
@@ -116,6 +120,14 @@ fn put_directory(text: &mut String, dir: &DirectoryReport) {
         }
         None => put_line(text, "node", "none"),
     }
+    put_replica(text, dir);
+    for (group, replica) in &dir.groups {
+        let _ = writeln!(text, "\ngroup {group}");
+        put_replica(text, replica);
+    }
+}
+
+fn put_replica(text: &mut String, dir: &DirectoryReport) {
     if let Some(log) = &dir.log {
         put_log(text, log);
     }

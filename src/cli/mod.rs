@@ -38,6 +38,7 @@ mod connection;
 mod dev;
 mod entries;
 mod export;
+mod group;
 mod history;
 mod import;
 mod input;
@@ -140,6 +141,8 @@ enum Command {
     Status(status::Arguments),
     /// Add, promote, remove and replace nodes; transfer the leadership.
     Cluster(cluster::Arguments),
+    /// Split namespaces into Raft groups, and move those between nodes.
+    Group(group::Arguments),
     /// Save the addresses and the API key of a cluster.
     Login(profile::Login),
     /// Remove a saved cluster.
@@ -192,6 +195,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Namespaces(arguments) => namespaces::run(&arguments),
         Command::Quota(arguments) => quota::run(&arguments),
+        Command::Group(arguments) => group::run(&arguments),
         Command::Status(arguments) => status::run(&arguments),
         Command::Cluster(arguments) => cluster::run(arguments),
         Command::Login(arguments) => profile::login(&arguments),

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use super::Failure;
 use super::connection::Format;
-pub(super) use super::output::print;
-use crate::base::GroupId;
 use crate::inspect::{self, Damage, Report, SnapshotReport};
 use crate::real;
+
+pub(super) use super::output::print;
 
 /// Runs file operations on this thread.
 pub(super) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
@@ -30,7 +30,7 @@ pub(super) fn check_file(path: &Path) -> Result<Report, Failure> {
         _ => Path::new("."),
     };
     let files = real::read_only_folder(folder);
-    block_on(inspect::file::<real::Runtime>(&*files, GroupId::MAIN, name))
+    block_on(inspect::file::<real::Runtime>(&*files, name))
 }
 
 /// Prints the summary of a backup.
@@ -41,8 +41,16 @@ pub(super) fn print_backup(backup: &SnapshotReport, output: Format, next_steps: 
             let mut text = String::new();
             put_line(&mut text, "backup", &backup.file);
             put_line(&mut text, "revision", &backup.last.to_string());
-            put_line(&mut text, "entries", &backup.state.entries.to_string());
-            put_line(&mut text, "audit events", &backup.state.audit_events.to_string());
+            let others = || backup.groups.values();
+            if !backup.groups.is_empty() {
+                put_line(&mut text, "groups", &(backup.groups.len() + 1).to_string());
+            }
+            let entries = backup.state.entries + others().map(|state| state.entries).sum::<u64>();
+            // The first event of each other group is a copy.
+            let events =
+                backup.state.audit_events + others().map(|state| state.audit_events.saturating_sub(1)).sum::<u64>();
+            put_line(&mut text, "entries", &entries.to_string());
+            put_line(&mut text, "audit events", &events.to_string());
             put_line(&mut text, "bytes", &backup.bytes.to_string());
             put_line(&mut text, "sha256", &backup.sha256);
             text.push_str(next_steps);

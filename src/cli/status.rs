@@ -39,7 +39,10 @@ fn describe(cluster: &Cluster, screen: Screen) -> String {
     if let Some(upgrade) = cluster.formats.as_ref().and_then(upgrade) {
         text += &format!("{upgrade}\n");
     }
-    if let Some(warning) = unencrypted(&cluster.nodes) {
+    if !cluster.groups.is_empty() {
+        text += &format!("the table shows group 0 of {} groups: see `confman group list`\n", cluster.groups.len());
+    }
+    for warning in unencrypted(&cluster.nodes).into_iter().chain(super::group::warnings(&cluster.groups)) {
         text += &screen.paint(&warning, Tone::Bad);
         text.push('\n');
     }

@@ -8,9 +8,9 @@ use http::{Method, Request, Response};
 use rand::RngExt;
 
 use super::settings::{Consistency, Credentials};
-use super::verdict::{Kind, Verdict, is_unusable_redirect, judge, unknown_version};
+use super::verdict::{Kind, Verdict, is_unusable_redirect, judge, refuses_session, unknown_version};
 use super::{Client, Error, Session};
-use crate::base::{Monotonic, RequestId};
+use crate::base::{Monotonic, RequestId, SessionToken, WallTime};
 use crate::host::{Connection, SendError, until};
 
 const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
@@ -18,6 +18,7 @@ const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const X_CONFMAN_VERSION: HeaderName = HeaderName::from_static("x-confman-version");
 const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-confman-min-version");
 const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
+const X_CONFMAN_SESSION: HeaderName = HeaderName::from_static("x-confman-session");
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Maximum number of redirects per attempt. Working nodes never send more than two in a row.
@@ -334,8 +335,14 @@ impl Client {
             value.set_sensitive(true);
             request = request.header(name, value);
         }
+        let seen = self.session(|session| session.seen.clone());
+        // Only a cluster with several groups sends a time.
+        let has_time = seen.time != WallTime(0);
+        if has_time && (call.kind.is_write() || config.consistency != Consistency::Eventual) {
+            request = request.header(X_CONFMAN_SESSION, seen.to_string());
+        }
         if !call.kind.is_write() && config.consistency != Consistency::Eventual {
-            if let Some(version) = self.session(|session| session.version) {
+            if let Some(version) = Some(seen.versions).filter(|versions| !versions.is_empty() && !has_time) {
                 request = request.header(X_CONFMAN_MIN_VERSION, version.to_string());
             }
             if config.consistency == Consistency::Linearizable {
@@ -355,12 +362,17 @@ impl Client {
     /// Remembers the newest version of the session. If that version no longer exists after a restore, starts a new
     /// session.
     fn learn_version(&self, response: &Response<Bytes>) {
-        let version = response.headers().get(X_CONFMAN_VERSION).and_then(|version| version.to_str().ok()?.parse().ok());
+        let header = response.headers().get(X_CONFMAN_SESSION).or(response.headers().get(X_CONFMAN_VERSION));
+        let told: SessionToken = header.and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default();
         let unknown = unknown_version(response);
         self.session(|session| {
             // The request may have asked for another version than that of the session, like a past revision.
-            let is_lost = unknown.is_some() && unknown == session.version;
-            session.version = if is_lost { None } else { session.version.max(version) };
+            let is_lost = session.seen.versions.iter().any(|version| Some(version) == unknown);
+            if is_lost || refuses_session(response) {
+                session.seen = SessionToken::default();
+            } else {
+                session.seen.merge(&told);
+            }
         });
     }
 

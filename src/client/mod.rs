@@ -47,7 +47,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
-//! | `operations.rs`, `members.rs`, `api_keys.rs`, `quotas.rs` | the operations |
+//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `exchange.rs` | executes one operation: nodes, rounds, deadlines |
@@ -60,6 +60,7 @@
 mod api_keys;
 mod error;
 mod exchange;
+mod groups;
 mod members;
 mod operations;
 mod pages;
@@ -74,15 +75,15 @@ mod watch;
 
 use std::sync::{Arc, Mutex};
 
+use self::pool::Pool;
+use crate::base::{RequestId, SessionToken, WallTime};
+use crate::host::{ClientHost, Rng};
+
 pub use error::{Error, Refusal};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
 pub use watch::Watch;
-
-use self::pool::Pool;
-use crate::base::{LogId, RequestId};
-use crate::host::{ClientHost, Rng};
 
 /// A client for one cluster. Cheap to clone: clones share their connections and their session.
 #[derive(Clone)]
@@ -109,8 +110,8 @@ struct Session {
     preferred: usize,
     /// The leader, according to the last redirect. Writes go there first.
     leader: Option<String>,
-    /// The newest version in a response. The next read of the session must not be older.
-    version: Option<LogId>,
+    /// The newest version of each Raft group in a response. The next read of the session must not be older.
+    seen: SessionToken,
 }
 
 impl Client {
@@ -122,16 +123,18 @@ impl Client {
     }
 
     /// The newest version that this client or its clones have seen. Pass it to [`Client::seen`] of another client to
-    /// continue the session there.
+    /// continue the session there. With several Raft groups, it is the value of an `X-Confman-Session` header.
     pub fn version(&self) -> Option<String> {
-        self.session(|session| session.version).map(|version| version.to_string())
+        let seen = self.session(|session| session.seen.clone());
+        (!seen.versions.is_empty())
+            .then(|| if seen.time == WallTime(0) { seen.versions.to_string() } else { seen.to_string() })
     }
 
     /// Makes later reads of this session show at least this version. A version comes from [`Client::version`], a
     /// `revision`, or an `X-Confman-Version` header. Any other text is [`Error::Invalid`].
     pub fn seen(&self, version: &str) -> Result<(), Error> {
         let version = version.parse().map_err(|_| Error::Invalid(format!("invalid version {version:?}")))?;
-        self.session(|session| session.version = session.version.max(Some(version)));
+        self.session(|session| session.seen.merge(&version));
         Ok(())
     }
 

@@ -62,8 +62,13 @@ pub(super) fn judge(kind: Kind, in_doubt: bool, base: &str, outcome: &Result<Res
 
 /// Whether the write was refused when it was applied. The state machine has checked for earlier attempts before that.
 fn depends_on_state(error: &Error) -> bool {
-    let state_dependent =
-        [Slug::PreconditionFailed, Slug::NamespaceNotEmpty, Slug::IdempotencyMismatch, Slug::QuotaExceeded];
+    let state_dependent = [
+        Slug::PreconditionFailed,
+        Slug::NamespaceNotEmpty,
+        Slug::IdempotencyMismatch,
+        Slug::QuotaExceeded,
+        Slug::DifferentGroups,
+    ];
     error.slug().is_some_and(|slug| state_dependent.contains(&slug))
 }
 
@@ -174,4 +179,10 @@ fn scheme(base: &str) -> &str {
 fn retry_after(response: &Response<Bytes>) -> Option<Duration> {
     let seconds: u64 = response.headers().get(header::RETRY_AFTER)?.to_str().ok()?.trim().parse().ok()?;
     Some(Duration::from_secs(seconds))
+}
+
+/// Whether a node has refused the time of the session, which therefore is of another cluster.
+pub(super) fn refuses_session(response: &Response<Bytes>) -> bool {
+    response.status() == 400
+        && serde_json::from_slice(response.body()).is_ok_and(|problem: Problem| problem.members.contains_key("session"))
 }

@@ -6,7 +6,7 @@ use futures_util::{Stream, stream};
 use super::exchange::Call;
 use super::operations::parse;
 use super::{Client, Error, path};
-use crate::base::LogId;
+use crate::base::{LogId, VersionVector};
 use crate::wire::{WatchMessage, WatchPage};
 
 /// How long a node may hold a request if nothing changes. After such an empty response the next node is asked.
@@ -55,7 +55,8 @@ impl Watch {
     pub async fn next(&mut self) -> Result<WatchMessage, Error> {
         loop {
             if let Some(message) = self.ready.pop_front() {
-                self.position.clone_from(if self.ready.is_empty() { &self.next } else { &message.revision });
+                self.position =
+                    if self.ready.is_empty() { self.next.clone() } else { advanced(&self.position, &message.revision) };
                 return Ok(message);
             }
             self.poll(LONG_POLL).await?;
@@ -65,7 +66,8 @@ impl Watch {
         }
     }
 
-    /// The revision up to which all changes were returned. Another watch can continue `from` there.
+    /// The revision up to which all changes were returned. Another watch can continue `from` there. In a watch
+    /// over several Raft groups, it has a revision of each, joined by commas.
     pub fn position(&self) -> &str {
         &self.position
     }
@@ -92,11 +94,7 @@ impl Watch {
                 None => ready.push_back(WatchMessage { revision: event.revision.clone(), events: vec![event] }),
             }
         }
-        let revisions = [&self.next].into_iter().chain(ready.iter().map(|message| &message.revision));
-        let is_in_order =
-            revisions.clone().zip(revisions.clone().skip(1)).all(|(earlier, later)| is_after(later, earlier));
-        // If `next` were before the last change, that change would be returned twice.
-        if !is_in_order || revisions.last().is_some_and(|last| is_after(last, &next)) {
+        if !is_in_order(&self.next, &ready, &next) {
             let what = format!("the changes after {} are out of order", self.next);
             return Err(Error::Unexpected { what, may_have_happened: false });
         }
@@ -108,8 +106,25 @@ impl Watch {
     }
 }
 
-/// Whether a revision is after another one. Every revision is after an empty one.
-fn is_after(revision: &str, other: &str) -> bool {
-    let id = |text: &str| text.parse::<LogId>().ok();
-    id(revision).is_some_and(|revision| Some(revision) > id(other))
+/// The position after a revision. A watch over several Raft groups has a revision of each as its position.
+fn advanced(position: &str, revision: &str) -> String {
+    let Some(mut several) = position.parse::<VersionVector>().ok().filter(|position| position.len() > 1) else {
+        return revision.to_owned();
+    };
+    several.extend(revision.parse::<LogId>());
+    several.to_string()
+}
+
+/// Whether the revisions of each group increase from one position to the next.
+fn is_in_order(from: &str, messages: &VecDeque<WatchMessage>, next: &str) -> bool {
+    let Ok(next) = next.parse::<VersionVector>() else { return from.is_empty() && messages.is_empty() };
+    let mut reached: VersionVector = from.parse().unwrap_or_default();
+    for message in messages {
+        match message.revision.parse::<LogId>() {
+            Ok(revision) if Some(revision) > reached.get(revision.group()) => reached.extend([revision]),
+            _ => return false,
+        }
+    }
+    // If `next` were before the last change, that change would be returned twice.
+    next.iter().all(|next| Some(next) >= reached.get(next.group()))
 }

@@ -6,7 +6,7 @@ use crate::base::limits::COMPUTE_HERE_BYTES;
 /// Kinds of work. Each has its own threads, so that none waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Work {
-    /// Applying log entries to the store. One job at a time.
+    /// Applying log entries to the store. One job at a time for each store.
     Apply,
     /// Reading the store, for clients and for the node itself.
     Read,

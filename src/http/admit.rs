@@ -8,19 +8,18 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, header};
 use axum::response::{IntoResponse, Response};
 
-use super::HttpState;
-use super::accept;
 use super::answer::{Context, Matched};
 use super::auth::{self, Caller, Proof};
-use super::body;
 use super::consistency::{self, Consistency};
 use super::endpoint::{Access, Effect, Endpoint, Parameter, in_path};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::query::Query;
-use super::tickets;
+use super::relay::Relayed;
 use super::write::IDEMPOTENCY_KEY;
-use crate::base::NodeId;
+use super::{HttpState, accept, body, read, session, tickets};
+use crate::api::Wanted;
+use crate::base::{GroupId, NodeId, SessionToken};
 use crate::host::AnyVisitor;
 use crate::model::{InvalidName, Key, Namespace, Role};
 
@@ -28,8 +27,10 @@ use crate::model::{InvalidName, Key, Namespace, Role};
 pub struct Call {
     pub(super) context: Arc<Context>,
     pub(super) method: Method,
-    pub(super) headers: HeaderMap,
-    pub(super) query: Query,
+    pub(super) headers: Arc<HeaderMap>,
+    pub(super) query: Arc<Query>,
+    /// How new a read must be.
+    pub(super) wanted: Wanted,
     /// The media type that the client prefers among those of the endpoint. Empty for open endpoints and for responses
     /// without a body.
     pub(super) media_type: &'static str,
@@ -39,7 +40,7 @@ pub struct Call {
     /// The connection of the client, if there is one.
     pub(super) visitor: Option<AnyVisitor>,
     /// Path parameters by name, decoded.
-    params: RawPathParams,
+    params: Arc<RawPathParams>,
 }
 
 /// Path parameters that any endpoint may have. Endpoints declare other path parameters themselves.
@@ -51,6 +52,22 @@ pub(super) const IN_PATH: &[Parameter] = &[
 ];
 
 impl Call {
+    /// A copy without the body.
+    pub(super) fn again(&self) -> Call {
+        Call {
+            context: self.context.clone(),
+            method: self.method.clone(),
+            headers: self.headers.clone(),
+            query: self.query.clone(),
+            wanted: self.wanted.clone(),
+            media_type: self.media_type,
+            body: Body::empty(),
+            caller: self.caller.clone(),
+            visitor: self.visitor.clone(),
+            params: self.params.clone(),
+        }
+    }
+
     pub(super) fn namespace(&self) -> Result<Namespace, Problem> {
         Namespace::parse(self.param("namespace")).map_err(|error| Problem::invalid(error.to_string()))
     }
@@ -103,8 +120,11 @@ async fn pass(
     let takes_ticket = endpoint.access == Access::ReaderOrTicket;
     let ticket = if takes_ticket { tickets::given(&parts.headers, parts.uri.query()) } else { None };
     let is_opened = endpoint.access == Access::ReaderUnlessOpened && state.metrics_open();
+    let relayed: Option<Relayed> = parts.extensions.remove();
     let mut caller = match endpoint.access {
         Access::Open => None,
+        // The other node has checked the key.
+        _ if relayed.is_some() && read::is_routed(endpoint) => None,
         _ if ticket.is_some() || is_opened => None,
         access => {
             let caller = match certified(&state, &parts) {
@@ -128,13 +148,13 @@ async fn pass(
     // Validated even if the endpoint does not use it: malformed input is never ignored.
     query.hop()?;
     let is_read = endpoint.effect == Effect::Read;
-    let mut asked = Consistency::default();
+    let (mut asked, mut session) = (Consistency::default(), SessionToken::default());
+    let query = Arc::new(query);
     if endpoint.effect != Effect::None {
         refuse_what_has_no_meaning(endpoint, &parts.headers)?;
-        asked = consistency::asked(&parts.headers, &query, is_read)?;
-        for needs in endpoint.parameters.iter().filter_map(|parameter| parameter.needs) {
-            needs(&parts.headers, &query, &mut asked.freshness)?;
-        }
+        session = session::given(&parts.headers)?;
+        asked = consistency::asked(&parts.headers, &query, &session, is_read)?;
+        read::freshness(endpoint, &parts.headers, &query, &asked.wanted, GroupId::MAIN)?;
     }
     let body = if endpoint.method == "DELETE" {
         // The body of a DELETE has no defined meaning (RFC 9110, section 9.3.5). It is refused instead of ignored,
@@ -148,14 +168,18 @@ async fn pass(
     if let Some(ticket) = ticket {
         caller = Some(tickets::take(&state, ticket).await?);
     }
-    if is_read {
-        consistency::reach(&state, &asked, &query, &context).await?;
-    }
     let visitor = parts.extensions.remove();
-    let (method, headers) = (parts.method, parts.headers);
+    let (method, headers) = (parts.method, Arc::new(parts.headers));
+    let (Consistency { wanted, redirect }, params) = (asked, Arc::new(params));
     let can_end = caller.clone().filter(|caller| is_read && !matches!(caller.proof, Proof::KeyInFile { .. }));
-    let call = Call { context, method, headers, query, media_type, body, caller, visitor, params };
-    let outcome = (endpoint.handler)(state.clone(), call).await;
+    let call = Call { context, method, headers, query, wanted, media_type, body, caller, visitor, params };
+    let outcome = match relayed {
+        Some(Relayed(replica)) => return read::on_replica(endpoint, state.on_replica(replica), call, redirect).await,
+        None if is_read => read::serve(endpoint, &state, call, redirect).await,
+        None => (endpoint.handler)(state.clone(), call).await,
+    };
+    let outcome =
+        if state.groups().splits() == 0 { outcome } else { Ok(session::add(&state, session, outcome.into_response())) };
     // The handler may have read a state in which the key is already revoked. The grants of a key never change, so if
     // the key is still valid now, they covered the state that was read.
     if let Some(caller) = can_end {

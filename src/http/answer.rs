@@ -179,7 +179,7 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
 }
 
 /// Changes the path to its canonical form, which is the one that the router matches.
-fn make_canonical(uri: &mut Uri) -> Result<(), &'static str> {
+pub(super) fn make_canonical(uri: &mut Uri) -> Result<(), &'static str> {
     let Cow::Owned(canonical) = path::canonical(uri.path())? else { return Ok(()) };
     let path_and_query = match uri.query() {
         Some(query) => format!("{canonical}?{query}"),

@@ -3,16 +3,16 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, answer, json, reads};
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
-use super::shape;
-use crate::api::ReadAnswer;
+use super::{HttpState, session, shape};
+use crate::api::{ReadAnswer, Verification};
+use crate::base::{GroupId, VersionVector};
 use crate::host::Work;
 use crate::model::{Namespace, Role};
-use crate::wire::{AuditBreak, AuditList, AuditVerification, Slug};
+use crate::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -22,6 +22,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<AuditList>()])],
         problems: &[Slug::InvalidCursor],
+        spans_groups: true,
         ..reads("/api/v1/audit", Access::Somewhere(Role::Admin), |s, c| Box::pin(all(s, c)))
     },
     Endpoint {
@@ -42,6 +43,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<AuditList>()])],
         problems: &[Slug::InvalidCursor],
+        spans_groups: true,
         ..reads("/api/v1/audit/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(of_namespace(s, c)))
     },
 ];
@@ -57,13 +59,29 @@ pub(super) async fn of_namespace(state: HttpState, call: Call) -> Result<Respons
 
 /// Verifies the whole audit chain in this node's store. A broken chain is a successful response, not an error.
 pub(super) async fn verify(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let found = state.api().verify_audit().await?;
+    let mut found = state.api().verify_audit().await?;
+    let mut groups = Vec::new();
+    for (group, Verification { verified, broken, .. }) in state.groups().verify_audits(&call.wanted).await? {
+        // Group 0 has counted the anchor.
+        let events = verified.events.saturating_sub(1);
+        groups.push(GroupChain {
+            group: group.0,
+            valid: broken.is_none(),
+            events,
+            last_hash: hex::encode(verified.head),
+        });
+        found.verified.events += events;
+        if let Some(mut broken) = broken {
+            broken.what.insert_str(0, &format!("in group {group}, "));
+            found.broken.get_or_insert(broken);
+        }
+    }
     if let Some(broken) = &found.broken {
         let (request_id, events) = (call.context.request_id.as_str(), found.verified.events);
         let event = broken.event.map(|id| id.to_string());
         tracing::error!(request_id, event, events, reason = broken.what, "the audit chain is broken");
     }
-    let body = AuditVerification {
+    let body = AuditVerification { groups,
         valid: found.broken.is_none(),
         events: found.verified.events,
         first_id: found.first.map(|id| id.to_string()),
@@ -85,15 +103,23 @@ pub(super) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
     let (page, grants) = (call.query.page()?, call.caller().grants.clone());
-    let (answer, limit) = (state.api().audit(namespace, grants, page).await?, page.limit);
-    let ReadAnswer { applied, value } = answer;
+    let (revisions, value, until) = if state.groups().splits() == 0 {
+        let ReadAnswer { applied, value } = state.api().audit(namespace, grants, page).await?;
+        (VersionVector::from_iter(applied), value, None)
+    } else {
+        let (revisions, value, until) = state.groups().audit(namespace, grants, page, &call.wanted).await?;
+        (revisions, value, Some(until))
+    };
+    let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
+    let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.
     let list = state.host().offload(Work::Compute, move || {
         shape::to_json(&AuditList {
             items: value.records.into_iter().map(shape::audit_event).collect(),
-            revision: applied.map(|applied| applied.to_string()),
+            revision,
+            complete_until: until.map(|until| until.to_string()),
             pagination: shape::pagination(limit, value.next_cursor),
         })
     });
-    Ok(shape::json_bytes(StatusCode::OK, applied, list.await))
+    Ok(session::showing(shape::json_bytes(StatusCode::OK, applied, list.await), revisions))
 }

@@ -42,7 +42,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let backup = state.api().backup().await.map_err(|error| match error {
+    let backup = state.api().backup(&call.wanted).await.map_err(|error| match error {
         ReadError::Overloaded => Problem::new(
             Slug::Overloaded,
             "this node is already writing the maximum number of backups: try again later, or use another node",

@@ -3,12 +3,11 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, administers, answer, json, local};
 use super::problem::Problem;
-use super::shape;
 use super::write::write;
+use super::{HttpState, groups, shape};
 use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Upgrade, Waits};
 use crate::base::{GroupId, LogId, NodeId};
 use crate::config::Unencrypted;
@@ -38,7 +37,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     },
 ];
 
-pub(super) async fn get(state: HttpState, _: Call) -> Result<Response, Problem> {
+pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let view = state.api().cluster().await;
     let identity = state.api().identity();
     let body = wire::Cluster {
@@ -46,6 +45,9 @@ pub(super) async fn get(state: HttpState, _: Call) -> Result<Response, Problem> 
         node: identity.node.0,
         nodes: view.members.iter().map(|member| node(member, &view)).collect(),
         formats: Some(formats(&view.upgrade)),
+        groups: Some(groups::describe(&state, &call.caller().grants, &view.members))
+            .filter(|groups| groups.len() > 1)
+            .unwrap_or_default(),
         alarms: view.alarms.iter().map(alarm).collect(),
     };
     Ok(shape::json(StatusCode::OK, None, &body))

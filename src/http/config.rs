@@ -46,7 +46,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         ],
         has_etag: true,
         answers: &[answer(200, "The entry, or its value. Each has its own ETag.", &[json::<Entry>(), text(VALUE)])],
-        problems: &[Slug::NotFound, Slug::Compacted],
+        problems: &[Slug::NotFound, Slug::Compacted, Slug::DifferentGroups],
         ..reads(ENTRY, Access::Namespace(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -114,6 +114,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             Slug::InvalidCursor,
             Slug::CursorExpired,
             Slug::Compacted,
+            Slug::DifferentGroups,
             Slug::InvalidValue,
             Slug::PayloadTooLarge,
         ],
@@ -124,7 +125,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let is_raw = is_raw(&call)?;
     let (namespace, key) = (call.namespace()?, call.key()?);
-    let at = past::moment(&call.query, "at")?;
+    let at = past::moment(&call.query, "at", state.api().identity().group)?;
     let answer = match at {
         None => state.api().read(&namespace, &key).await?,
         Some(at) => state.api().read_at(&namespace, &key, at).await?,
@@ -162,7 +163,7 @@ pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     let labels = call.query.all("label").map(LabelFilter::parse).collect();
     let content = ContentFilter { value_type: value_type(&call)?, labels };
     let of = Selection { namespace: &namespace, prefix, content: &content };
-    let at = past::moment(&call.query, "at")?;
+    let at = past::moment(&call.query, "at", state.api().identity().group)?;
     if let Some(format) = file::format(&call)? {
         return file::whole(&state, &call.headers, of, at, format).await;
     }

@@ -2,15 +2,15 @@
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 
-use super::HttpState;
 use super::answer::Context;
 use super::endpoint::{Parameter, in_header, in_query};
 use super::openapi::forms::{self, one_of};
 use super::problem::Problem;
 use super::query::{HOP, Query};
 use super::write::{HOPS_MAX, location};
-use crate::api::Freshness;
-use crate::base::LogId;
+use super::{HttpState, session};
+use crate::api::{Freshness, Wanted};
+use crate::base::{SessionToken, VersionVector};
 use crate::config::parse_duration;
 use crate::wire::Slug;
 
@@ -39,6 +39,7 @@ pub(super) const PARAMETERS: &[Parameter] = &[
     HOP,
     in_header("X-Confman-Consistency", || one_of(MODES), "Like `consistency`."),
     in_header("X-Confman-Min-Version", forms::version, "Like `minVersion`."),
+    session::PARAMETER,
 ];
 
 const MODES: &[&str] = &["eventual", "read-your-writes", "linearizable"];
@@ -47,22 +48,28 @@ pub(super) const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-
 pub(super) const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
 
 /// The consistency that a read requires.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Consistency<'a> {
-    pub freshness: Freshness<'a>,
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Consistency {
+    pub wanted: Wanted,
     /// Redirect to the leader if this node does not become fresh enough in time.
     pub redirect: bool,
 }
 
 /// Parses the consistency that a request requires. The headers are also validated for writes, but have no effect
 /// there.
-pub(super) fn asked<'a>(headers: &HeaderMap, query: &'a Query, is_read: bool) -> Result<Consistency<'a>, Problem> {
+pub(super) fn asked(
+    headers: &HeaderMap,
+    query: &Query,
+    session: &SessionToken,
+    is_read: bool,
+) -> Result<Consistency, Problem> {
     let min_version = one(headers, &X_CONFMAN_MIN_VERSION, query, "minVersion")?;
-    let min_version = min_version.map(version).transpose()?;
+    let mut versions = min_version.map(version).transpose()?.unwrap_or_default();
+    versions.extend(session.versions.iter());
     let linearizable = match one(headers, &X_CONFMAN_CONSISTENCY, query, "consistency")? {
         None | Some("eventual") => false,
         Some("linearizable") => true,
-        Some("read-your-writes") if min_version.is_some() => false,
+        Some("read-your-writes") if !versions.is_empty() => false,
         Some("read-your-writes") if is_read => {
             return Err(Problem::invalid(
                 "read-your-writes requires a version: send the X-Confman-Version of your last write as \
@@ -80,9 +87,7 @@ pub(super) fn asked<'a>(headers: &HeaderMap, query: &'a Query, is_read: bool) ->
         Some("redirect") => true,
         Some(_) => return Err(Problem::invalid("onStale is redirect, or is left out")),
     };
-    let (timeout, cursor) = (timeout.transpose()?, query.get("cursor"));
-    let freshness = Freshness { min_version, linearizable, cursor, timeout, ..Freshness::default() };
-    Ok(Consistency { freshness, redirect })
+    Ok(Consistency { wanted: Wanted { versions, linearizable, timeout: timeout.transpose()? }, redirect })
 }
 
 /// Returns the value of a header, or else of the query parameter with the same meaning. Fails if both are given and
@@ -101,7 +106,8 @@ fn one<'a>(
     Ok(first)
 }
 
-pub(super) fn version(text: &str) -> Result<LogId, Problem> {
+/// Parses a version, or those of several groups.
+pub(super) fn version(text: &str) -> Result<VersionVector, Problem> {
     text.parse().map_err(|_| {
         Problem::invalid(format!("invalid version {text:?}: send an X-Confman-Version or a revision unchanged"))
     })
@@ -111,15 +117,16 @@ pub(super) fn version(text: &str) -> Result<LogId, Problem> {
 /// leader if the client asked for that.
 pub(super) async fn reach(
     state: &HttpState,
-    consistency: &Consistency<'_>,
+    freshness: &Freshness<'_>,
+    redirect: bool,
     query: &Query,
     context: &Context,
 ) -> Result<(), Problem> {
     let began = state.host().clock.now();
-    let reached = state.api().fresh(&consistency.freshness).await;
+    let reached = state.api().fresh(freshness).await;
     context.progress.waited(state.host().clock.now().since(began));
     let problem = match reached.map_err(Problem::from) {
-        Err(problem) if consistency.redirect && problem.slug == Slug::VersionNotReached => problem,
+        Err(problem) if redirect && problem.slug == Slug::VersionNotReached => problem,
         other => return other,
     };
     let hop = query.hop()?;

@@ -6,12 +6,12 @@ use axum::response::Response;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::Value;
 
-use super::HttpState;
 use super::admit::Call;
 use super::problem::Problem;
 use super::query::{HOP, Query};
-use super::{consistency, write};
+use super::{HttpState, consistency, write};
 use crate::api::Freshness;
+use crate::base::GroupId;
 use crate::host::BoxFuture;
 use crate::model::Role;
 use crate::wire::Slug;
@@ -33,6 +33,8 @@ pub(super) struct Endpoint {
     pub parameters: &'static [Parameter],
     /// Whether the resource has an ETag. If so, the endpoint supports conditional requests.
     pub has_etag: bool,
+    /// Whether a read combines several Raft groups. Its handler then waits until each is new enough.
+    pub spans_groups: bool,
     /// The accepted forms of the request body. Empty if the endpoint takes no body.
     pub body: &'static [Media],
     /// All responses except problems and 304.
@@ -88,7 +90,7 @@ pub(super) struct Parameter {
     pub needs: Option<Needs>,
 }
 
-type Needs = fn(&HeaderMap, &Query, &mut Freshness<'_>) -> Result<(), Problem>;
+type Needs = fn(&HeaderMap, &Query, GroupId, &mut Freshness<'_>) -> Result<(), Problem>;
 
 /// A media type of a body, with its schema.
 pub(super) struct Media {
@@ -157,6 +159,7 @@ const fn endpoint(
         description: "",
         parameters: &[],
         has_etag: false,
+        spans_groups: false,
         body: &[],
         answers: &[],
         problems: &[],

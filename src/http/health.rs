@@ -39,7 +39,7 @@ pub(super) async fn health(_: HttpState, _: Call) -> Result<Response, Problem> {
 
 /// Reports whether this node has caught up and knows a leader.
 pub(super) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem> {
-    match state.api().ready() {
+    match state.groups().ready() {
         Readiness::Ready { leader_url } => {
             Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader: leader_url }))
         }

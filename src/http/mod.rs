@@ -6,7 +6,9 @@
 //!    headers and the bodies of errors, and writes the log line.
 //! 2. The router of axum matches the path.
 //! 3. `admit` checks authentication, grants, `Accept` and the query parameters.
-//! 4. The handler converts between wire types and domain types, and leaves the rest to `api/`.
+//! 4. For a read, `read` finds the Raft group and waits until that is new enough. `relay` sends it to another node if
+//!    this one has no replica.
+//! 5. The handler converts between wire types and domain types, and leaves the rest to `api/`.
 
 mod accept;
 mod admit;
@@ -22,6 +24,7 @@ mod config;
 mod consistency;
 mod endpoint;
 mod file;
+mod groups;
 mod health;
 mod members;
 mod metrics;
@@ -35,7 +38,10 @@ mod problem;
 mod query;
 mod quotas;
 mod rate;
+mod read;
+mod relay;
 mod routes;
+mod session;
 mod shape;
 mod slow;
 mod starting;
@@ -59,22 +65,26 @@ use rand::RngExt;
 use tokio::sync::Semaphore;
 use tower::Service;
 
-pub use auth::KeyRing;
-#[cfg(test)]
-pub(crate) use openapi::details_of_problems;
-pub use starting::{Entrance, Progress};
-
 use self::rate::Rates;
-use crate::api::ApiHandle;
+use crate::api::{ApiHandle, Groups};
 use crate::base::RequestId;
 use crate::config::{ApiKey, FollowerWrites, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
 
+pub use auth::KeyRing;
+#[cfg(test)]
+pub(crate) use openapi::details_of_problems;
+pub use starting::{Entrance, Progress};
+
 /// The shared state of all handlers. Cheap to clone.
 #[derive(Clone)]
-pub struct HttpState(Arc<Inner>);
+pub struct HttpState(
+    Arc<Inner>,
+    /// The replica for this request, unless it is that of group 0.
+    Option<ApiHandle>,
+);
 
 /// The settings of the REST interface that do not concern connections.
 pub struct Options {
@@ -99,6 +109,7 @@ impl Default for Options {
 
 struct Inner {
     api: ApiHandle,
+    groups: Groups,
     host: Host,
     keys: KeyRing,
     options: Options,
@@ -131,18 +142,22 @@ impl HttpState {
         let request_ids = Mutex::new(host.entropy.fork("request-id"));
         let secrets = Mutex::new(host.entropy.fork("api-key"));
         let keys = KeyRing::new(keys);
-        let state = HttpState(Arc::new(Inner {
-            api,
-            host: host.clone(),
-            keys,
-            rates: Rates::new(options.per_second_max),
-            options,
-            metrics,
-            requests,
-            request_ids,
-            secrets,
-            new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX),
-        }));
+        let state = HttpState(
+            Arc::new(Inner {
+                groups: api.groups(),
+                api,
+                host: host.clone(),
+                keys,
+                rates: Rates::new(options.per_second_max),
+                options,
+                metrics,
+                requests,
+                request_ids,
+                secrets,
+                new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX),
+            }),
+            None,
+        );
         state.publish_key_set();
         state
     }
@@ -171,7 +186,15 @@ impl HttpState {
     }
 
     fn api(&self) -> &ApiHandle {
-        &self.0.api
+        self.1.as_ref().unwrap_or(&self.0.api)
+    }
+
+    fn groups(&self) -> &Groups {
+        &self.0.groups
+    }
+
+    fn on_replica(&self, replica: ApiHandle) -> HttpState {
+        HttpState(self.0.clone(), Some(replica))
     }
 
     fn rates(&self) -> &Rates {
@@ -230,6 +253,15 @@ impl RestApi {
     pub fn new(state: HttpState) -> RestApi {
         let endpoints = routes::table(state.clone());
         RestApi { state, endpoints }
+    }
+
+    /// Also executes the reads that other nodes relay to the replicas of this one.
+    pub fn with_relay(self) -> RestApi {
+        let rest = self.clone();
+        self.state
+            .groups()
+            .set_relay(Box::new(move |replica, request| Box::pin(relay::serve(rest.clone(), replica, request))));
+        self
     }
 }
 

@@ -3,19 +3,16 @@
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 
-use super::HttpState;
 use super::admit::Call;
-use super::body;
-use super::conditional;
 use super::endpoint::{Access, Endpoint, answer, in_query, json, reads, writes};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
-use super::shape;
 use super::write::write;
+use super::{HttpState, body, conditional, session, shape};
 use crate::api::NamespacesAnswer;
-use crate::base::LogId;
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
+use crate::base::{GroupId, LogId};
 use crate::model::{Op, Outcome, Role};
 use crate::wire::{Namespace, NamespaceList, SetNamespaceRequest, Slug};
 
@@ -30,6 +27,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         has_etag: true,
         answers: &[answer(200, "A page.", &[json::<NamespaceList>()])],
         problems: &[Slug::InvalidCursor, Slug::CursorExpired],
+        spans_groups: true,
         ..reads("/api/v1/namespaces", Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
     },
     Endpoint {
@@ -68,6 +66,16 @@ pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     let (page, grants) = (call.query.page()?, call.caller().grants.clone());
     let prefix = call.query.get("prefix").unwrap_or_default();
     let limit = page.limit;
+    if state.groups().splits() > 0 {
+        let (revisions, found, next_cursor) = state.groups().namespaces(prefix, grants, page, &call.wanted).await?;
+        let (items, pagination) =
+            (found.into_iter().map(shape::namespace).collect(), shape::pagination(limit, next_cursor));
+        let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
+        let (etag, version) =
+            (shape::content_etag(&(&list.items, list.pagination.has_more)), revisions.get(GroupId::MAIN));
+        let response = conditional::read(&call.headers, etag, version, || shape::json(StatusCode::OK, version, &list))?;
+        return Ok(session::showing(response, revisions));
+    }
     let page_of = move |answer: NamespacesAnswer| {
         let list = NamespaceList {
             items: answer.namespaces.into_iter().map(shape::namespace).collect(),

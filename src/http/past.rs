@@ -3,19 +3,15 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::HttpState;
 use super::admit::Call;
-use super::body;
-use super::config;
 use super::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
 use super::openapi::forms;
-use super::patch;
 use super::problem::{self, Problem};
 use super::query::{CURSOR, LIMIT, Query};
-use super::shape;
 use super::write::write;
+use super::{HttpState, body, config, patch, shape};
 use crate::api::{DiffAnswer, Difference, HistoryAnswer, Moment};
-use crate::base::LogId;
+use crate::base::{GroupId, LogId, VersionVector};
 use crate::model::{Op, Outcome, Role};
 use crate::wire::{DiffChange, DiffItem, DiffList, Entry, HistoryItem, HistoryList, RollbackRequest, Slug};
 
@@ -57,15 +53,15 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[
             Parameter {
                 required: true,
-                needs: Some(|_, query, freshness| {
-                    freshness.moments[0] = moment(query, "from")?;
+                needs: Some(|_, query, group, freshness| {
+                    freshness.moments[0] = moment(query, "from", group)?;
                     Ok(())
                 }),
                 ..in_query("from", forms::moment, "What to compare with: a revision or a time, as in `at`.")
             },
             Parameter {
-                needs: Some(|_, query, freshness| {
-                    freshness.moments[1] = moment(query, "to")?;
+                needs: Some(|_, query, group, freshness| {
+                    freshness.moments[1] = moment(query, "to", group)?;
                     Ok(())
                 }),
                 ..in_query("to", forms::moment, "What to compare, as in `at`. By default the current state.")
@@ -74,15 +70,15 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             CURSOR,
         ],
         answers: &[answer(200, "A page.", &[json::<DiffList>()])],
-        problems: &[Slug::InvalidCursor, Slug::CursorExpired, Slug::Compacted],
+        problems: &[Slug::InvalidCursor, Slug::CursorExpired, Slug::Compacted, Slug::DifferentGroups],
         ..reads("/api/v1/diff/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(diff(s, c)))
     },
 ];
 
 /// Reads an earlier state.
 pub(super) const AT: Parameter = Parameter {
-    needs: Some(|_, query, freshness| {
-        freshness.moments[0] = moment(query, "at")?;
+    needs: Some(|_, query, group, freshness| {
+        freshness.moments[0] = moment(query, "at", group)?;
         Ok(())
     }),
     ..in_query(
@@ -94,10 +90,11 @@ pub(super) const AT: Parameter = Parameter {
     )
 };
 
-/// Parses a revision or a time in the query.
-pub(super) fn moment(query: &Query, name: &str) -> Result<Option<Moment>, Problem> {
+/// Parses a revision or a time in the query. Of the revisions of several groups, it takes that of `group`.
+pub(super) fn moment(query: &Query, name: &str, group: GroupId) -> Result<Option<Moment>, Problem> {
     let Some(text) = query.get(name) else { return Ok(None) };
-    let moment = Moment::parse(text).ok_or_else(|| {
+    let of_group = || text.parse::<VersionVector>().ok()?.for_group(group).map(Moment::Revision);
+    let moment = Moment::parse(text).or_else(of_group).ok_or_else(|| {
         Problem::invalid(format!(
             "{name} is a revision like 5:42, or a time like 2026-01-02T03:04:05Z: a '+' in a URL is written %2B"
         ))
@@ -126,7 +123,8 @@ pub(super) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
 
 pub(super) async fn diff(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (namespace, page) = (call.namespace()?, call.query.page()?);
-    let (from, to) = (moment(&call.query, "from")?, moment(&call.query, "to")?);
+    let group = state.api().identity().group;
+    let (from, to) = (moment(&call.query, "from", group)?, moment(&call.query, "to", group)?);
     let from = from.ok_or_else(|| {
         Problem::invalid("from is missing: say since when, by a revision or a time. Without to it is up to now")
     })?;

@@ -135,7 +135,7 @@ impl From<WriteError> for Problem {
             .member("freeBytes", free_bytes),
             WriteError::UpgradeInProgress => Problem::new(
                 Slug::UpgradeInProgress,
-                "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, labels, and keys with \
+                "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, groups, labels, and keys with \
                  [ ] + , or a leading '/' need the new version on all nodes. See `confman status` for what the upgrade waits for",
             ),
             WriteError::Conflict(why) => Problem::new(Slug::MembershipConflict, why),
@@ -238,6 +238,23 @@ impl From<ReadError> for Problem {
                 Slug::Overloaded,
                 "this node is reopening its store, probably because its disk was full: try again after the time in \
                  Retry-After, or use another node",
+            )
+            .retry_later(),
+            ReadError::OtherGroup { revision, group } => Problem::new(
+                Slug::DifferentGroups,
+                format!(
+                    "{revision} is a revision of group {}, but the namespace is in group {group}: use a revision of \
+                     that group, or a time",
+                    revision.group()
+                ),
+            )
+            .member("groups", vec![revision.group().0, group.0]),
+            ReadError::GroupUnavailable(group) => Problem::new(
+                Slug::NoLeader,
+                format!(
+                    "nothing was read: no node of group {group} responds. Try again after the time in Retry-After. If \
+                     this persists, see GET /api/v1/groups"
+                ),
             )
             .retry_later(),
             ReadError::Failed(reason) => Problem::internal(&reason),

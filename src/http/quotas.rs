@@ -3,14 +3,12 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::HttpState;
 use super::admit::Call;
-use super::body;
 use super::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use super::problem::Problem;
-use super::shape;
 use super::write::write;
-use crate::base::LogId;
+use super::{HttpState, body, session, shape};
+use crate::base::{GroupId, LogId};
 use crate::model::{Grants, Limits, Namespace, Op, Outcome, QuotaState, Role};
 use crate::wire::{Quota, QuotaList, SetQuotaRequest, Slug};
 
@@ -22,6 +20,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         summary: "List the quotas",
         description: "Those of all namespaces that the key may read.",
         answers: &[answer(200, "The quotas, and how much of them is used.", &[json::<QuotaList>()])],
+        spans_groups: true,
         ..reads("/api/v1/quotas", Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
     },
     Endpoint {
@@ -39,7 +38,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
                       effect. Deletes always work, also while more is used than the quota allows.",
         body: &[json::<SetQuotaRequest>()],
         answers: &[answer(200, "The quota was set.", &[json::<Quota>()]).with(&[shape::VERSION])],
-        problems: &[Slug::UpgradeInProgress],
+        problems: &[Slug::UpgradeInProgress, Slug::DifferentGroups],
         ..administers("PUT", QUOTA, Access::AboveNamespace(Role::Admin), |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -53,6 +52,12 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
+    if state.groups().splits() > 0 {
+        let (revisions, quotas) = state.groups().quotas(call.caller().grants.clone(), &call.wanted).await?;
+        let list =
+            QuotaList { items: quotas.into_iter().map(of_wire).collect(), revision: Some(revisions.to_string()) };
+        return Ok(session::showing(shape::json(StatusCode::OK, revisions.get(GroupId::MAIN), &list), revisions));
+    }
     let found = state.api().quotas(call.caller().grants.clone()).await?;
     let items = found.value.into_iter().map(of_wire).collect();
     let list = QuotaList { items, revision: found.applied.map(|applied| applied.to_string()) };

@@ -12,8 +12,8 @@ use super::answer::{Context, Matched};
 use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
-    HttpState, admit, api_keys, audit, backup, cluster, config, health, members, metrics, namespaces, openapi, past,
-    path, quotas, swagger, tickets, txn, watch,
+    HttpState, admit, api_keys, audit, backup, cluster, config, groups, health, members, metrics, namespaces, openapi,
+    past, path, quotas, swagger, tickets, txn, watch,
 };
 use crate::wire::Slug;
 
@@ -38,6 +38,7 @@ pub(super) static GROUPS: &[Group] = &[
     group("Keys", "API keys of the cluster, each with grants on namespaces.", &[api_keys::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),
     group("Cluster", "The nodes and their state.", &[backup::ENDPOINTS, cluster::ENDPOINTS, members::ENDPOINTS]),
+    group("Groups", "Raft groups: namespaces with a log and a leader of their own.", &[groups::ENDPOINTS]),
     group("Metrics", "For monitoring systems.", &[metrics::ENDPOINTS]),
     group("Health", "For load balancers and supervisors. No key is needed.", &[health::ENDPOINTS]),
     group(

@@ -56,6 +56,12 @@ pub(super) fn filtered_list_etag(changed: Option<LogId>, grants: &model::Grants)
     HeaderValue::from_str(&etag).expect("a version token and hexadecimal digits are ASCII")
 }
 
+/// The ETag of a page over several groups, which no single revision identifies.
+pub(super) fn content_etag(content: &impl Serialize) -> HeaderValue {
+    let digest = Sha256::digest(to_json(content));
+    HeaderValue::from_str(&format!("W/\"0:0;{}\"", hex::encode(&digest[..16]))).expect("hexadecimal digits are ASCII")
+}
+
 /// The ETag of a list as a file. It is strong, because the file contains nothing but the list.
 pub(super) fn file_etag(changed: Option<LogId>, format: &str) -> HeaderValue {
     let changed = changed.unwrap_or_default();

@@ -1,5 +1,6 @@
 //! One log line for each slow request, with the duration of each step.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use axum::http::Method;
 use super::HttpState;
 use super::answer::Context;
 use super::watch::WATCH;
-use crate::base::{LogIndex, Monotonic};
+use crate::base::{LogId, Monotonic};
 use crate::wire::Slug;
 
 /// The progress of a request. Its handler writes it, and the outermost layer reads it.
@@ -18,8 +19,8 @@ pub(super) struct Progress {
     waited_us: AtomicU64,
     /// When a write was passed to the API actor, in microseconds.
     write_began_us: AtomicU64,
-    /// The log index of a write plus one, or 0 if there was no write.
-    written: AtomicU64,
+    /// The log entry of a write.
+    written: OnceLock<LogId>,
 }
 
 impl Progress {
@@ -31,8 +32,8 @@ impl Progress {
         self.write_began_us.store(now.0.as_micros() as u64, Ordering::Relaxed);
     }
 
-    pub fn written(&self, index: LogIndex) {
-        self.written.store(index.0 + 1, Ordering::Relaxed);
+    pub fn written(&self, at: LogId) {
+        self.written.set(at).ok();
     }
 }
 
@@ -55,8 +56,8 @@ pub(super) fn log_if_slow(state: &HttpState, answered: &Answered<'_>) {
         return;
     }
     let progress = &context.progress;
-    let written = progress.written.load(Ordering::Relaxed).checked_sub(1);
-    let steps = written.and_then(|index| state.api().steps(LogIndex(index))).unwrap_or_default();
+    let written = progress.written.get();
+    let steps = written.and_then(|at| state.groups().local(at.group())?.steps(at.index)).unwrap_or_default();
     let write_began = Monotonic(Duration::from_micros(progress.write_began_us.load(Ordering::Relaxed)));
     let between = |from: Option<Monotonic>, to: Option<Monotonic>| Some(millis(to?.since(from?)));
     let waited = Duration::from_micros(progress.waited_us.load(Ordering::Relaxed));

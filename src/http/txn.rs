@@ -31,7 +31,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     )],
     body: &[json::<TxnRequest>()],
     answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
-    problems: &[Slug::InvalidValue, Slug::PreconditionFailed, Slug::QuotaExceeded],
+    problems: &[Slug::InvalidValue, Slug::PreconditionFailed, Slug::QuotaExceeded, Slug::DifferentGroups],
     ..writes("POST", "/api/v1/txn", Access::Somewhere(Role::Writer), |s, c| Box::pin(post(s, c)))
 }];
 

@@ -11,18 +11,16 @@ use axum::response::Response;
 use futures_util::stream;
 use schemars::json_schema;
 
-use super::HttpState;
 use super::admit::Call;
 use super::answer::Context;
 use super::auth::Caller;
-use super::consistency;
 use super::endpoint::{Access, Endpoint, Header, Media, Parameter, answer, in_header, in_query, json, reads};
 use super::openapi::forms;
 use super::problem::{Problem, no_leader};
 use super::query::Query;
-use super::shape;
-use crate::api::{Filter, ReadAnswer, ReadError, Readiness, Watcher};
-use crate::base::LogId;
+use super::{HttpState, consistency, session, shape};
+use crate::api::{Filter, GroupWatcher, ReadAnswer, ReadError};
+use crate::base::VersionVector;
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::config::parse_duration;
 use crate::model::{Namespace, Role};
@@ -58,8 +56,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         in_query("namespace", || forms::reference("NamespacePath"), "Only changes in this namespace."),
         in_query("prefix", forms::text, "Only entries whose keys begin with this."),
         Parameter {
-            needs: Some(|headers, query, freshness| {
-                freshness.min_version = freshness.min_version.max(Asked::parse(headers, query)?.from);
+            needs: Some(|headers, query, group, freshness| {
+                freshness.min_version = freshness.min_version.max(Asked::parse(headers, query)?.from.get(group));
                 Ok(())
             }),
             ..in_query(
@@ -93,6 +91,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         required: false,
     }])],
     problems: &[Slug::Compacted],
+    spans_groups: true,
     ..reads(WATCH, Access::ReaderOrTicket, |s, c| Box::pin(get(s, c)))
 }];
 
@@ -109,7 +108,7 @@ const EVENTS: Media = Media {
 struct Asked {
     filter: Filter,
     /// The last revision that the client has seen. It defaults to the newest one.
-    from: Option<LogId>,
+    from: VersionVector,
     wait: Duration,
 }
 
@@ -122,7 +121,7 @@ impl Asked {
         // The last event that the client received takes precedence over `from`, which does not change when the client
         // reconnects.
         let last = headers.get(LAST_EVENT_ID).map(|value| value.to_str().unwrap_or_default());
-        let from = last.or(query.get("from")).map(consistency::version).transpose()?;
+        let from = last.or(query.get("from")).map(consistency::version).transpose()?.unwrap_or_default();
         let wait = query.get("wait").map_or(Some(WAIT), parse_duration);
         let wait = wait.ok_or_else(|| Problem::invalid("wait is a number and a unit: 500ms, 30s, 5m"))?;
         Ok(Asked { filter, from, wait: wait.min(WAIT_MAX) })
@@ -139,7 +138,7 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         let detail = "as many watch at this node as may, so that others can ask it too: watch at another one";
         return Err(Problem::new(Slug::Overloaded, detail).retry_later());
     }
-    let watch = state.api().watch(asked.from, asked.filter).await?;
+    let watch = state.groups().watch(asked.from, asked.filter, &call.wanted).await?;
     if call.media_type == EVENT_STREAM {
         return Ok(stream_of(state, call, watch));
     }
@@ -154,20 +153,20 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
 }
 
 /// Responds to a long poll as soon as there are changes, or when the time is up.
-async fn page(state: &HttpState, watch: ReadAnswer<Watcher>, wait: Duration) -> Result<Response, Problem> {
+async fn page(state: &HttpState, watch: ReadAnswer<GroupWatcher>, wait: Duration) -> Result<Response, Problem> {
     let mut watcher = watch.value;
-    let mut was_cut_off = !wait.is_zero() && is_cut_off(state);
+    let mut was_cut_off = !wait.is_zero() && watcher.is_cut_off();
     let clock = &state.host().clock;
     let deadline = clock.now().after(wait);
     let mut next = loop {
         let look_at = clock.now().after(SIGN_OF_LIFE).min(deadline);
-        match watcher.next(look_at).await.map_err(ReadError::from) {
+        match watcher.next(look_at).await {
             Ok(None) => {}
             // The client loses no change: its next poll continues from the same position.
             Err(ReadError::Stopping) => break None,
             found => break found?,
         }
-        let is_cut_off = is_cut_off(state);
+        let is_cut_off = watcher.is_cut_off();
         if std::mem::replace(&mut was_cut_off, is_cut_off) && is_cut_off {
             return Err(cut_off());
         }
@@ -186,15 +185,10 @@ async fn page(state: &HttpState, watch: ReadAnswer<Watcher>, wait: Duration) -> 
     }
     let position = watcher.position();
     body.extend(format!(r#"],"next":"{position}"}}"#).into_bytes());
-    let mut response = shape::empty(StatusCode::OK, watch.applied.max(Some(position)));
+    let mut response = shape::empty(StatusCode::OK, watch.applied.max(position.iter().next()));
     *response.body_mut() = Body::from(body);
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    Ok(response)
-}
-
-/// Whether this node may be missing changes because it knows no leader. This also happens briefly at each election.
-fn is_cut_off(state: &HttpState) -> bool {
-    state.api().ready() == Readiness::NoLeader
+    Ok(session::showing(response, position))
 }
 
 fn cut_off() -> Problem {
@@ -204,17 +198,17 @@ fn cut_off() -> Problem {
 /// The state of a stream.
 struct Telling {
     state: HttpState,
-    watcher: Watcher,
+    watcher: GroupWatcher,
     context: Arc<Context>,
     caller: Arc<Caller>,
     /// The bytes to send next.
     pieces: VecDeque<Bytes>,
-    /// The result of [`is_cut_off`] at the last sign of life.
+    /// The result of [`GroupWatcher::is_cut_off`] at the last sign of life.
     was_cut_off: bool,
     is_over: bool,
 }
 
-fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<Watcher>) -> Response {
+fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<GroupWatcher>) -> Response {
     let watcher = watch.value;
     // The client learns its position at once, so it can resume even if no change comes for a long time.
     let first = format!("retry: 1000\n{}", id_of(watcher.position()));
@@ -231,7 +225,7 @@ fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<Watcher>) -> Respon
 }
 
 /// A message without data. Clients store its id, but do not report an event.
-fn id_of(position: LogId) -> String {
+fn id_of(position: VersionVector) -> String {
     format!("id: {position}\n\n")
 }
 
@@ -249,13 +243,15 @@ impl Telling {
     /// Waits for the next message, and queues it.
     async fn next(&mut self) {
         let deadline = self.state.host().clock.now().after(SIGN_OF_LIFE);
-        let next = self.watcher.next(deadline).await.map_err(ReadError::from);
+        let next = self.watcher.next(deadline).await;
         // The change is not sent if this node can no longer serve it, or if the key is no longer valid.
         match self.may_go_on().and(next.map_err(Problem::from)) {
             Ok(Some(revision)) => {
                 self.was_cut_off = false;
                 let id = revision.id;
-                let head = format!("id: {id}\ndata: {{\"revision\":\"{id}\",\"events\":[");
+                let position = self.watcher.position();
+                let position = if position.len() > 1 { position.to_string() } else { id.to_string() };
+                let head = format!("id: {position}\ndata: {{\"revision\":\"{id}\",\"events\":[");
                 self.pieces.push_back(head.into());
                 self.pieces.extend(revision.events(self.watcher.filter()));
                 self.pieces.push_back(Bytes::from_static(b"]}\n\n"));
@@ -266,7 +262,7 @@ impl Telling {
                 }
             }
             Ok(None) => {
-                let is_cut_off = is_cut_off(&self.state);
+                let is_cut_off = self.watcher.is_cut_off();
                 if std::mem::replace(&mut self.was_cut_off, is_cut_off) && is_cut_off {
                     return self.end(cut_off());
                 }

@@ -4,16 +4,15 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 
-use super::HttpState;
 use super::answer::Context;
 use super::auth::{self, Caller};
-use super::conditional;
 use super::endpoint::{Parameter, in_header};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::query::HOP;
-use super::quotas;
+use super::{HttpState, conditional, quotas, session};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
+use crate::base::GroupId;
 use crate::config::FollowerWrites;
 use crate::model::{Applied, Fingerprint, IdempotencyKey, Once, Op, Outcome, Write};
 use crate::wire::Slug;
@@ -23,6 +22,7 @@ pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempote
 /// The parameters of every write of the replicated state.
 pub(super) const PARAMETERS: &[Parameter] = &[
     HOP,
+    session::PARAMETER,
     in_header(
         "idempotency-key",
         forms::idempotency_key,
@@ -62,8 +62,9 @@ pub(super) async fn write(
     let (actor, credential) = (caller.principal.clone(), caller.credential().map(Box::new));
     let operation = Write { op, condition, once, credential };
     let request = LeaderRequest { operation, actor, request_id, on_follower, trace: context.trace };
+    session::order_write(state, headers).await?;
     context.progress.write_begins(state.host().clock.now());
-    let applied = state.api().write(request).await.map_err(|error| match error {
+    let applied = state.groups().write(request).await.map_err(|error| match error {
         WriteError::OutcomeUnknown if is_once => Problem::new(
             Slug::OutcomeUnknown,
             "the outcome of the write is unknown: repeat the same request with the same Idempotency-Key, to any node. \
@@ -71,7 +72,7 @@ pub(super) async fn write(
         ),
         error => or_redirect(error, &context, hop),
     })?;
-    context.progress.written(applied.revision.index);
+    context.progress.written(applied.revision);
     match applied.outcome {
         Outcome::PreconditionFailed { current } => Err(conditional::failed(current).version(Some(applied.revision))),
         Outcome::IdempotencyMismatch => Err(Problem::new(
@@ -83,6 +84,14 @@ pub(super) async fn write(
         Outcome::QuotaExceeded { prefix, limits } => {
             Err(quotas::exceeded(&caller.grants, &prefix, limits).version(Some(applied.revision)))
         }
+        Outcome::DifferentGroups(groups) => {
+            let numbers = Vec::from_iter(groups.iter().map(|group| group.0));
+            let names = Vec::from_iter(groups.iter().map(GroupId::to_string)).join(" and ");
+            let detail =
+                format!("nothing was written: the namespaces are in groups {names}. Send one request for each group");
+            Err(Problem::new(Slug::DifferentGroups, detail).member("groups", numbers).version(Some(applied.revision)))
+        }
+        Outcome::GroupRefused(why) => Err(Problem::new(Slug::GroupConflict, why)),
         Outcome::Refused => Err(auth::challenged(
             "this request had no effect: its API key was revoked, or has expired, before it was applied",
         )),

@@ -20,21 +20,21 @@ use std::sync::Arc;
 
 use openraft::AsyncRuntime;
 
+use crate::apply::{self, ApplyError};
+use crate::base::{GroupId, LogId};
+use crate::host::{Files, StoreView};
+use crate::keys::{Steps, everything};
+use crate::log::survey::{self, LogContent, SegmentContent};
+use crate::log::{LOG_DIR, LogError, snapshot as snapshot_files};
+use crate::node::{IdentityError, ReplicaRecord, identity, restore};
+use crate::raft;
+
 pub use report::{
     Damage, DirectoryReport, IdentityReport, LogReport, MemberReport, MembershipReport, Note, Report, SegmentReport,
     SnapshotReport, StateReport, StoreReport, TermReport, VoteReport,
 };
 pub use snapshot::check as check_snapshot;
 pub use state::StateCheck;
-
-use crate::apply::{self, ApplyError};
-use crate::base::{GroupId, LogId};
-use crate::host::{Files, StoreView};
-use crate::keys::{Steps, everything};
-use crate::log::survey::{self, LogContent, SegmentContent};
-use crate::log::{LogError, snapshot as snapshot_files};
-use crate::node::{IdentityError, identity, restore};
-use crate::raft;
 
 /// The files of a store, already checked, and a view of its rows. The caller provides it, because only `real/` knows
 /// the storage engine.
@@ -48,15 +48,46 @@ pub struct StoreFiles {
 /// Checks a data directory. `open_store` checks and opens a store by name.
 pub async fn directory<R: AsyncRuntime>(
     files: &dyn Files,
-    group: GroupId,
     mut open_store: impl AsyncFnMut(&str) -> StoreFiles,
 ) -> Report {
     let mut report = Report::default();
-    let mut dir = DirectoryReport { identity: identity_of(files, &mut report).await, ..DirectoryReport::default() };
+    let identity = identity_of(files, &mut report).await;
+    let mut dir =
+        DirectoryReport { identity, ..replica::<R>(files, GroupId::MAIN, &mut open_store, &mut report).await };
+    let mut others = ReplicaRecord::groups(files).await.unwrap_or_default();
+    others.extend(files.list(LOG_DIR).await.unwrap_or_default().iter().map(|name| group_of(name)));
+    // A restore that was interrupted makes the replicas again.
+    others.retain(|group| *group != GroupId::MAIN && dir.restore.is_none());
+    for group in others {
+        match ReplicaRecord::read(files, group).await {
+            Ok(Some(ReplicaRecord::Running { .. })) => {
+                dir.groups.insert(group, replica::<R>(files, group, &mut open_store, &mut report).await);
+            }
+            Ok(_) => {}
+            Err(error) => report.log_error(error),
+        }
+    }
+    report.directory = Some(dir);
+    report
+}
+
+/// The group of a log segment or a snapshot.
+fn group_of(name: &str) -> GroupId {
+    name.split_once('-').and_then(|(group, _)| group.parse().ok()).map_or(GroupId::MAIN, GroupId)
+}
+
+/// Checks the store, the snapshots and the log of one group.
+async fn replica<R: AsyncRuntime>(
+    files: &dyn Files,
+    group: GroupId,
+    open_store: &mut impl AsyncFnMut(&str) -> StoreFiles,
+    report: &mut Report,
+) -> DirectoryReport {
+    let mut dir = DirectoryReport::default();
     dir.store = match apply::current_store(files, group).await {
         Ok(Some(name)) => {
             let files = open_store(&name).await;
-            Some(store::<R>(group, name, files, &mut report))
+            Some(store::<R>(group, name, files, report))
         }
         Ok(None) => None,
         Err(ApplyError::File { path, what }) => {
@@ -68,9 +99,11 @@ pub async fn directory<R: AsyncRuntime>(
             None
         }
     };
-    dir.snapshots = snapshots::<R>(files, group, &mut report).await;
-    if files.list("restore").await.is_ok_and(|names| names.iter().any(|name| restore::STAGED.ends_with(name))) {
-        dir.restore = snapshot::check::<R>(files, group, restore::STAGED, &mut report).await;
+    dir.snapshots = snapshots::<R>(files, group, report).await;
+    if group == GroupId::MAIN
+        && files.list("restore").await.is_ok_and(|names| names.iter().any(|name| restore::STAGED.ends_with(name)))
+    {
+        dir.restore = snapshot::check::<R>(files, restore::STAGED, report).await;
         report.note(restore::STAGED, None, "the next start creates a node from this backup");
     }
     let applied = dir.store.as_ref().and_then(|store| store.state.as_ref()?.applied);
@@ -80,17 +113,16 @@ pub async fn directory<R: AsyncRuntime>(
     let from_log = applied.filter(|applied| newest.is_none_or(|newest| newest < *applied));
     match survey::read(files, group, from_log).await {
         Ok(content) => {
-            check_consistency(&content, applied, newest, dir.restore.is_some(), &mut report);
-            dir.log = Some(log::<R>(content, &mut report));
+            check_consistency(&content, applied, newest, dir.restore.is_some(), report);
+            dir.log = Some(log::<R>(content, report));
         }
         Err(error) => report.log_error(error),
     }
-    report.directory = Some(dir);
-    report
+    dir
 }
 
 /// Checks one file: a log segment, a snapshot or a backup.
-pub async fn file<R: AsyncRuntime>(files: &dyn Files, group: GroupId, path: &str) -> Report {
+pub async fn file<R: AsyncRuntime>(files: &dyn Files, path: &str) -> Report {
     let mut report = Report::default();
     match survey::read_segment(files, path).await {
         Ok(Some((segment, torn))) => {
@@ -99,7 +131,7 @@ pub async fn file<R: AsyncRuntime>(files: &dyn Files, group: GroupId, path: &str
             }
             report.segment = Some(segment_report(segment));
         }
-        Ok(None) => report.snapshot = snapshot::check::<R>(files, group, path, &mut report).await,
+        Ok(None) => report.snapshot = snapshot::check::<R>(files, path, &mut report).await,
         Err(error) => report.log_error(error),
     }
     report
@@ -152,10 +184,12 @@ fn store<R: AsyncRuntime>(group: GroupId, name: String, files: StoreFiles, repor
 
 async fn snapshots<R: AsyncRuntime>(files: &dyn Files, group: GroupId, report: &mut Report) -> Vec<SnapshotReport> {
     let mut found = Vec::new();
-    for name in files.list(snapshot_files::SNAPSHOT_DIR).await.unwrap_or_default() {
+    for name in
+        files.list(snapshot_files::SNAPSHOT_DIR).await.unwrap_or_default().iter().filter(|name| group_of(name) == group)
+    {
         let path = format!("{}/{name}", snapshot_files::SNAPSHOT_DIR);
         if name.ends_with(".snap") {
-            found.extend(snapshot::check::<R>(files, group, &path, report).await);
+            found.extend(snapshot::check::<R>(files, &path, report).await);
         } else if name.ends_with(".tmp") {
             report.note(&path, None, "an unfinished snapshot. The next start removes it");
         } else {

@@ -1,6 +1,8 @@
+use std::collections::BTreeMap;
+
 use serde::{Serialize, Serializer};
 
-use crate::base::LogId;
+use crate::base::{GroupId, LogId};
 
 /// The result of an inspection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -77,6 +79,9 @@ pub struct DirectoryReport {
     /// A backup from which the next start creates a node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restore: Option<SnapshotReport>,
+    /// The replicas of the other Raft groups.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub groups: BTreeMap<GroupId, DirectoryReport>,
 }
 
 /// The node to which the directory belongs.
@@ -139,6 +144,9 @@ pub struct SnapshotReport {
     /// SHA-256 of the file.
     pub sha256: String,
     pub state: StateReport,
+    /// The sections of the other Raft groups in a backup.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub groups: BTreeMap<GroupId, StateReport>,
 }
 
 /// The current store of the node.

@@ -1,6 +1,9 @@
+use std::collections::{BTreeMap, BTreeSet};
+
 use openraft::AsyncRuntime;
 use sha2::{Digest, Sha256};
 
+use super::StateReport;
 use super::report::{Report, SnapshotReport};
 use super::state::StateCheck;
 use crate::base::GroupId;
@@ -11,13 +14,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 
 /// Reads a whole snapshot or backup, and checks the checksums, every row, the state hash and the audit chain. Returns
 /// `None` if it could not be read. Errors are in the report.
-pub async fn check<R: AsyncRuntime>(
-    files: &dyn Files,
-    group: GroupId,
-    path: &str,
-    report: &mut Report,
-) -> Option<SnapshotReport> {
-    match read::<R>(files, group, path, report).await {
+pub async fn check<R: AsyncRuntime>(files: &dyn Files, path: &str, report: &mut Report) -> Option<SnapshotReport> {
+    match read::<R>(files, path, report).await {
         Ok(found) => Some(found),
         Err(error) => {
             report.log_error(error);
@@ -26,18 +24,36 @@ pub async fn check<R: AsyncRuntime>(
     }
 }
 
-async fn read<R: AsyncRuntime>(
-    files: &dyn Files,
-    group: GroupId,
+async fn read<R: AsyncRuntime>(files: &dyn Files, path: &str, report: &mut Report) -> Result<SnapshotReport, LogError> {
+    let (meta, mut rows) = snapshot::read_backup(files, path).await?;
+    let (state, mut missing) = section::<R>(&meta, &mut rows, path, report).await?;
+    missing.remove(&rows.group());
+    let mut groups = BTreeMap::new();
+    while let Some((meta, next)) = rows.next_section().await? {
+        rows = next;
+        missing.remove(&rows.group());
+        groups.insert(rows.group(), section::<R>(&meta, &mut rows, path, report).await?.0);
+    }
+    // A snapshot has only its own group.
+    if let Some(group) = missing.first().filter(|_| !path.ends_with(".snap")) {
+        report.damaged(path, None, format!("the backup is incomplete: group {group} is missing"));
+    }
+    let (bytes, sha256) = digest(files, path).await?;
+    Ok(SnapshotReport { file: path.to_owned(), bytes, last: meta.last, sha256, state, groups })
+}
+
+/// Checks the rows of one group. Also returns the groups that they know.
+async fn section<R: AsyncRuntime>(
+    meta: &snapshot::SnapshotMeta,
+    rows: &mut snapshot::SnapshotRows,
     path: &str,
     report: &mut Report,
-) -> Result<SnapshotReport, LogError> {
-    let (meta, mut rows) = snapshot::read(files, group, path).await?;
-    let mut check = StateCheck::new(group);
+) -> Result<(StateReport, BTreeSet<GroupId>), LogError> {
+    let mut check = StateCheck::new(rows.group());
     while let Some(chunk) = rows.next_chunk().await? {
         chunk.iter().for_each(|row| check.add(row));
     }
-    let membership = check.membership().cloned();
+    let (membership, groups) = (check.membership().cloned(), check.groups());
     let state = check.finish::<R>(path, report);
     if state.applied != Some(meta.last) {
         report.damaged(path, Some(0), format!("the header has revision {}, but the rows have another one", meta.last));
@@ -45,8 +61,7 @@ async fn read<R: AsyncRuntime>(
     if membership.is_some_and(|(_, membership)| membership != meta.membership) {
         report.damaged(path, Some(0), "the header has another membership than the rows");
     }
-    let (bytes, sha256) = digest(files, path).await?;
-    Ok(SnapshotReport { file: path.to_owned(), bytes, last: meta.last, sha256, state })
+    Ok((state, groups))
 }
 
 async fn digest(files: &dyn Files, path: &str) -> Result<(u64, String), LogError> {

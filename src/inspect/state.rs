@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use openraft::AsyncRuntime;
@@ -13,7 +13,7 @@ use crate::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, lists, namespace_changes, namespace_history,
     namespaces, quotas, space_of, terms,
 };
-use crate::model::{KeyState, Namespace, QuotaState, ReceiptPlace, Usage};
+use crate::model::{KeyState, Namespace, Phase, QuotaState, ReceiptPlace, Usage};
 use crate::raft;
 
 /// Checks the rows of a store or a snapshot, in key order. Finds rows that are unreadable, out of order or
@@ -102,6 +102,17 @@ impl StateCheck {
         }
     }
 
+    /// The groups in the registry of these rows.
+    pub fn groups(&self) -> BTreeSet<GroupId> {
+        self.summary.iter().flat_map(|summary| summary.registry.ids()).collect()
+    }
+
+    /// Whether the rows of a namespace are being removed, because a split has moved it.
+    fn is_sealed(&self, namespace: &Namespace) -> bool {
+        let registry = self.summary.as_ref().map(|summary| &summary.registry);
+        registry.is_some_and(|it| matches!(it.phase(it.routes.group_of(namespace)), Some(Phase::Sweeping { .. })))
+    }
+
     fn damaged(&mut self, key: &[u8], what: &str) {
         if self.damage.len() < DAMAGE_LISTED_MAX {
             self.damage.push((name_row(self.group, key), what.to_owned()));
@@ -149,7 +160,7 @@ impl StateCheck {
                     None => 0,
                 };
                 let live = self.live.remove(&path).unwrap_or_default();
-                let is_right = counted == live;
+                let is_right = counted == live || self.is_sealed(&path);
                 if is_right { Ok(()) } else { Err(format!("its count is {counted} entries, but there are {live}")) }
             }
             Space::Audit => self.read_event(key, value),
@@ -301,7 +312,7 @@ impl StateCheck {
         }
         for quota in &self.quotas {
             let used = self.used.get(&quota.prefix).copied().unwrap_or_default();
-            if used != quota.used {
+            if used != quota.used && !self.is_sealed(&quota.prefix) {
                 errors.push(format!("the quota of {} counts {:?}, but there are {used:?}", quota.prefix, quota.used));
             }
         }

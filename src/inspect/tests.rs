@@ -38,7 +38,7 @@ async fn inspect_files(files: &dyn Files, stores: &FakeStores) -> Report {
         damage: Vec::new(),
         bytes: 0,
     };
-    directory::<Runtime>(files, GROUP, open_store).await
+    directory::<Runtime>(files, open_store).await
 }
 
 #[tokio::test(start_paused = true)]
@@ -187,7 +187,7 @@ async fn backup() -> (Vec<u8>, LogId) {
     for n in 0..3 {
         set_value(&node, &format!("v{n}")).await;
     }
-    let mut backup = node.api.backup().await.unwrap();
+    let mut backup = node.api.backup(&Default::default()).await.unwrap();
     let mut bytes = Vec::new();
     while let Some(piece) = backup.next().await.unwrap() {
         bytes.extend_from_slice(&piece);
@@ -200,13 +200,13 @@ async fn every_changed_byte_and_every_truncation_of_a_backup_is_found() {
     let (whole, revision) = backup().await;
     let files = FakeFiles::new();
     files.set_contents("b", whole.clone());
-    let report = file::<Runtime>(&files, GROUP, "b").await;
+    let report = file::<Runtime>(&files, "b").await;
     assert!(report.is_whole(), "{report:?}");
     let found = report.snapshot.unwrap();
     assert_eq!((found.last, found.state.entries, found.bytes), (revision, 1, whole.len() as u64));
     let is_found = async |bytes: Vec<u8>, case: String| {
         files.set_contents("b", bytes);
-        let report = file::<Runtime>(&files, GROUP, "b").await;
+        let report = file::<Runtime>(&files, "b").await;
         let damage = report.damage.first().unwrap_or_else(|| panic!("{case} was not found"));
         assert_eq!(damage.file, "b");
         assert!(damage.offset.is_some() || damage.what.contains("format version"), "{case}: {damage:?}");
@@ -226,13 +226,13 @@ async fn every_changed_byte_and_every_truncation_of_a_backup_is_found() {
 async fn a_single_segment_is_checked() {
     let fake = stopped(6).await;
     let name = fake.files.names().into_iter().find(|name| name.ends_with("1.seg")).unwrap();
-    let report = file::<Runtime>(&*fake.host.files, GROUP, &name).await;
+    let report = file::<Runtime>(&*fake.host.files, &name).await;
     assert!(report.is_whole());
     assert_eq!(report.segment.unwrap().highest_index, Some(9));
     let mut bytes = fake.files.contents(&name).unwrap();
     bytes[200] ^= 1;
     fake.files.set_contents(&name, bytes);
-    let report = file::<Runtime>(&*fake.host.files, GROUP, &name).await;
+    let report = file::<Runtime>(&*fake.host.files, &name).await;
     assert_eq!(report.damage[0].file, name);
 }
 

@@ -1,6 +1,8 @@
 //! Metadata of the state: a few rows by name. They are replicated, and are part of a snapshot. They are not part of the
 //! state hash, because one of them contains it, so they end with a checksum of their own.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -8,13 +10,13 @@ use super::key::KeyWriter;
 use super::record::{self, RowError};
 use super::space::Space;
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, WallTime};
-use crate::model::{CHAIN_START, ChainHash, CursorKey};
+use crate::model::{CHAIN_START, ChainHash, CursorKey, Registry};
 
 /// The format of the whole store at [`Level::FIRST`]. Each level has the next format, so that a node detects whether it
 /// can read all rows when it opens the store.
 const FIRST_STORE_FORMAT: u8 = 5;
-/// Format 5 has the level after the fields of format 4.
-const SUMMARY_FORMAT: u8 = 5;
+/// Format 5 has the level after the fields of format 4, and format 6 also has the registry.
+const SUMMARY_FORMAT: u8 = 6;
 const MEMBERSHIP_FORMAT: u8 = 1;
 
 /// A summary of the state, written with every batch.
@@ -44,6 +46,9 @@ pub struct Summary {
     /// The format level of the cluster. Written after the other fields, and only above [`Level::FIRST`].
     #[serde(skip)]
     pub level: Level,
+    /// Written after the level, and only once a split has begun.
+    #[serde(skip)]
+    pub registry: Arc<Registry>,
 }
 
 /// The progress of trimming: there are no rows of [`changes`](super::changes) before the first index, and none of
@@ -71,6 +76,7 @@ impl Default for Summary {
             trimmed: Trimmed::default(),
             history_bytes: 0,
             level: Level::FIRST,
+            registry: Arc::default(),
         }
     }
 }
@@ -124,18 +130,24 @@ pub fn summary_key(group: GroupId) -> Bytes {
 
 pub fn encode_summary(summary: &Summary) -> Bytes {
     with_checksum(match summary.level {
-        Level::FIRST => record::encode(SUMMARY_FORMAT - 1, summary),
-        level => record::encode(SUMMARY_FORMAT, &(summary, level)),
+        level if !summary.registry.is_unused() => record::encode(SUMMARY_FORMAT, &(summary, level, &summary.registry)),
+        Level::FIRST => record::encode(4, summary),
+        level => record::encode(5, &(summary, level)),
     })
 }
 
 pub fn decode_summary(value: &[u8]) -> Result<Summary, RowError> {
     let record = check_checksum(SUMMARY_FORMAT, value)?;
-    if record.first() < Some(&SUMMARY_FORMAT) {
-        return record::decode(Space::Meta, SUMMARY_FORMAT, record);
+    match record.first() {
+        None | Some(..=4) => record::decode(Space::Meta, SUMMARY_FORMAT, record),
+        Some(5) => {
+            record::decode(Space::Meta, SUMMARY_FORMAT, record).map(|(summary, level)| Summary { level, ..summary })
+        }
+        Some(_) => {
+            let (summary, level, registry) = record::decode(Space::Meta, SUMMARY_FORMAT, record)?;
+            Ok(Summary { level, registry, ..summary })
+        }
     }
-    let (summary, level) = record::decode(Space::Meta, SUMMARY_FORMAT, record)?;
-    Ok(Summary { level, ..summary })
 }
 
 /// The key of the last applied membership.
@@ -196,7 +208,7 @@ mod tests {
             let trimmed = Trimmed { changes: LogIndex(changes), namespace_changes: LogIndex(namespace_changes) };
             let summary = Summary {
                 applied, log_time, steady_time, state_hash, audit_head, audit_events, cursor_key, receipts_from, floor, trimmed,
-                history_bytes, level: Level(level),
+                history_bytes, level: Level(level), registry: Arc::default(),
             };
             prop_assert_eq!(decode_summary(&encode_summary(&summary)), Ok(summary));
             let row = encode_membership(at, &membership);

@@ -1,3 +1,5 @@
+use serde::{Deserialize, Serialize};
+
 use super::changes;
 use super::past::state_bytes;
 use super::view::{StateView, entry_bytes};
@@ -10,8 +12,10 @@ use crate::model::{Entry, Key, KeyState, Namespace};
 const REPLACED_BYTES_MAX: usize = 16 << 20;
 
 /// The change of one key by one revision.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyChange {
+    /// Its number within the revision.
+    pub n: u32,
     /// The replaced entry. Also `None` if it is larger than its share of `REPLACED_BYTES_MAX`.
     pub before: Option<Entry>,
     pub after: KeyState,
@@ -28,7 +32,7 @@ impl KeyChange {
 }
 
 /// The changes of one revision.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changed {
     pub revision: LogId,
     /// In the order of the operations in the request.
@@ -36,7 +40,7 @@ pub struct Changed {
 }
 
 /// A page of the changes since a revision.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedPage {
     /// Complete revisions, oldest first. Revisions without a wanted change are left out.
     pub revisions: Vec<Changed>,
@@ -60,7 +64,7 @@ impl StateView {
         loop {
             let rows = steps.next(self.raw(), usize::MAX)?;
             for (row_key, row) in &rows {
-                let (index, _) = changes::decode_key(self.group, row_key).map_err(|e| self.unreadable(e))?;
+                let (index, n) = changes::decode_key(self.group, row_key).map_err(|e| self.unreadable(e))?;
                 if let Some(before) = current.filter(|before| *before != index) {
                     bytes += self.take_revision(before, std::mem::take(&mut keys), wanted, &mut page)?;
                     if bytes >= bytes_max || passed >= CHANGES_PASSED.get() {
@@ -71,7 +75,7 @@ impl StateView {
                 }
                 current = Some(index);
                 passed += 1;
-                keys.push(changes::decode(row).map_err(|e| self.unreadable(e))?);
+                keys.push((n, changes::decode(row).map_err(|e| self.unreadable(e))?));
             }
             if rows.is_empty() {
                 if let Some(last) = current {
@@ -86,14 +90,14 @@ impl StateView {
     fn take_revision(
         &self,
         at: LogIndex,
-        keys: Vec<(Namespace, Key)>,
+        keys: Vec<(u32, (Namespace, Key))>,
         wanted: &dyn Fn(&Namespace, &Key) -> bool,
         page: &mut ChangedPage,
     ) -> Result<usize, StoreError> {
         // The share depends on the number of all changes, wanted or not, so that all clients get the same event.
         let share = REPLACED_BYTES_MAX / keys.len().max(1);
         let (mut changes, mut revision, mut bytes) = (Vec::new(), None, 0);
-        for (namespace, key) in keys.iter().filter(|(namespace, key)| wanted(namespace, key)) {
+        for (n, (namespace, key)) in keys.iter().filter(|(_, (namespace, key))| wanted(namespace, key)) {
             let after = self.key_state_at(namespace, key, at)?.filter(|state| state.revision().index == at);
             let missing = || format!("revision {at} changed {namespace} {key}, but the resulting state is missing");
             let after = after.ok_or_else(|| StoreError::new(self.store_name(), missing()))?;
@@ -104,7 +108,7 @@ impl StateView {
             let before = before.filter(|entry| entry_bytes(entry) <= share);
             bytes += state_bytes(&after) + before.as_ref().map_or(0, entry_bytes);
             revision = Some(after.revision());
-            changes.push(KeyChange { before, after });
+            changes.push(KeyChange { n: *n, before, after });
         }
         page.revisions.extend(revision.map(|revision| Changed { revision, changes }));
         Ok(bytes)

@@ -1,6 +1,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
 use super::audit::Position;
 use super::current::{Closed, Layered, MemoryOnly};
@@ -14,7 +15,7 @@ use crate::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
 use crate::host::{Direction, Row, StoreError, StoreView};
 use crate::model::{
     AuditEvent, ChainHash, Content, ContentFilter, Entry, EventId, Grants, Key, KeyState, Labels, Namespace,
-    NamespaceRecord, NamespaceState, QuotaState, Role,
+    NamespaceRecord, NamespaceState, QuotaState, Registry, Role,
 };
 
 /// The state at one revision. All reads of a view are consistent, whatever is applied in the meantime. Cheap to clone.
@@ -63,7 +64,7 @@ pub struct ListPage {
 }
 
 /// A page of the list of namespaces, in byte order.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamespacePage {
     pub namespaces: Vec<NamespaceState>,
     /// Whether there are more namespaces.
@@ -151,6 +152,19 @@ impl StateView {
     /// The format level of the cluster.
     pub fn level(&self) -> Level {
         self.state.summary.level
+    }
+
+    pub fn group(&self) -> GroupId {
+        self.group
+    }
+
+    pub fn registry(&self) -> &Arc<Registry> {
+        &self.state.summary.registry
+    }
+
+    /// Whether this group has the namespace. Group 0 keeps the rows of other groups for some time after their splits.
+    pub fn owns(&self, namespace: &Namespace) -> bool {
+        self.registry().routes.group_of(namespace) == self.group
     }
 
     /// The number of audit events.
@@ -288,7 +302,9 @@ impl StateView {
         while !steps.is_done() {
             for (_, row) in steps.next(&*self.view, usize::MAX)? {
                 let quota = quotas::decode(&row).map_err(|e| self.unreadable(e))?;
-                found.extend(Some(quota).filter(|quota| grants.allow(Role::Reader, &quota.prefix)));
+                if self.owns(&quota.prefix) {
+                    found.extend(Some(quota).filter(|quota| grants.allow(Role::Reader, &quota.prefix)));
+                }
             }
         }
         Ok(found)
@@ -315,7 +331,7 @@ impl StateView {
                 return Ok(NamespacePage { namespaces, more: false });
             }
             for (row_key, row) in &rows {
-                let listed = self.listed_namespace(row_key, row, at)?;
+                let listed = self.listed_namespace(row_key, row, at)?.filter(|listed| self.owns(&listed.path));
                 let Some(namespace) = listed.filter(|listed| grants.allow(Role::Reader, &listed.path)) else {
                     passed += 1;
                     continue;
@@ -436,7 +452,7 @@ pub(super) fn entry_bytes(entry: &Entry) -> usize {
 }
 
 /// The maximum length of a namespace as JSON.
-fn namespace_bytes(namespace: &NamespaceState) -> usize {
+pub fn namespace_bytes(namespace: &NamespaceState) -> usize {
     NAMESPACE_JSON_BYTES
         + namespace.path.as_str().len()
         + json_bytes(&namespace.owner)

@@ -88,6 +88,7 @@ mod writer;
 
 use bytes::Bytes;
 pub use error::LogError;
+pub use segment::LOG_DIR;
 pub use snapshot::{
     SnapshotCopy, SnapshotFile, SnapshotMeta, SnapshotReceiver, SnapshotRows, SnapshotStream, Snapshots,
 };
@@ -104,7 +105,7 @@ pub struct LogEntry {
 }
 
 /// The sizes of the log's files.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct WalSettings {
     /// The length of a segment file, limited to 4 KiB to 1 GiB. A longer record gets a segment of its own length.
     pub segment_bytes: u64,

@@ -1,16 +1,19 @@
 mod api_keys;
+mod groups;
 mod quotas;
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
+
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Command, Content, CursorKey, Digest, Entry, EventId,
-    FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, NamespaceState, Op, OpResult,
-    Outcome, QuotaState, Receipt, ReceiptPlace, Role, Tombstone, Txn, TxnOp, Usage,
+    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, CursorKey, Digest, Effects,
+    Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, NamespaceState,
+    Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Registry, Role, Tombstone, Txn, TxnOp, Usage,
 };
-use crate::base::{Level, LogId, LogIndex, SteadyTime, Term, WallTime};
+use crate::base::{GroupId, Level, LogId, SteadyTime, Term, WallTime};
 
 /// The maximum number of expired receipts that one command removes. It is greater than the one receipt that a command
 /// may add, so that the expired ones do not accumulate.
@@ -46,74 +49,16 @@ pub trait View {
     fn cursor_key(&self) -> Option<CursorKey>;
     /// The format level of the cluster. Apply may depend on this level, but not on the version of a node.
     fn level(&self) -> Level;
+    fn group(&self) -> GroupId;
+    fn registry(&self) -> &Registry;
+    /// The last membership, in the encoding of the consensus layer, with its log entry.
+    fn membership(&self) -> Result<Option<(LogId, Bytes)>, Self::Error>;
     /// The receipt of the request that a principal sent with this key.
     fn receipt(&self, principal: &str, key: &IdempotencyKey) -> Result<Option<Receipt>, Self::Error>;
     /// No receipt is older than this. `None` if there are no receipts. See [`Effects::receipts_from`].
     fn receipts_from(&self) -> Option<SteadyTime>;
     /// The oldest `limit` receipts. None of them is older than `from`.
     fn oldest_receipts(&self, from: SteadyTime, limit: usize) -> Result<Vec<ReceiptPlace>, Self::Error>;
-}
-
-/// The effects of a log entry, which are applied atomically.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Effects {
-    pub changes: Vec<Change>,
-    /// To be appended to the audit log, in this order.
-    pub events: Vec<AuditEvent>,
-    pub log_time: WallTime,
-    pub steady_time: SteadyTime,
-    /// The new value of [`View::receipts_from`].
-    pub receipts_from: Option<SteadyTime>,
-    /// The log entry that determined the outcome: this one, or an earlier one if the request is a repeat.
-    pub revision: LogId,
-    pub outcome: Outcome,
-}
-
-/// One change of the state.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Change {
-    /// A key's new state, the `n`th of its revision. The replaced state, if there is one, moves to history.
-    Key {
-        n: u32,
-        state: KeyState,
-        replaces: Option<LogId>,
-    },
-    /// A namespace's new state. If its revision is new too, the replaced state moves to history, if there is one. If
-    /// only the number of entries has changed, nothing moves.
-    Namespace {
-        record: NamespaceRecord,
-        replaces: Option<LogId>,
-    },
-    /// A new term of the log. It applies from this index on, until the next such row.
-    Term {
-        first: LogIndex,
-        term: Term,
-    },
-    CursorKey(CursorKey),
-    /// The new format level, and the version of confman that raised it.
-    Level {
-        level: Level,
-        by: String,
-    },
-    /// Stores the outcome of a request with an idempotency key.
-    Receipt {
-        principal: String,
-        key: IdempotencyKey,
-        receipt: Receipt,
-    },
-    /// Removes a receipt.
-    Forget(ReceiptPlace),
-    ApiKey(ApiKeyState),
-    /// Removes an API key.
-    RevokeApiKey(ApiKeyName),
-    /// Sets a quota, or how much of it is used.
-    Quota(QuotaState),
-    /// Removes a quota.
-    DeleteQuota(Namespace),
-    /// Sets the history floor, and removes the next rows below it, as many as one command may.
-    Trim {
-        floor: LogId,
-    },
 }
 
 /// Returns the effects of the command at log id `at`.
@@ -130,7 +75,9 @@ pub fn apply<V: View>(view: &V, at: LogId, command: &Command) -> Result<Effects,
         keys: Vec::new(),
         growth: BTreeMap::new(),
     };
-    step.expire()?;
+    if !view.registry().is_copying() && !matches!(command.write.op, Op::Inherit { .. }) {
+        step.expire()?;
+    }
     // Before the receipts, which show the result of an earlier request.
     let (revision, outcome) = if step.authorize()? { step.execute_once()? } else { (at, Outcome::Refused) };
     Ok(step.finish(revision, outcome))
@@ -204,7 +151,7 @@ impl<V: View> Transition<'_, V> {
         };
         let (principal, now) = (&self.command.actor, self.effects.steady_time);
         if let Some(receipt) = self.view.receipt(principal, &once.key)? {
-            if !once::has_expired(receipt.since, now) {
+            if !once::has_expired(receipt.since, now) || self.view.registry().is_copying() {
                 if receipt.fingerprint != once.fingerprint {
                     return Ok((self.at, Outcome::IdempotencyMismatch));
                 }
@@ -227,6 +174,9 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn execute(&mut self) -> Result<Outcome, V::Error> {
+        if let Some(refusal) = self.misrouted() {
+            return Ok(refusal);
+        }
         let outcome = self.execute_op()?;
         Ok(self.use_quotas()?.unwrap_or(outcome))
     }
@@ -259,6 +209,7 @@ impl<V: View> Transition<'_, V> {
             Op::Bootstrap { cursor_key } => Ok(self.bootstrap(*cursor_key)),
             Op::Txn(txn) => self.txn(txn),
             Op::Rollback { namespace, key, revision } => self.rollback(namespace, key, *revision),
+            Op::Trim { .. } | Op::RaiseLevel { .. } if self.view.registry().is_copying() => Ok(Outcome::None),
             Op::Trim { floor } => Ok(self.trim(*floor)),
             Op::Tick => Ok(Outcome::None),
             Op::RaiseLevel { level, by } => {
@@ -273,6 +224,8 @@ impl<V: View> Transition<'_, V> {
             Op::RevokeApiKey { name } => self.revoke_api_key(name),
             Op::SetQuota { prefix, limits } => self.set_quota(prefix, *limits),
             Op::DeleteQuota { prefix } => self.delete_quota(prefix),
+            Op::Group(op) => self.change_registry(op),
+            Op::Inherit { changes, anchor } => Ok(self.inherit(changes, anchor.as_deref())),
         }
     }
 

@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyState, Content, Key, Limits, Namespace};
+use super::{ApiKeyState, Content, Key, Limits, Namespace, Take};
 use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
@@ -20,7 +20,7 @@ pub type ChainHash = [u8; 32];
 pub const CHAIN_START: ChainHash = [0; 32];
 
 /// One change that had an effect. It is the same on every node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditEvent {
     pub id: EventId,
     /// Log time.
@@ -56,6 +56,8 @@ pub enum Action {
     ApiKeyRevoke,
     QuotaSet,
     QuotaDelete,
+    /// The switch to a new group. The key of the event is the number of that group.
+    GroupSplit,
 }
 
 /// The id of an event: its revision, and its number within that revision, from 0. Text: `{term}:{index}:{n}`.
@@ -102,6 +104,12 @@ impl Digest {
     /// The digest of the text of a quota's limits.
     pub fn of_limits(limits: Limits) -> Digest {
         Digest::of("quota", limits.to_string().as_bytes())
+    }
+
+    /// The digest of the routes of a group: its prefixes and then its slots, as a canonical JSON array of texts.
+    pub fn of_routes(take: &Take) -> Digest {
+        let routes = take.prefixes.iter().map(Namespace::to_string).chain([take.slots.to_string()]);
+        Digest::of("routes", &canonical_json(&Vec::from_iter(routes)))
     }
 
     fn of(kind: &str, bytes: &[u8]) -> Digest {
@@ -167,6 +175,7 @@ impl Action {
             Action::ApiKeyRevoke => "key.revoke",
             Action::QuotaSet => "quota.set",
             Action::QuotaDelete => "quota.delete",
+            Action::GroupSplit => "group.split",
         }
     }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
-    ApiKeyName, ApiKeyState, Condition, Content, Credential, Entry, FailedCompare, Key, Limits, Namespace,
-    NamespaceState, NewApiKey, Once, OpResult, QuotaState, SecretHash, Txn, TxnOp,
+    ApiKeyName, ApiKeyState, AuditEvent, Change, Condition, Content, Credential, Entry, FailedCompare, GroupOp, Key,
+    Limits, Namespace, NamespaceState, NewApiKey, Once, OpResult, QuotaState, SecretHash, Txn, TxnOp,
 };
 use crate::base::limits::{TRIMMED_BYTES_MAX, VALUE_BYTES_MAX};
-use crate::base::{Level, LogId, RequestId, WallTime};
+use crate::base::{GroupId, Level, LogId, RequestId, WallTime};
 
 /// A change that a client requested, as the leader writes it to the log. It contains everything that apply may depend
 /// on: the time from the leader's clock, and the actor from the authentication.
@@ -164,6 +164,14 @@ pub enum Op {
     DeleteQuota {
         prefix: Namespace,
     },
+    /// Changes the registry of groups.
+    Group(Box<GroupOp>),
+    /// An entry in the log of a new group up to its birth: the effects of the entry of group 0 with the same id. Nobody
+    /// proposes it: each voter derives it.
+    Inherit {
+        changes: Vec<Change>,
+        anchor: Option<Box<AuditEvent>>,
+    },
 }
 
 /// 32 secret bytes in the replicated state, with which every node creates and checks cursors. Never printed.
@@ -223,6 +231,14 @@ pub enum Outcome {
     QuotaSet(Box<QuotaState>),
     /// The command exceeds these limits of the quota of a namespace. Nothing changed.
     QuotaExceeded { prefix: Namespace, limits: Limits },
+    /// Another group has the namespaces of the command now. Nothing changed.
+    Moved,
+    /// The namespaces of the command are in these groups. Nothing changed.
+    DifferentGroups(BTreeSet<GroupId>),
+    /// The registry was changed for this group.
+    GroupChanged(GroupId),
+    /// The change of the registry is impossible, for this reason. Nothing changed.
+    GroupRefused(String),
 }
 
 impl Command {
@@ -242,6 +258,7 @@ impl Op {
             Op::RaiseLevel { level, .. } => *level,
             Op::CreateApiKey(_) | Op::RotateApiKey { .. } | Op::RevokeApiKey { .. } => Level::API_KEYS,
             Op::SetQuota { .. } | Op::DeleteQuota { .. } => Level::QUOTAS,
+            Op::Group(_) | Op::Inherit { .. } => Level::GROUPS,
             Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }
             | Op::Bootstrap { .. }
@@ -257,6 +274,7 @@ impl Op {
             Op::Txn(txn) => txn.ops().iter().map(TxnOp::value_bytes).sum(),
             Op::Rollback { .. } => VALUE_BYTES_MAX,
             Op::Trim { .. } => TRIMMED_BYTES_MAX,
+            Op::Inherit { changes, .. } => changes.iter().map(Change::value_bytes).sum(),
             Op::Delete { .. }
             | Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }
@@ -267,7 +285,8 @@ impl Op {
             | Op::RotateApiKey { .. }
             | Op::RevokeApiKey { .. }
             | Op::SetQuota { .. }
-            | Op::DeleteQuota { .. } => 0,
+            | Op::DeleteQuota { .. }
+            | Op::Group(_) => 0,
         }
     }
 }
@@ -293,7 +312,9 @@ impl Op {
             | Op::RaiseLevel { .. }
             | Op::CreateApiKey(_)
             | Op::RotateApiKey { .. }
-            | Op::RevokeApiKey { .. } => BTreeSet::new(),
+            | Op::RevokeApiKey { .. }
+            | Op::Group(_)
+            | Op::Inherit { .. } => BTreeSet::new(),
         }
     }
 }
@@ -319,6 +340,8 @@ impl fmt::Display for Command {
             Op::RevokeApiKey { name } => write!(f, "revoke API key {name}"),
             Op::SetQuota { prefix, limits } => write!(f, "set the quota of {prefix} to {limits}"),
             Op::DeleteQuota { prefix } => write!(f, "delete the quota of {prefix}"),
+            Op::Group(op) => op.fmt(f),
+            Op::Inherit { changes, .. } => write!(f, "inherit {} changes", changes.len()),
         }
     }
 }

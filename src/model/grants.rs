@@ -154,6 +154,7 @@ impl Grants {
                 self.require(Role::Admin, prefix.parent().as_ref())
             }
             Op::Bootstrap { .. } | Op::Trim { .. } | Op::Tick | Op::RaiseLevel { .. } => everything(Role::Admin),
+            Op::Group(_) | Op::Inherit { .. } => everything(Role::Admin),
         }
     }
 

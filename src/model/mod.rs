@@ -9,22 +9,26 @@ mod audit;
 mod command;
 mod condition;
 mod content;
+mod effects;
 mod entry;
 mod grants;
 mod name;
 mod namespace;
 mod once;
 mod quota;
+mod registry;
+mod routes;
 mod txn;
 
 pub use api_key::{ApiKeyName, ApiKeyState, Credential, NewApiKey, SecretHash};
-pub use apply::{Change, Effects, View, apply, apply_unchanged};
+pub use apply::{View, apply, apply_unchanged};
 pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, ParseEventIdError};
 pub use command::{Applied, Command, CursorKey, Op, Outcome, Write};
 pub use condition::{Condition, Revisions};
 #[cfg(test)]
 pub(crate) use content::tests as content_tests;
 pub use content::{Content, ContentFilter, InvalidLabels, Kind, LABELS_MAX, LabelFilter, Labels};
+pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 #[cfg(test)]
 pub(crate) use grants::tests as grants_tests;
@@ -35,4 +39,6 @@ pub use once::{
     Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, Receipt, ReceiptPlace, StoredOutcome,
 };
 pub use quota::{Limits, QuotaState, Usage};
+pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
+pub use routes::{Routes, Slots, Take, slot_of};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};

@@ -53,6 +53,12 @@ impl Namespace {
     }
 }
 
+impl std::borrow::Borrow<str> for Namespace {
+    fn borrow(&self) -> &str {
+        &self.0
+    }
+}
+
 impl TryFrom<String> for Namespace {
     type Error = InvalidName;
 

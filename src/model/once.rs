@@ -131,7 +131,7 @@ pub enum StoredOutcome {
 }
 
 /// A row in the index of receipts by time.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReceiptPlace {
     pub since: SteadyTime,
     pub revision: LogId,
@@ -175,7 +175,9 @@ impl StoredOutcome {
             Outcome::Compacted { oldest } => StoredOutcome::Compacted { oldest: *oldest },
             // Requests that manage API keys have no idempotency key, because a repeat could not return the secret.
             Outcome::ApiKeySet(_) | Outcome::ApiKeyExists | Outcome::Refused => return None,
-            Outcome::QuotaSet(_) => return None,
+            Outcome::QuotaSet(_) | Outcome::GroupChanged(_) | Outcome::GroupRefused(_) => return None,
+            // A namespace never returns to a group, so a repeat has the same outcome here.
+            Outcome::Moved | Outcome::DifferentGroups(_) => return None,
             // The first attempt may still arrive after the repeat, so the repeat has to decide for both.
             Outcome::QuotaExceeded { prefix, limits } => {
                 StoredOutcome::QuotaExceeded { prefix: prefix.clone(), limits: *limits }

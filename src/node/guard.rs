@@ -139,6 +139,11 @@ impl PeerGuard for Guard {
         self.address_book.moved_to(node)
     }
 
+    fn address_of(&self, node: NodeId) -> Option<String> {
+        let (_, status) = self.raft.get()?;
+        status.borrow().members.get(&node).map(|member| member.peer.clone())
+    }
+
     fn admit(&self, peer: &PeerClaim<'_>) -> Result<(), Refusal> {
         let refuse = |what: String| Err(Refusal::new(RefusalCode::NotAdmitted, what));
         let status = self.raft.get().map(|(_, status)| status.borrow());

@@ -12,12 +12,14 @@
 //! | `service` | passes requests of other nodes to the right actor |
 //! | `backup` | creates backups for the API actor |
 //! | `bootstrap` | forms new clusters |
+//! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
 //! | `upgrade` | enables the formats of a new version |
 //! | `retention` | decides how much history is kept |
 
 mod addresses;
 mod backup;
 mod bootstrap;
+mod groups;
 mod guard;
 pub mod identity;
 pub mod restore;
@@ -35,11 +37,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::{join, join_all};
 use openraft::AsyncRuntime;
 use tracing::Instrument;
-
-pub use identity::IdentityError;
-pub use startup::Startup;
 
 use crate::api::{self, ApiHandle};
 use crate::apply::{ApplyError, ApplyHandle};
@@ -51,7 +52,11 @@ use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
 use crate::log::LogError;
 use crate::oidc::IdentityProvider;
 use crate::peer::{self, PeerHandle};
-use crate::raft::{self, Member, RaftHandle, RaftSettings};
+use crate::raft::{self, GroupStorage, Member, RaftHandle, RaftSettings};
+
+pub use groups::ReplicaRecord;
+pub use identity::IdentityError;
+pub use startup::Startup;
 
 /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
 /// writes in the meantime, and a membership change can take much longer.
@@ -74,6 +79,7 @@ pub struct Node {
     pub router: axum::Router,
     http: HttpState,
     host: Host,
+    replicas: groups::Replicas,
 }
 
 /// A node that cannot start. Every message says what to do.
@@ -89,6 +95,8 @@ pub enum StartError {
     Restore(#[from] restore::RestoreError),
     #[error("{0}")]
     Raft(String),
+    #[error("the files of a group: {0}")]
+    Io(#[from] std::io::Error),
 }
 
 impl Node {
@@ -107,12 +115,15 @@ impl Node {
     ) -> Result<Node, StartError> {
         let group = GroupId::MAIN;
         let span = tracing::info_span!("node", node = config.node.0, group = group.0);
+        let plain = host.clone();
         let host = Host { spawn: Arc::new(InSpan { spawn: host.spawn.clone(), span: span.clone() }), ..host };
-        Node::start_on::<R>(host, config, group, startup).instrument(span).await
+        Node::start_on::<R>(host, plain, config, group, startup).instrument(span).await
     }
 
+    /// `plain` is the host without the span of this group.
     async fn start_on<R: AsyncRuntime>(
         host: Host,
+        plain: Host,
         config: NodeConfig,
         group: GroupId,
         startup: &Startup,
@@ -122,7 +133,7 @@ impl Node {
         let storage = identity::open(&host, &config.cluster, config.node).await?;
         let (peer, url) = (config.peer.address.clone(), config.http.url.clone());
         let first_member = restore::FirstMember { node: config.node, member: Member { peer, url, storage } };
-        let stores = storage::open::<R>(&host, group, &config.storage, &first_member, startup).await?;
+        let stores = storage::open::<R>(&host, group, &config.storage, Some((&first_member, startup))).await?;
 
         let own = peer::Addresses { peer: config.peer.address.clone(), url: config.http.url.clone() };
         let member = Member { peer: own.peer.clone(), url: own.url.clone(), storage };
@@ -144,6 +155,8 @@ impl Node {
             group,
             raft: config.raft.clone(),
             storage: config.storage.clone(),
+            votes_from: None,
+            is_newborn: false,
         };
         let upto = stores.wal.committed().map(|committed| committed.index);
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
@@ -154,29 +167,26 @@ impl Node {
         service.bind_raft(server);
 
         let audit = AuditHandle::start(&host, group, stores.apply.views());
-        let who = api::Identity {
-            cluster: config.cluster.clone(),
-            node: config.node,
-            group,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            unencrypted: config.unencrypted(),
-        };
-        let backend = api::Backend {
-            consensus: Arc::new(raft.clone()),
-            status: raft.subscribe(),
-            state: Arc::new(stores.apply.clone()),
-            audit: audit.clone(),
-            open_backup: backup::opener(&host, &stores, config.storage.reserve_bytes),
-            peers: Arc::new(peers.clone()),
-        };
-        let api = ApiHandle::start(&host, &config.requests, who, backend);
+        let api = start_api(&host, &config, &stores, &raft, &audit, &peers);
+        api.groups().listen_to(&stores.apply);
         api.register(metrics);
         if let (Some(traces), Some(config)) = (startup.traces(), &config.monitoring.traces) {
             api.export_traces(traces, config.sample_percent);
         }
         service.bind_api(api.clone());
         host.spawn("state-comparison", api.clone().watch_states());
-        host.spawn("key-expiry", api.clone().expire_api_keys());
+        let replicas = service.replicas.clone();
+        let context = groups::Context {
+            host: plain,
+            config: config.clone(),
+            groups: api.groups(),
+            main: stores.apply.clone(),
+            peers: peers.clone(),
+            replicas: replicas.clone(),
+            traces: startup.traces(),
+        };
+        // They share a task: a cluster of one group runs nothing for the others.
+        host.spawn("key-expiry", join(api.clone().expire_api_keys(), groups::run::<R>(context)).map(drop));
         let forming = bootstrap::form_cluster(
             host.clone(),
             (config.node, storage),
@@ -222,8 +232,8 @@ impl Node {
         };
         let http = HttpState::with_options(&host, api.clone(), config.api_keys, options, metrics.clone());
         let router = http::router(http.clone());
-        startup.done(RestApi::new(http.clone()));
-        Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host })
+        startup.done(RestApi::new(http.clone()).with_relay());
+        Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas })
     }
 
     /// Replaces the API keys.
@@ -245,12 +255,46 @@ impl Node {
     /// writes the state to disk, so that the next start is quick.
     pub async fn stop(&self) {
         self.end_watches();
-        finish_and_transfer(&self.host, self.api.stop(), self.raft.transfer_leadership(TRANSFER_TIMEOUT)).await;
-        let deadline = self.host.clock.now().after(PERSIST_TIMEOUT);
-        if let Some(Err(error)) = self.host.until(deadline, self.apply.persist(&self.host)).await {
-            tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
-        }
+        let others = self.replicas.all();
+        let others = others.iter().map(|other| stop_replica(&self.host, &other.api, &other.raft, &other.storage.apply));
+        join(stop_replica(&self.host, &self.api, &self.raft, &self.apply), join_all(others)).await;
     }
+}
+
+async fn stop_replica(host: &Host, api: &ApiHandle, raft: &RaftHandle, apply: &ApplyHandle) {
+    finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT)).await;
+    let deadline = host.clock.now().after(PERSIST_TIMEOUT);
+    if let Some(Err(error)) = host.until(deadline, apply.persist(host)).await {
+        tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
+    }
+}
+
+/// Starts the API actor of a replica.
+fn start_api(
+    host: &Host,
+    config: &NodeConfig,
+    stores: &GroupStorage,
+    raft: &RaftHandle,
+    audit: &AuditHandle,
+    peers: &PeerHandle,
+) -> ApiHandle {
+    let group = stores.apply.group();
+    let who = api::Identity {
+        cluster: config.cluster.clone(),
+        node: config.node,
+        group,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        unencrypted: config.unencrypted(),
+    };
+    let backend = api::Backend {
+        consensus: Arc::new(raft.clone()),
+        status: raft.subscribe(),
+        state: Arc::new(stores.apply.clone()),
+        audit: audit.clone(),
+        open_backup: backup::opener(host, stores, config.storage.reserve_bytes),
+        peers: Arc::new(peers.clone()),
+    };
+    ApiHandle::start(host, &config.requests, who, backend)
 }
 
 /// Runs `transfer` when `finish` has ended, or after [`FINISH_TIMEOUT`]. Returns when both have ended, so that each

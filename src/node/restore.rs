@@ -6,6 +6,7 @@
 //!
 //! 1. the identity of the data directory, with a new storage id (`identity`);
 //! 2. a snapshot with all rows, in which this node is the only member;
+//!    for each further Raft group in the backup, its snapshot, its log and its record (`groups`);
 //! 3. a log that contains only a vote, and ends where the snapshot does;
 //! 4. `restore/backup` is removed durably.
 //!
@@ -17,16 +18,19 @@
 //! tokens of writes that are not in the backup are therefore never used for other writes. The nodes of the old cluster
 //! and this one have different storage ids for the same node, so they refuse each other.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::AsyncRuntime;
 
+use super::ReplicaRecord;
+use super::groups::Scope;
 use crate::base::{GroupId, LogId, NodeId, Term};
 use crate::host::{File, Files, Host};
 use crate::keys::meta;
-use crate::log::{LogError, Snapshots, Wal, snapshot};
+use crate::log::{LogError, SnapshotRows, Snapshots, Wal, WalSettings, snapshot};
 use crate::raft::{self, Member};
 
 const DIR: &str = "restore";
@@ -57,6 +61,11 @@ pub enum RestoreError {
          restore needs an empty directory. To continue with the other data, move {STAGED} away"
     )]
     NotEmpty { what: String },
+    #[error(
+        "the file lacks group {0}: it is an incomplete backup, or the snapshot of one of several groups. Use \
+         a file that `confman backup` has written"
+    )]
+    GroupMissing(GroupId),
 }
 
 /// Copies a backup into a data directory. When this returns, the next start will restore it. The caller has checked
@@ -81,8 +90,22 @@ pub async fn stage(files: &dyn Files, source: Arc<dyn File>) -> Result<(), Resto
     }
     file.sync().await?;
     // Verifies what was written, not what was read.
-    let (_, mut rows) = snapshot::read(files, GroupId::MAIN, BEFORE_RENAME).await.map_err(damaged)?;
-    while rows.next_chunk().await.map_err(damaged)?.is_some() {}
+    let mut section = Some(snapshot::read_backup(files, BEFORE_RENAME).await.map_err(damaged)?);
+    let (mut missing, summary_key) = (BTreeSet::from([GroupId::MAIN]), meta::summary_key(GroupId::MAIN));
+    while let Some((_, mut rows)) = section {
+        missing.remove(&rows.group());
+        while let Some(chunk) = rows.next_chunk().await.map_err(damaged)? {
+            if let Some(Ok(summary)) =
+                chunk.iter().find(|(key, _)| *key == summary_key).map(|(_, row)| meta::decode_summary(row))
+            {
+                missing.extend(summary.registry.groups.keys());
+            }
+        }
+        section = rows.next_section().await.map_err(damaged)?;
+    }
+    if let Some(group) = missing.first() {
+        return Err(RestoreError::GroupMissing(*group));
+    }
     files.rename(BEFORE_RENAME, STAGED).await?;
     files.sync_dir(DIR).await?;
     Ok(())
@@ -105,18 +128,20 @@ pub(super) struct FirstMember {
 /// A restore in progress.
 pub(super) struct Restore {
     last: LogId,
+    group: GroupId,
+    node: NodeId,
 }
 
 /// The first part: if a backup is waiting, makes it the current snapshot, with `first_member` as the only member.
 /// `applied` is the last entry in the store, which must be empty.
 pub(super) async fn begin<R: AsyncRuntime>(
     host: &Host,
-    group: GroupId,
+    settings: WalSettings,
     snapshots: &Snapshots,
     applied: Option<LogId>,
     first_member: &FirstMember,
 ) -> Result<Option<Restore>, RestoreError> {
-    let (found, rows) = match snapshot::read(&*host.files, group, STAGED).await {
+    let (found, mut rows) = match snapshot::read_backup(&*host.files, STAGED).await {
         Ok(found) => found,
         Err(LogError::Io { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
             let half = host.files.list(DIR).await?.iter().any(|name| BEFORE_RENAME.ends_with(name));
@@ -124,39 +149,66 @@ pub(super) async fn begin<R: AsyncRuntime>(
         }
         Err(error) => return Err(damaged(error)),
     };
-    let last = found.last;
-    let not_empty = |what: String| Err(RestoreError::NotEmpty { what });
     if let Some(applied) = applied {
-        return not_empty(format!("a store at {applied}"));
+        return Err(RestoreError::NotEmpty { what: format!("a store at {applied}") });
     }
+    if rows.group() != GroupId::MAIN {
+        return Err(RestoreError::GroupMissing(GroupId::MAIN));
+    }
+    let main = adopt::<R>(snapshots, found.last, &mut rows, first_member).await?;
+    while let Some((found, next)) = rows.next_section().await.map_err(damaged)? {
+        rows = next;
+        let group = rows.group();
+        let other = adopt::<R>(&Snapshots::open(host, group).await?, found.last, &mut rows, first_member).await?;
+        // The replica opens this log again later.
+        let scope = Scope::new(host, first_member.node, group);
+        other.vote::<R>(host, &Wal::open(&scope.host, group, settings, None).await?).await?;
+        scope.close().await;
+        ReplicaRecord::Running { votes_from: found.last }.write(&*host.files, group).await?;
+    }
+    Ok(Some(main))
+}
+
+/// Makes the section of a group its snapshot.
+async fn adopt<R: AsyncRuntime>(
+    snapshots: &Snapshots,
+    last: LogId,
+    rows: &mut SnapshotRows,
+    first_member: &FirstMember,
+) -> Result<Restore, RestoreError> {
+    let (group, node) = (rows.group(), first_member.node);
+    let not_empty = |what: String| Err(RestoreError::NotEmpty { what });
     tracing::info!(%group, revision = %last, "restoring a backup into a new cluster");
     let membership = raft::membership_of_one::<R>(last, first_member.node, first_member.member.clone());
     let (key, value) = (meta::membership_key(group), meta::encode_membership(last, &membership));
     let change = |row: (Bytes, Bytes)| if row.0 == key { (row.0, value.clone()) } else { row };
+    let summary_key = meta::summary_key(GroupId::MAIN);
+    let change = |row: (Bytes, Bytes)| match (row.0 == summary_key).then(|| meta::decode_summary(&row.1)) {
+        Some(Ok(summary)) if !summary.registry.is_unused() => {
+            let registry = Arc::new(summary.registry.restored(node));
+            (row.0, meta::encode_summary(&meta::Summary { registry, ..summary }))
+        }
+        _ => change(row),
+    };
     let meta = snapshot::SnapshotMeta { last, membership };
     let current = snapshots.adopt(meta, rows, change).await.map_err(damaged)?;
     if current.meta().last != last {
         return not_empty(format!("a snapshot at {}", current.meta().last));
     }
-    Ok(Some(Restore { last }))
+    Ok(Restore { last, group, node })
 }
 
 impl Restore {
     /// The second part: saves the vote, unless an earlier start has done it. The log must then still be purged up to
     /// the snapshot, as for any snapshot that is newer than the log.
-    pub async fn vote<R: AsyncRuntime>(
-        &self,
-        host: &Host,
-        wal: &Wal,
-        first_member: &FirstMember,
-    ) -> Result<(), RestoreError> {
+    pub async fn vote<R: AsyncRuntime>(&self, host: &Host, wal: &Wal) -> Result<(), RestoreError> {
         if let Some(end) = wal.last().filter(|end| *end != self.last) {
             return Err(RestoreError::NotEmpty { what: format!("a log that ends at {end}") });
         }
         if wal.vote().is_none() {
-            let seconds = host.clock.wall().0 / 1000;
+            let seconds = self.group.base_term().0 + host.clock.wall().0 / 1000;
             let term = Term(seconds.max(self.last.term.0 + 1));
-            wal.save_vote(raft::vote_for_itself::<R>(term, first_member.node)).await?;
+            wal.save_vote(raft::vote_for_itself::<R>(term, self.node)).await?;
         }
         Ok(())
     }

@@ -37,7 +37,7 @@ async fn old_cluster() -> Old {
     for n in 0..5 {
         set_value(&node, &format!("v{n}")).await;
     }
-    let mut backup = node.api.backup().await.expect("a backup");
+    let mut backup = node.api.backup(&Default::default()).await.expect("a backup");
     let last = backup.revision;
     let lost = set_value(&node, "lost").await.revision;
     let mut bytes = Vec::new();

@@ -55,7 +55,8 @@ impl Trimmer {
             self.add_checkpoint();
             let status = self.raft.status();
             let leads = status.role == RaftRole::Leader && status.caught_up;
-            let floor = if leads { self.next_floor().await } else { Ok(None) };
+            let floor =
+                if leads && !self.apply.view().registry().is_copying() { self.next_floor().await } else { Ok(None) };
             let floor = floor.unwrap_or_else(|error| {
                 // Apply has the same problem, and its message says what to do.
                 tracing::debug!(%error, "cannot determine the floor of the history");
@@ -137,7 +138,8 @@ impl Trimmer {
         let had = self.checkpoints.front().filter(|(at, _)| self.host.clock.now().since(*at) >= self.held_min());
         let Some(&(_, had)) = had else { return Ok(None) };
         let before = agreed.min(view.log_time()).before(limits.retention());
-        let last_change = move || match view.revision_at(before)? {
+        let revision_at = self.api.revision_finder();
+        let last_change = move || match revision_at(&view, before)? {
             Some(old) => view.last_change(old.index.min(had)),
             None => Ok(None),
         };

@@ -3,7 +3,8 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use super::addresses::AddressBook;
-use crate::api::ApiHandle;
+use super::groups::Replicas;
+use crate::api::{ApiHandle, Groups};
 use crate::base::{GroupId, NodeId};
 use crate::host::BoxFuture;
 use crate::log::Wal;
@@ -19,11 +20,19 @@ pub(super) struct Service {
     address_book: Arc<AddressBook>,
     raft: OnceLock<RaftServer>,
     api: OnceLock<ApiHandle>,
+    pub replicas: Replicas,
 }
 
 impl Service {
     pub(super) fn new(own: Member, wal: Wal, address_book: Arc<AddressBook>) -> Arc<Service> {
-        Arc::new(Service { own, wal, address_book, raft: OnceLock::new(), api: OnceLock::new() })
+        Arc::new(Service {
+            own,
+            wal,
+            address_book,
+            raft: OnceLock::new(),
+            api: OnceLock::new(),
+            replicas: Replicas::default(),
+        })
     }
 
     pub(super) fn bind_raft(&self, raft: RaftServer) {
@@ -46,15 +55,27 @@ impl PeerService for Service {
         let starting = || -> BoxFuture<'static, Result<Bytes, String>> {
             Box::pin(std::future::ready(Err("this node is starting: try again".to_owned())))
         };
-        if group != GroupId::MAIN {
-            return Box::pin(std::future::ready(Err(format!("this node has no group {group}"))));
+        if kind == FrameKind::Group {
+            let groups = self.api.get().map(ApiHandle::groups);
+            return Box::pin(async move {
+                match groups {
+                    Some(groups) => groups.handle(group, body).await,
+                    None => Groups::handle_while_starting(&body),
+                }
+            });
         }
+        let other = self.replicas.get(group);
+        let (api, raft) = match &other {
+            Some(other) => (Some(&other.api), Some(&other.server)),
+            None if group == GroupId::MAIN => (self.api.get(), self.raft.get()),
+            None => return Box::pin(std::future::ready(Err(format!("this node has no group {group}")))),
+        };
         match kind {
             FrameKind::Probe => {
                 let response = raft::answer_probe(&self.own, &self.wal, &self.address_book.members());
                 Box::pin(std::future::ready(Ok(response)))
             }
-            FrameKind::Forward | FrameKind::Status | FrameKind::Ticket => match self.api.get() {
+            FrameKind::Forward | FrameKind::Status | FrameKind::Ticket => match api {
                 Some(api) => {
                     let api = api.clone();
                     Box::pin(async move {
@@ -67,7 +88,7 @@ impl PeerService for Service {
                 }
                 None => starting(),
             },
-            _ => match self.raft.get() {
+            _ => match raft {
                 Some(raft) => raft.handle(kind, body),
                 None => starting(),
             },

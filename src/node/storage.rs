@@ -13,14 +13,13 @@ use crate::raft::GroupStorage;
 /// Opens the store, the log and the snapshots. The store can be rebuilt, so it is set aside if it does not match the
 /// durable log and snapshot.
 ///
-/// If there is a backup to restore in the data directory, it becomes the snapshot and the log first, with
-/// `first_member` as the only member.
+/// `of_main` is for group 0. If there is a backup to restore in the data directory, it becomes the snapshot and the log
+/// first, with that node as the only member.
 pub(super) async fn open<R: AsyncRuntime>(
     host: &Host,
     group: GroupId,
     config: &StorageConfig,
-    first_member: &FirstMember,
-    startup: &Startup,
+    of_main: Option<(&FirstMember, &Startup)>,
 ) -> Result<GroupStorage, StartError> {
     let limits = ApplySettings {
         memory_bytes_max: usize::try_from(config.memory_bytes).unwrap_or(usize::MAX),
@@ -28,19 +27,23 @@ pub(super) async fn open<R: AsyncRuntime>(
         newest: config.newest,
     };
     let apply = ApplyHandle::start(host, group, limits).await?;
-    startup.enter(Stage::Snapshot);
+    let enter = |stage| of_main.map(|(_, startup)| startup.enter(stage));
+    enter(Stage::Snapshot);
     let snapshots = Snapshots::open(host, group).await?;
-    startup.enter(Stage::Log);
-    let restoring = restore::begin::<R>(host, group, &snapshots, apply.status().applied, first_member).await?;
+    enter(Stage::Log);
     let settings = WalSettings { segment_bytes: config.segment_bytes, reserve_bytes: config.reserve_bytes };
     let applied = apply.status().applied;
+    let restoring = match of_main {
+        Some((first_member, _)) => restore::begin::<R>(host, settings, &snapshots, applied, first_member).await?,
+        None => None,
+    };
     let snapshot = snapshots.current().map(|file| file.meta().last);
     // Entries are synced before they are applied, so the log must contain them. Entries from a snapshot may never have
     // been in this log.
     let from_log = applied.filter(|applied| snapshot.is_none_or(|snapshot| snapshot < *applied));
     let wal = Wal::open(host, group, settings, from_log).await?;
     if let Some(restoring) = &restoring {
-        restoring.vote::<R>(host, &wal, first_member).await?;
+        restoring.vote::<R>(host, &wal).await?;
     }
     if (applied.is_some() || snapshot.is_some()) && wal.vote().is_none() {
         // A node saves a vote before it accepts the first entry. Without its log it could vote twice in one term, and
@@ -115,7 +118,7 @@ mod tests {
 
     async fn started(fake: &FakeHost) -> Result<GroupStorage, StartError> {
         let first_member = FirstMember { node: NodeId(1), member: Member::default() };
-        open::<TokioRuntime>(&fake.host, GROUP, &CONFIG, &first_member, &Startup::new(&fake.host, 0)).await
+        open::<TokioRuntime>(&fake.host, GROUP, &CONFIG, Some((&first_member, &Startup::new(&fake.host, 0)))).await
     }
 
     async fn append(stores: &GroupStorage, term: u64, indexes: std::ops::Range<u64>) {

@@ -9,8 +9,10 @@ use super::handshake::{Credentials, Nonce};
 use super::incoming::{self, Sessions};
 use super::outgoing::Outgoing;
 use super::refusals::LastRefusals;
-use super::{Identity, Lane, PeerError, PeerGuard, PeerRefusal, PeerService, PeerTarget, Refusal, RefusalCode};
-use crate::base::{GroupId, Monotonic, NodeId};
+use super::{
+    Frame, FrameError, Identity, Lane, PeerError, PeerGuard, PeerRefusal, PeerService, PeerTarget, Refusal, RefusalCode,
+};
+use crate::base::{GroupId, HeardTime, Monotonic, NodeId};
 use crate::config::Secret;
 use crate::host::{Host, Rng, TaskHandle};
 use crate::metrics::{Durations, Metrics};
@@ -28,6 +30,7 @@ pub(super) struct Context {
     pub service: Arc<dyn PeerService>,
     pub refusals: LastRefusals,
     pub sessions: Sessions,
+    pub heard: HeardTime,
     links: Mutex<BTreeMap<(NodeId, Lane), Weak<Outgoing>>>,
     round_trips: Arc<RoundTrips>,
     rng: Mutex<Rng>,
@@ -49,6 +52,12 @@ impl Context {
     pub fn credentials(&self) -> Credentials {
         let (identity, secret) = (self.identity.clone(), self.secret.clone());
         Credentials { identity, secret, versions: self.guard.versions() }
+    }
+
+    /// Decodes a frame, and notes its log time.
+    pub async fn decode(&self, bytes: Bytes) -> Result<Frame, FrameError> {
+        let heard = self.heard.clone();
+        self.host.compute(bytes.len(), move || Frame::decode_with(bytes, |time| heard.raise(time))).await
     }
 
     pub fn nonce(&self) -> Nonce {
@@ -102,6 +111,7 @@ impl PeerHandle {
             service,
             refusals: LastRefusals::default(),
             sessions: Sessions::default(),
+            heard: HeardTime::default(),
             links: Mutex::default(),
             round_trips: Arc::default(),
             rng: Mutex::new(host.entropy.fork("peer")),
@@ -131,7 +141,9 @@ impl PeerHandle {
             let what = format!("a request of {} bytes, more than {BODY_BYTES_MAX}", body.len());
             return Err(PeerError::Unreachable(what));
         }
-        let link = match self.0.context.guard.moved_to(to.node) {
+        // All groups share the links, and group 0 has the current addresses.
+        let in_main = || if group == GroupId::MAIN { None } else { self.0.context.guard.address_of(to.node) };
+        let link = match self.0.context.guard.moved_to(to.node).or_else(in_main) {
             Some(address) => self.link(&PeerTarget { node: to.node, address }, lane),
             None => self.link(to, lane),
         };
@@ -159,6 +171,11 @@ impl PeerHandle {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .retain(|node, _| members.contains(node));
+    }
+
+    /// The log time that frames carry. Each frame that arrives raises it.
+    pub fn heard(&self) -> &HeardTime {
+        &self.0.context.heard
     }
 
     /// Adds what the links to other nodes measure.

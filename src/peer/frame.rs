@@ -1,13 +1,16 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-use crate::base::{GroupId, limits};
+use crate::base::{GroupId, WallTime, limits};
 
 /// The frame format that this node writes, and the newest that it can read.
 pub const FRAME_FORMAT: u8 = 1;
 /// Format, kind, role, call id, group, checksum.
 const HEADER_BYTES: usize = 1 + 1 + 1 + 8 + 4 + 4;
 /// The maximum size of a body, so that the whole frame fits in [`limits::FRAME_BYTES_MAX`].
-pub const BODY_BYTES_MAX: usize = limits::FRAME_BYTES_MAX - HEADER_BYTES;
+pub const BODY_BYTES_MAX: usize = limits::FRAME_BYTES_MAX - HEADER_BYTES - TIME_BYTES;
+/// Set in the byte of the role if a log time follows the header.
+const HAS_TIME: u8 = 0x80;
+const TIME_BYTES: usize = 8;
 /// The kind of handshake frames (`handshake.rs`). No call may use it.
 pub(super) const KIND_HANDSHAKE: u8 = 0;
 
@@ -35,10 +38,12 @@ pub enum FrameKind {
     Status = 9,
     /// Redeems a ticket that this node has issued. It can be used only once.
     Ticket = 10,
+    /// A request to a replica of a group, from a node that may have none.
+    Group = 11,
 }
 
 impl FrameKind {
-    pub const ALL: [FrameKind; 10] = [
+    pub const ALL: [FrameKind; 11] = [
         FrameKind::Append,
         FrameKind::Vote,
         FrameKind::PreVote,
@@ -49,6 +54,7 @@ impl FrameKind {
         FrameKind::Probe,
         FrameKind::Status,
         FrameKind::Ticket,
+        FrameKind::Group,
     ];
 
     fn from_wire(byte: u8) -> Option<FrameKind> {
@@ -59,7 +65,7 @@ impl FrameKind {
     /// request costs at most the ticket, and the client gets another one. The receiver ignores repetitions of forwarded
     /// writes (see [`RepeatWindow`](super::RepeatWindow)).
     pub fn is_idempotent(self) -> bool {
-        self != FrameKind::Forward
+        !matches!(self, FrameKind::Forward | FrameKind::Group)
     }
 }
 
@@ -87,7 +93,8 @@ impl FrameRole {
 /// A message between nodes after the handshake.
 ///
 /// On the wire, little-endian: format `u8`, kind `u8`, role `u8`, call id `u64`, group `u32`, CRC-32C `u32` of
-/// everything before it and of the body, then the body. The link delimits frames.
+/// everything before it and of the body, then the body. The link delimits frames. In a cluster with several groups,
+/// the body is preceded by the highest log time that the sender has heard of, `u64`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
     pub kind: FrameKind,
@@ -124,21 +131,33 @@ pub enum FrameError {
 impl Frame {
     /// Encodes the frame. The caller must have checked that the body fits in [`BODY_BYTES_MAX`].
     pub fn encode(&self) -> Bytes {
+        self.encode_at(WallTime(0))
+    }
+
+    /// Encodes the frame with a log time, unless that is zero.
+    pub fn encode_at(&self, heard: WallTime) -> Bytes {
+        let time = if heard.0 == 0 { &[][..] } else { &heard.0.to_le_bytes() };
         assert!(self.body.len() <= BODY_BYTES_MAX, "the body of a frame has {} bytes", self.body.len());
-        let mut out = BytesMut::with_capacity(HEADER_BYTES + self.body.len());
+        let mut out = BytesMut::with_capacity(HEADER_BYTES + time.len() + self.body.len());
         out.put_u8(FRAME_FORMAT);
         out.put_u8(self.kind as u8);
-        out.put_u8(self.role as u8);
+        out.put_u8(self.role as u8 | if time.is_empty() { 0 } else { HAS_TIME });
         out.put_u64_le(self.call);
         out.put_u32_le(self.group.0);
-        let sum = crc32c::crc32c_append(crc32c::crc32c(&out), &self.body);
+        let sum = crc32c::crc32c_append(crc32c::crc32c_append(crc32c::crc32c(&out), time), &self.body);
         out.put_u32_le(sum);
+        out.put_slice(time);
         out.put_slice(&self.body);
         out.freeze()
     }
 
     /// Decodes a frame. Its body shares the memory of `bytes`, so nothing is allocated.
     pub fn decode(bytes: Bytes) -> Result<Frame, FrameError> {
+        Frame::decode_with(bytes, |_| ())
+    }
+
+    /// Decodes a frame, and passes its log time to `hear` if it has one.
+    pub fn decode_with(bytes: Bytes, hear: impl FnOnce(WallTime)) -> Result<Frame, FrameError> {
         check_format(&bytes)?;
         if bytes.len() < HEADER_BYTES {
             return Err(FrameError::TooShort(bytes.len()));
@@ -146,7 +165,7 @@ impl Frame {
         if bytes.len() > limits::FRAME_BYTES_MAX {
             return Err(FrameError::TooLong(bytes.len()));
         }
-        let body = bytes.slice(HEADER_BYTES..);
+        let mut body = bytes.slice(HEADER_BYTES..);
         let sum = crc32c::crc32c_append(crc32c::crc32c(&bytes[..HEADER_BYTES - 4]), &body);
         let mut header = &bytes[1..HEADER_BYTES];
         let kind = header.get_u8();
@@ -157,7 +176,11 @@ impl Frame {
             return Err(FrameError::Checksum);
         }
         let kind = FrameKind::from_wire(kind).ok_or(FrameError::UnknownKind(kind))?;
-        let role = FrameRole::from_wire(role).ok_or(FrameError::UnknownRole(role))?;
+        let has_time = role & HAS_TIME != 0;
+        let role = FrameRole::from_wire(role & !HAS_TIME).ok_or(FrameError::UnknownRole(role))?;
+        if has_time {
+            hear(WallTime(body.try_get_u64_le().map_err(|_| FrameError::TooShort(bytes.len()))?));
+        }
         Ok(Frame { kind, role, call, group, body })
     }
 

@@ -212,7 +212,7 @@ async fn read_requests(
             }
             continue;
         }
-        let request = match context.host.compute(bytes.len(), move || Frame::decode(bytes)).await {
+        let request = match context.decode(bytes).await {
             Ok(frame) if frame.role == FrameRole::Request => frame,
             Ok(_) => return broken_protocol(remote, address, "a response on a link without requests"),
             Err(error) => return broken_protocol(remote, address, &error.to_string()),
@@ -238,6 +238,7 @@ fn broken_protocol(remote: Remote, address: &str, what: &str) -> String {
 fn execute(context: &Context, from: NodeId, request: Frame, mut permit: Permit, responses: mpsc::Sender<Outbound>) {
     let Frame { kind, group, call, .. } = request;
     let work = context.service.handle(from, group, kind, request.body.clone());
+    let heard = context.heard.clone();
     context.host.spawn("peer-request", async move {
         let reply = match work.await {
             Ok(body) if body.len() > BODY_BYTES_MAX => {
@@ -248,7 +249,7 @@ fn execute(context: &Context, from: NodeId, request: Frame, mut permit: Permit, 
         };
         // Frees the request before the response is encoded.
         drop(request);
-        let bytes = reply.encode();
+        let bytes = reply.encode_at(heard.get());
         permit.executed(bytes.len());
         // If the link is closed, nobody waits for the response.
         let _ = responses.send((bytes, Some(permit))).await;

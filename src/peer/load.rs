@@ -29,7 +29,7 @@ pub(super) struct Permit {
 impl Load {
     /// A permit for a request, unless there are too many.
     pub fn admit(&self, kind: FrameKind, bytes: usize) -> Option<Permit> {
-        let class = usize::from(kind == FrameKind::Forward);
+        let class = usize::from(matches!(kind, FrameKind::Forward | FrameKind::Group));
         let mut classes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = &mut classes[class];
         let full = now.requests >= LINK_REQUESTS.get() || now.bytes.saturating_add(bytes) > REQUEST_BYTES_MAX;

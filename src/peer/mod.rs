@@ -128,6 +128,11 @@ pub trait PeerGuard: Send + Sync {
         None
     }
 
+    /// The address of a node in the membership of group 0.
+    fn address_of(&self, _node: NodeId) -> Option<String> {
+        None
+    }
+
     /// Whether this node, with this data directory, belongs to the cluster. An error says why not and what to do. Both
     /// nodes log it.
     fn admit(&self, peer: &PeerClaim<'_>) -> Result<(), Refusal>;

@@ -14,7 +14,7 @@ use super::handshake::{Claims, Initiator, Step};
 use super::{Caller, Lane, PeerError, PeerTarget, Refusal};
 use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX};
 use crate::base::{GroupId, Monotonic};
-use crate::host::{Host, Link, LinkReceiver, LinkSender};
+use crate::host::{Link, LinkReceiver, LinkSender};
 use crate::metrics::Durations;
 
 /// The time limit for connecting. A call does not wait longer for a connection that hangs.
@@ -235,7 +235,7 @@ impl Actor {
         let mut was_useful = false;
         let why = {
             let reads = pin!(read_responses(&mut *receiver, &self.context, &self.calls, &mut was_useful));
-            let writes = pin!(write_requests(&mut *sender, &self.context.host, &self.calls, &mut self.work));
+            let writes = pin!(write_requests(&mut *sender, &self.context, &self.calls, &mut self.work));
             let dead = pin!(self.dead.recv());
             // Responses are handled before requests, so that the table of calls does not fill up.
             match select(reads, select(writes, dead)).await {
@@ -264,7 +264,7 @@ async fn read_responses(
             // A late repetition from the handshake.
             continue;
         }
-        match context.host.compute(bytes.len(), move || Frame::decode(bytes)).await {
+        match context.decode(bytes).await {
             Ok(frame) if frame.role == FrameRole::Request => {
                 return "protocol error: a request on a link that the other node did not open".to_owned();
             }
@@ -280,7 +280,7 @@ async fn read_responses(
 /// Sends all queued requests together. Requests that are queued in the meantime are sent next.
 async fn write_requests(
     sender: &mut dyn LinkSender,
-    host: &Host,
+    context: &Context,
     calls: &Calls,
     work: &mut mpsc::Receiver<()>,
 ) -> String {
@@ -293,7 +293,9 @@ async fn write_requests(
             continue;
         }
         let bytes = frames.iter().map(|frame| frame.body.len()).sum();
-        let frames = host.compute(bytes, move || frames.iter().map(Frame::encode).collect()).await;
+        let heard = context.heard.get();
+        let frames =
+            context.host.compute(bytes, move || frames.iter().map(|frame| frame.encode_at(heard)).collect()).await;
         if let Err(error) = sender.send(frames).await {
             return error.to_string();
         }

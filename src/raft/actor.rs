@@ -1,67 +1,38 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::Duration;
 
+use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ClientWriteError, InitializeError, RaftError};
-use openraft::{AsyncRuntime, SnapshotPolicy};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::members::{ChangeError, ChangeRequest, Changed, MemberChange};
 use super::membership_change::{MembershipChange, Waiter};
-use super::network::Network;
-use super::read_index::{ReadIndexError, ReadIndexHandle, ReadIndexSettings};
-use super::server::RaftServer;
+use super::read_index::{ReadIndexError, ReadIndexHandle};
+use super::stamp;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftRole, RaftStatus, Standing};
 use super::types::{Reply, Types};
-use super::{log_store, publish, stamp, stuck_disk};
-use crate::apply::{ApplyHandle, DiskSpace};
-use crate::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
-use crate::config::{RaftConfig, StorageConfig};
+use crate::apply::ApplyHandle;
+use crate::base::{Level, LogId, LogIndex, Monotonic, NodeId};
 use crate::host::Host;
-use crate::log::{Replication, Snapshots, Steps, Wal};
-use crate::model::{Applied, Command, Op, Write};
+use crate::log::{Replication, Steps, Wal};
+use crate::model::{Applied, Command, GroupOp, Op, Write};
 use crate::peer::PeerHandle;
-
-/// Proposals that wait for the actor. The API admits fewer than this. Above it, proposals fail with `Overloaded`.
-const RAFT_INBOX_MAX: usize = 4096;
-const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// How often a leader tries to finish a membership change that an earlier leader left.
-const FINISH_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A leader hands over if its disk has not completed a write for this many of the longest election timeouts.
-const STUCK_AFTER: u32 = 4;
 
 /// The Raft actor of one group.
 #[derive(Clone)]
 pub struct RaftHandle {
-    host: Host,
-    inbox: mpsc::Sender<Msg>,
-    status: watch::Receiver<RaftStatus>,
-    publish: Arc<watch::Sender<RaftStatus>>,
-    reads: ReadIndexHandle,
-    wal: Wal,
-}
-
-/// What the consensus of a group is stored in.
-#[derive(Clone)]
-pub struct GroupStorage {
-    pub wal: Wal,
-    pub apply: ApplyHandle,
-    pub snapshots: Snapshots,
-}
-
-/// The identity and the configuration of a node.
-#[derive(Clone)]
-pub struct RaftSettings {
-    pub cluster: String,
-    pub node: NodeId,
-    pub group: GroupId,
-    pub raft: RaftConfig,
-    pub storage: StorageConfig,
+    pub(super) host: Host,
+    pub(super) inbox: mpsc::Sender<Msg>,
+    pub(super) status: watch::Receiver<RaftStatus>,
+    pub(super) publish: Arc<watch::Sender<RaftStatus>>,
+    pub(super) reads: ReadIndexHandle,
+    pub(super) wal: Wal,
 }
 
 /// A proposal without a result.
@@ -100,6 +71,10 @@ pub(super) enum Msg {
     /// The membership is joint, perhaps because of an earlier leader.
     FinishChange,
     TransferLeadership,
+    Campaign,
+    Stop {
+        stopped: oneshot::Sender<()>,
+    },
 }
 
 impl RaftHandle {
@@ -190,6 +165,19 @@ impl RaftHandle {
         }
     }
 
+    /// Begins an election without waiting for the timeout. It does not disturb a leader that a quorum follows.
+    pub async fn campaign(&self) {
+        self.inbox.send(Msg::Campaign).await.ok();
+    }
+
+    /// Ends consensus for this group. When this returns, the node neither votes nor accepts entries in it.
+    pub async fn stop(&self) {
+        let (stopped, done) = oneshot::channel();
+        if self.inbox.send(Msg::Stop { stopped }).await.is_ok() {
+            done.await.ok();
+        }
+    }
+
     /// When a new entry passed the steps to the state of this node.
     pub fn steps(&self, index: LogIndex) -> Option<Steps> {
         self.wal.timeline().steps(index)
@@ -220,128 +208,29 @@ impl RaftHandle {
     }
 }
 
-/// Starts consensus for one group. Recovers openraft from storage first, and replays the log up to the committed entry
-/// before it returns.
-pub async fn start<R: AsyncRuntime>(
-    host: &Host,
-    settings: RaftSettings,
-    storage: GroupStorage,
-    peers: PeerHandle,
-) -> Result<(RaftHandle, RaftServer), String> {
-    let config = openraft_config(&settings)?;
-    let network = Network::<R> {
-        host: host.clone(),
-        node: settings.node,
-        group: settings.group,
-        peers: peers.clone(),
-        wal: storage.wal.clone(),
-        runtime: std::marker::PhantomData,
-    };
-    let log_store = log_store::LogStore::new(host.clone(), storage.wal.clone());
-    let state_machine = StateMachine::<R>::new(host.clone(), settings.storage.reserve_bytes, storage.clone());
-    let raft = openraft::Raft::new(settings.node, Arc::new(config), network, log_store, state_machine)
-        .await
-        .map_err(|e| format!("cannot start consensus from the stored data: {e}"))?;
-
-    let (publish, status) = watch::channel(RaftStatus { node: settings.node, ..RaftStatus::default() });
-    let publish = Arc::new(publish);
-    let leader_contact = Arc::new(publish::LeaderContact::default());
-    let stamper = Arc::new(Mutex::new(stamp::Stamper::default()));
-    let reads = ReadIndexHandle::start(
-        host,
-        ReadIndexSettings {
-            node: settings.node,
-            group: settings.group,
-            raft: raft.clone(),
-            peers: peers.clone(),
-            status: status.clone(),
-            applied: storage.apply.subscribe(),
-            election_timeout_max: settings.raft.election_timeout_max,
-            heartbeat: settings.raft.heartbeat,
-        },
-    );
-    let publisher = publish::Publisher {
-        host: host.clone(),
-        raft: raft.clone(),
-        wal: storage.wal.clone(),
-        apply: storage.apply.clone(),
-        stamper: stamper.clone(),
-        snapshots: storage.snapshots.clone(),
-        snapshot_log_bytes: settings.storage.snapshot_log_bytes,
-        leader_contact: leader_contact.clone(),
-        silence_max: settings.raft.election_timeout_max * 2,
-        publish: publish.clone(),
-    };
-    host.spawn("raft-status", publisher.run());
-    host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
-
-    let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX);
-    // There is one change at a time.
-    let (change_ended, completions) = mpsc::channel(1);
-    let actor = Actor {
-        host: host.clone(),
-        raft: raft.clone(),
-        status: status.clone(),
-        stamper,
-        apply: storage.apply,
-        node: settings.node,
-        peers,
-        election_timeout_max: settings.raft.election_timeout_max,
-        change: None,
-        next_change: None,
-        change_ended,
-    };
-    host.spawn("raft", actor.run(messages, completions));
-    host.spawn("raft-joint", watch_joint(host.clone(), status.clone(), inbox.downgrade()));
-    let patience = settings.raft.election_timeout_max * STUCK_AFTER;
-    let stuck = stuck_disk::hand_over(host.clone(), raft.clone(), storage.wal.clone(), patience, inbox.downgrade());
-    host.spawn("raft-stuck-disk", stuck);
-    let handle = RaftHandle { host: host.clone(), inbox, status, publish, reads: reads.clone(), wal: storage.wal };
-    let disk_space = DiskSpace::new(host.clone(), settings.storage.reserve_bytes);
-    Ok((handle, RaftServer::new(raft, storage.snapshots, host.clone(), disk_space, leader_contact, reads)))
-}
-
-fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> {
-    let raft = &settings.raft;
-    let config = openraft::Config {
-        cluster_name: settings.cluster.clone(),
-        heartbeat_interval: raft.heartbeat.as_millis() as u64,
-        election_timeout_min: raft.election_timeout_min.as_millis() as u64,
-        election_timeout_max: raft.election_timeout_max.as_millis() as u64,
-        max_payload_entries: raft.append_entries_max,
-        max_in_snapshot_log_to_keep: raft.log_entries_kept,
-        // `publish` requests snapshots by bytes, not by entries.
-        snapshot_policy: SnapshotPolicy::Never,
-        enable_pre_vote: Some(true),
-        // A leader that lost the unsynced end of its log must not become leader of the same term again: followers may
-        // hold other entries under the log ids that it would reuse.
-        enable_leader_restore: Some(false),
-        ..openraft::Config::default()
-    };
-    config.validate().map_err(|e| format!("invalid [raft] settings: {e}"))
-}
-
-struct Actor<R: AsyncRuntime> {
-    host: Host,
-    raft: openraft::Raft<Types<R>, StateMachine<R>>,
-    status: watch::Receiver<RaftStatus>,
-    stamper: Arc<Mutex<stamp::Stamper>>,
-    apply: ApplyHandle,
-    node: NodeId,
-    peers: PeerHandle,
-    election_timeout_max: Duration,
-    change: Option<RunningChange>,
+pub(super) struct Actor<R: AsyncRuntime> {
+    pub(super) host: Host,
+    pub(super) raft: openraft::Raft<Types<R>, StateMachine<R>>,
+    pub(super) status: watch::Receiver<RaftStatus>,
+    pub(super) stamper: Arc<Mutex<stamp::Stamper>>,
+    pub(super) apply: ApplyHandle,
+    pub(super) node: NodeId,
+    pub(super) peers: PeerHandle,
+    pub(super) election_timeout_max: Duration,
+    pub(super) change: Option<RunningChange>,
     /// The removal of the node that the running change waits for.
-    next_change: Option<(ChangeRequest, Waiter)>,
-    change_ended: mpsc::Sender<()>,
+    pub(super) next_change: Option<(ChangeRequest, Waiter)>,
+    pub(super) change_ended: mpsc::Sender<()>,
 }
 
 /// A membership change that has not ended.
-struct RunningChange {
+pub(super) struct RunningChange {
     what: String,
     /// The learner that the change may have to wait for.
     learner: Option<NodeId>,
     cancel: watch::Sender<bool>,
+    /// See [`MembershipChange::is_vacating`].
+    is_vacating: Arc<AtomicBool>,
 }
 
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, on the stack")]
@@ -352,7 +241,7 @@ enum Next {
 }
 
 impl<R: AsyncRuntime> Actor<R> {
-    async fn run(mut self, mut inbox: mpsc::Receiver<Msg>, mut completions: mpsc::Receiver<()>) {
+    pub(super) async fn run(mut self, mut inbox: mpsc::Receiver<Msg>, mut completions: mpsc::Receiver<()>) {
         loop {
             // Completions come before new messages.
             let next = poll_fn(|cx| {
@@ -371,6 +260,11 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::Message(Msg::Propose { command, response }) => self.propose(command, response).await,
                 Next::Message(Msg::TransferLeadership) => self.transfer_leadership().await,
                 Next::Message(Msg::Change { request, waiter }) => self.change_members(request, waiter),
+                Next::Message(Msg::Campaign) => drop(self.raft.trigger().elect(true).await),
+                Next::Message(Msg::Stop { stopped }) => {
+                    self.raft.shutdown().await.ok();
+                    return stopped.send(()).unwrap_or_default();
+                }
                 Next::Message(Msg::FinishChange) => self.finish_change(),
                 Next::Message(Msg::Initialize { members, response }) => {
                     let raft = self.raft.clone();
@@ -429,8 +323,11 @@ impl<R: AsyncRuntime> Actor<R> {
 
     fn start_change(&mut self, what: String, learner: Option<NodeId>) -> MembershipChange<R> {
         let (cancel, cancelled) = watch::channel(false);
-        self.change = Some(RunningChange { what, learner, cancel });
+        let is_vacating = Arc::new(AtomicBool::new(false));
+        self.change = Some(RunningChange { what, learner, cancel, is_vacating: is_vacating.clone() });
         MembershipChange {
+            is_vacating,
+            apply: self.apply.clone(),
             host: self.host.clone(),
             raft: self.raft.clone(),
             peers: self.peers.clone(),
@@ -481,6 +378,14 @@ impl<R: AsyncRuntime> Actor<R> {
         // Operations that free space are never refused for lack of space. `Tick` is one of them: more history can be
         // trimmed as log time passes.
         let makes_room = matches!(command.write.op, Op::Trim { .. } | Op::Tick);
+        let of_registry = if let Op::Group(op) = &command.write.op { Some(&**op) } else { None };
+        // A split or a move that has begun frees space when it ends.
+        let makes_room = makes_room || of_registry.is_some_and(|op| !matches!(op, GroupOp::Prepare(_)));
+        let is_vacating = self.change.as_ref().is_some_and(|change| change.is_vacating.load(Ordering::Acquire));
+        if is_vacating && of_registry.is_some_and(GroupOp::places_replicas) {
+            response.send(Err(ProposeError::Overloaded)).ok();
+            return;
+        }
         let refusal = {
             let status = self.status.borrow();
             let is_refused = status.storage_full && !makes_room;
@@ -501,7 +406,7 @@ impl<R: AsyncRuntime> Actor<R> {
                 "this node's clock runs ahead of the cluster's log time: its timestamps are limited. Correct the clock"
             );
         }
-        command.stamp = stamp.at;
+        command.stamp = stamp::not_before(stamp.at, self.peers.heard().get(), command.write.op == Op::Tick);
         let reply = Reply::new(move |written: openraft::raft::ClientWriteResult<Types<R>>| {
             let outcome = match written {
                 Ok(written) => Ok(written.data),
@@ -526,47 +431,5 @@ async fn initialize<R: AsyncRuntime>(
         // The cluster was initialized before this call.
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
         Err(e) => Err(e.to_string()),
-    }
-}
-
-/// Requests that a joint membership is finished, for as long as this node is the leader.
-async fn watch_joint(host: Host, mut status: watch::Receiver<RaftStatus>, inbox: mpsc::WeakSender<Msg>) {
-    while status.wait_for(|status| status.role == RaftRole::Leader && status.joint).await.is_ok() {
-        let Some(inbox) = inbox.upgrade() else { return };
-        // If the inbox is full or closed, the next attempt will do it.
-        inbox.try_send(Msg::FinishChange).ok();
-        drop(inbox);
-        host.sleep(FINISH_INTERVAL).await;
-    }
-}
-
-/// Publishes the free disk space, and refuses writes while it is below the reserve.
-async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<RaftStatus>>) {
-    while !publish.is_closed() {
-        match host.files.free_bytes().await {
-            Ok(free) => {
-                let full = free < reserve_bytes;
-                publish.send_if_modified(|status| {
-                    if status.storage_full != full {
-                        if full {
-                            tracing::error!(
-                                free_bytes = free,
-                                reserve_bytes,
-                                "disk nearly full: this node accepts no writes until space is freed"
-                            );
-                        } else {
-                            tracing::info!(
-                                free_bytes = free,
-                                "disk space is available again: this node accepts writes"
-                            );
-                        }
-                    }
-                    status.disk_free = free;
-                    std::mem::replace(&mut status.storage_full, full) != full
-                });
-            }
-            Err(e) => tracing::warn!(error = %e, "cannot read the free disk space"),
-        }
-        host.sleep(DISK_CHECK_INTERVAL).await;
     }
 }

@@ -53,6 +53,11 @@ pub enum MemberChange {
         peer: String,
         url: String,
     },
+    /// Adds a member of group 0 to another group, as a learner.
+    Join {
+        node: NodeId,
+        member: Member,
+    },
 }
 
 /// A change, and whether to force it.
@@ -105,7 +110,7 @@ impl MemberChange {
 impl std::fmt::Display for MemberChange {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            MemberChange::Add { node, .. } => write!(f, "adding node {node}"),
+            MemberChange::Add { node, .. } | MemberChange::Join { node, .. } => write!(f, "adding node {node}"),
             MemberChange::Promote { node } => write!(f, "promoting node {node}"),
             MemberChange::Remove { node } => write!(f, "removing node {node}"),
             MemberChange::Replace { old, node, .. } => write!(f, "replacing node {old} by node {node}"),

@@ -1,6 +1,8 @@
 //! Executes changes of the members and of the leader, see [`super::members`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
@@ -9,19 +11,16 @@ use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, RaftMetrics, ServerState};
 use tokio::sync::{oneshot, watch};
 
+use super::catch_up::{CatchUpError, response_deadline};
 use super::members::{BaseMembership, ChangeError, ChangeRequest, Changed, MemberChange, conflict, unused_id};
 use super::probe::{ProbeError, probe};
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
 use super::types::{RaftLogId, Types, log_id_of};
+use crate::apply::ApplyHandle;
 use crate::base::{LogId, Monotonic, NodeId, StorageId};
 use crate::host::Host;
 use crate::peer::{PeerError, PeerHandle};
-
-/// A learner that neither responds nor makes progress for this long remains a learner.
-const CATCH_UP_STALL_MAX: Duration = Duration::from_secs(60);
-/// A request that waits for a learner gets its response this long before its deadline. The change continues.
-const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
 
 /// Describes the risk of a forced change. Part of the message that refuses an unforced one.
 const FORCE: &str = "force=true makes the change anyway; the cluster then accepts no writes until enough voters \
@@ -39,6 +38,9 @@ pub(super) struct MembershipChange<R: AsyncRuntime> {
     pub election_timeout_max: Duration,
     /// Becomes true if the change must no longer wait for a learner.
     pub cancelled: watch::Receiver<bool>,
+    pub apply: ApplyHandle,
+    /// Set once a node is leaving its groups. No group may be given to it until the change has ended.
+    pub is_vacating: Arc<AtomicBool>,
 }
 
 /// The requester of a change, which waits until the deadline.
@@ -99,11 +101,19 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 let at = self.change_voters(None, Some(node), force).await?;
                 Ok(Changed { at: Some(at), pending: false })
             }
-            MemberChange::Remove { node } => self.remove(node, force).await,
+            MemberChange::Remove { node } => {
+                self.vacate(node, None, force, waiter).await?;
+                self.remove(node, force).await
+            }
+            MemberChange::Join { node, member } => {
+                let at = self.propose(&self.base()?, ChangeMembers::AddNodes([(node, member)].into()), true).await?;
+                Ok(Changed { at: Some(at), pending: false })
+            }
             MemberChange::Replace { old, node, peer, url } => {
                 let base = self.base()?;
                 if !base.nodes.contains_key(&old) {
-                    if base.is_voter(node) && base.nodes.get(&node).is_some_and(|it| it.peer == peer && it.url == url) {
+                    let is_in_use = base.is_voter(node) || !self.other_groups_of(node).is_empty();
+                    if is_in_use && base.nodes.get(&node).is_some_and(|it| it.peer == peer && it.url == url) {
                         return Ok(Changed { at: base.at, pending: false });
                     }
                     return Err(ChangeError::NoSuchMember(old));
@@ -115,13 +125,18 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                         unused_id(base.nodes.keys())
                     ));
                 }
-                if !base.is_voter(old) {
+                if !base.is_voter(old) && self.other_groups_of(old).is_empty() && self.other_groups_of(node).is_empty()
+                {
                     return conflict(format!(
                         "node {old} is a learner and cannot be replaced: remove it, then add node {node}"
                     ));
                 }
                 let added = self.add_learner(node, Some(old), Member { peer, url, ..Member::default() }, force).await?;
                 self.catch_up_or_respond(node, added, waiter).await?;
+                self.vacate(old, Some(node), force, waiter).await?;
+                if !base.is_voter(old) {
+                    return self.remove(old, force).await;
+                }
                 let at = self.change_voters(Some(old), Some(node), force).await?;
                 Ok(Changed { at: Some(at), pending: false })
             }
@@ -145,7 +160,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
     }
 
     /// The current membership, if this node is the leader.
-    fn base(&self) -> Result<BaseMembership, ChangeError> {
+    pub(super) fn base(&self) -> Result<BaseMembership, ChangeError> {
         let metrics = self.metrics();
         if metrics.state != ServerState::Leader {
             return Err(ChangeError::NotLeader);
@@ -275,7 +290,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
 
     /// Transfers the leadership to one of these voters, which will execute the change. This node cannot: openraft does
     /// not accept the second step of a change from a leader that the first step has removed.
-    async fn delegate_to_one_of(&mut self, candidates: BTreeSet<NodeId>) -> Result<LogId, ChangeError> {
+    pub(super) async fn delegate_to_one_of(&mut self, candidates: BTreeSet<NodeId>) -> Result<LogId, ChangeError> {
         let Some(to) = self.longest_log(&candidates) else {
             return conflict(format!(
                 "node {} is the leader, and no other voter responds that could replace it",
@@ -310,7 +325,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
     }
 
     /// Refuses a change that would lose the quorum, unless it is forced. Returns the responding nodes.
-    async fn check_quorum(
+    pub(super) async fn check_quorum(
         &mut self,
         base: &BaseMembership,
         target: &BTreeSet<NodeId>,
@@ -363,75 +378,6 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         let metrics = self.metrics();
         let matched = metrics.replication.as_ref()?;
         among.iter().copied().max_by_key(|id| matched.get(id).and_then(|id| id.as_ref().map(|id| id.index)))
-    }
-
-    /// Waits until a learner has caught up. If that takes too long, responds before the requester's deadline and
-    /// continues to wait.
-    async fn catch_up_or_respond(
-        &mut self,
-        node: NodeId,
-        added: Option<LogId>,
-        waiter: &mut Waiter,
-    ) -> Result<(), ChangeError> {
-        match self.wait_for_catch_up(node, Some(response_deadline(waiter.deadline))).await {
-            Err(CatchUpError::DeadlinePassed { .. }) => {}
-            other => return other.map_err(|why| why.into_error(node)),
-        }
-        waiter.respond(Ok(Changed { at: added, pending: true }));
-        self.wait_for_catch_up(node, None).await.map_err(|why| why.into_error(node))
-    }
-
-    async fn catch_up_by(&mut self, node: NodeId, deadline: Monotonic) -> Result<(), ChangeError> {
-        self.wait_for_catch_up(node, Some(deadline)).await.map_err(|why| why.into_error(node))
-    }
-
-    /// Waits until a node has received, within one election timeout, all entries that the log had at the beginning
-    /// (Ongaro's thesis, section 4.2.1). As a voter it then delays no commit for longer than an election would.
-    async fn wait_for_catch_up(&mut self, node: NodeId, deadline: Option<Monotonic>) -> Result<(), CatchUpError> {
-        let mut metrics = self.raft.metrics();
-        let mut round: Option<(Option<u64>, Monotonic)> = None;
-        let mut progress = (None, self.host.clock.now());
-        loop {
-            let (matched, last, last_ack) = {
-                let seen = metrics.borrow_and_update();
-                let (Some(matched), Some(last_acks)) = (&seen.replication, &seen.heartbeat) else {
-                    return Err(CatchUpError::NotLeader);
-                };
-                let (Some(matched), Some(last_ack)) = (matched.get(&node), last_acks.get(&node)) else {
-                    return Err(CatchUpError::Removed);
-                };
-                (matched.as_ref().map(|id| id.index), seen.last_log_index, *last_ack)
-            };
-            let now = self.host.clock.now();
-            let (target, began) = *round.get_or_insert((last, now));
-            if matched >= target {
-                if now.since(began) <= self.election_timeout_max {
-                    return Ok(());
-                }
-                round = None;
-                continue;
-            }
-            if progress.0 != Some((matched, last_ack)) {
-                progress = (Some((matched, last_ack)), now);
-            }
-            let lag = last.unwrap_or(0).saturating_sub(matched.unwrap_or(0));
-            if deadline.is_some_and(|deadline| now >= deadline) {
-                return Err(CatchUpError::DeadlinePassed { lag });
-            }
-            let give_up = progress.1.after(CATCH_UP_STALL_MAX);
-            if now >= give_up {
-                return Err(CatchUpError::Stalled { lag });
-            }
-            if *self.cancelled.borrow() {
-                return Err(CatchUpError::Cancelled);
-            }
-            let until = deadline.map_or(give_up, |deadline| deadline.min(give_up));
-            let mut cancelled = self.cancelled.clone();
-            let wake = select(Box::pin(metrics.changed()), Box::pin(cancelled.wait_for(|cancelled| *cancelled)));
-            if let Some(Either::Left((Err(_), _))) = self.host.until(until, wake).await {
-                return Err(CatchUpError::NotLeader);
-            }
-        }
     }
 
     async fn transfer_leadership(&mut self, to: NodeId) -> Result<Changed, ChangeError> {
@@ -542,42 +488,4 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             }
         }
     }
-}
-
-/// The reason why a learner is not promoted.
-#[derive(Debug, PartialEq, Eq)]
-enum CatchUpError {
-    NotLeader,
-    /// It is no longer a member.
-    Removed,
-    DeadlinePassed {
-        lag: u64,
-    },
-    Stalled {
-        lag: u64,
-    },
-    /// It is being removed.
-    Cancelled,
-}
-
-impl CatchUpError {
-    fn into_error(self, node: NodeId) -> ChangeError {
-        match self {
-            CatchUpError::NotLeader => ChangeError::NotLeader,
-            CatchUpError::Removed => ChangeError::NoSuchMember(node),
-            CatchUpError::DeadlinePassed { lag } => ChangeError::Conflict(format!(
-                "node {node} remains a learner because it has not caught up: it lags by {lag} entries. Try again later"
-            )),
-            CatchUpError::Stalled { lag } => ChangeError::Conflict(format!(
-                "node {node} remains a learner: it lags by {lag} entries and has made no progress for {} s. Check its \
-                 log, then try again",
-                CATCH_UP_STALL_MAX.as_secs()
-            )),
-            CatchUpError::Cancelled => ChangeError::Conflict(format!("node {node} is being removed")),
-        }
-    }
-}
-
-fn response_deadline(deadline: Monotonic) -> Monotonic {
-    Monotonic(deadline.0.saturating_sub(RESPONSE_MARGIN))
 }

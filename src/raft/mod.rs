@@ -12,8 +12,11 @@
 //! | `server` | passes frames of other nodes to openraft |
 //! | `read_index` | finds the entry that a linearizable read must see |
 //! | `actor` | the Raft actor: checks, stamps and proposes commands, and runs one membership change at a time |
+//! | `start` | starts openraft, the actor and their background tasks |
+//! | `birth` | fills the storage of a new group from group 0 |
 //! | `stamp` | timestamps for proposals |
 //! | `members`, `membership_change` | changes of the membership and of the leader: their types, and their execution |
+//! | `catch_up`, `vacate` | their waits: for a new member's log, and until an old member has left all other groups |
 //! | `probe` | asks a node about itself before it is a member |
 //! | `publish`, `status` | publishes what a node knows about its group, and requests snapshots |
 //!
@@ -21,6 +24,8 @@
 //! it.
 
 mod actor;
+mod birth;
+mod catch_up;
 mod codec;
 mod commit_notice;
 mod log_store;
@@ -39,6 +44,7 @@ mod server;
 #[cfg(test)]
 mod snapshot_tests;
 mod stamp;
+mod start;
 mod state_machine;
 mod status;
 mod stored;
@@ -48,12 +54,15 @@ mod test_cluster;
 #[cfg(test)]
 mod tests;
 mod types;
+mod vacate;
 
-pub use actor::{GroupStorage, ProposeError, RaftHandle, RaftSettings, start};
+pub use actor::{ProposeError, RaftHandle};
+pub use birth::derive_replica;
 pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
 pub use server::RaftServer;
+pub use start::{GroupStorage, RaftSettings, start};
 pub use status::{Member, RaftRole, RaftStatus, Standing};
 pub use stored::{MembershipContent, VoteContent, membership_of_one, read_membership, read_vote, vote_for_itself};
 pub use types::{Types, Vote, log_id_of};

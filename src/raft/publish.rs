@@ -114,7 +114,7 @@ impl<R: AsyncRuntime> Publisher<R> {
             status.leader = leader;
             status.snapshot = seen.snapshot.as_ref().map(log_id_of);
             status.purged = seen.purged.as_ref().map(log_id_of);
-            status.caught_up = caught_up;
+            status.caught_up |= caught_up;
             status.members_committed = seen.committed_membership_config == seen.membership_config;
             let committed = || seen.committed_membership_config.membership().nodes().map(|(id, _)| *id);
             if !committed().eq(status.committed_members.iter().copied()) {

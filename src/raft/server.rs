@@ -34,9 +34,10 @@ impl RaftServer {
         disk_space: DiskSpace,
         leader_contact: Arc<LeaderContact>,
         reads: ReadIndexHandle,
+        may_vote: MayVote,
     ) -> RaftServer {
         let incoming = Mutex::new(None);
-        RaftServer(Arc::new(Server { raft, snapshots, host, disk_space, leader_contact, reads, incoming }))
+        RaftServer(Arc::new(Server { raft, snapshots, host, disk_space, leader_contact, reads, may_vote, incoming }))
     }
 
     /// Executes one request. An error is returned to the caller as text; the caller logs it and tries again.
@@ -52,9 +53,13 @@ struct Server<R: AsyncRuntime> {
     disk_space: DiskSpace,
     leader_contact: Arc<LeaderContact>,
     reads: ReadIndexHandle,
+    may_vote: MayVote,
     /// The snapshot that is being received. A snapshot with another log id or size replaces it.
     incoming: Mutex<Option<Incoming>>,
 }
+
+/// See [`RaftSettings::votes_from`](super::RaftSettings::votes_from).
+type MayVote = Box<dyn Fn() -> bool + Send + Sync>;
 
 struct Incoming {
     last: LogId,
@@ -79,6 +84,9 @@ impl<R: AsyncRuntime> Serve for Server<R> {
                         self.leader_contact.record(self.host.clock.now());
                     }
                     Ok(codec::encode(&response))
+                }
+                FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
+                    Err("this replica does not vote until it has the state of its group".to_owned())
                 }
                 FrameKind::Vote => {
                     let request: VoteRequest<Types<R>> = decode(&body)?;

@@ -9,8 +9,8 @@ use openraft::network::{RaftNetworkFactory, RaftNetworkV2};
 use openraft::storage::RaftStateMachine;
 use openraft_rt_tokio::TokioRuntime;
 
+use super::GroupStorage;
 use super::RaftHandle;
-use super::actor::GroupStorage;
 use super::codec;
 use super::network::{ChunkResponse, Network, SnapshotChunk};
 use super::server::RaftServer;

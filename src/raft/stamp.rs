@@ -72,6 +72,12 @@ impl Stamper {
     }
 }
 
+/// A timestamp that is not before the log time of any other group, as far as this node has heard of it. The leaders of
+/// those groups have capped that time. A tick passes it.
+pub(super) fn not_before(stamp: WallTime, heard: WallTime, is_tick: bool) -> WallTime {
+    stamp.max(heard.after(Duration::from_millis(is_tick.into())))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

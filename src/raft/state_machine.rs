@@ -8,7 +8,7 @@ use futures_util::{Stream, StreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{AsyncRuntime, EntryPayload, OptionalSend, RaftSnapshotBuilder};
 
-use super::actor::GroupStorage;
+use super::GroupStorage;
 use super::codec;
 use super::types::{
     RaftEntry, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of, raft_log_id,
@@ -98,7 +98,11 @@ impl<R: AsyncRuntime> StateMachine<R> {
 
     /// Installs into a new store. The current one remains in use until the new one is complete. `io_failed` is set if
     /// the disk could not be read.
-    async fn install_rows(&self, snapshot: &SnapshotFile, io_failed: &Arc<AtomicBool>) -> Result<(), ApplyError> {
+    pub(super) async fn install_rows(
+        &self,
+        snapshot: &SnapshotFile,
+        io_failed: &Arc<AtomicBool>,
+    ) -> Result<(), ApplyError> {
         self.disk_space.wait_for(snapshot.bytes(), "installing a snapshot").await;
         let rows = snapshot.rows().await.map_err(|error| {
             io_failed.store(matches!(error, LogError::Io { .. }), Ordering::Release);
@@ -139,7 +143,7 @@ fn bad_snapshot(snapshot: &SnapshotFile, error: &LogError) -> ApplyError {
 }
 
 /// Converts a committed entry for the Apply actor.
-fn apply_entry(entry: RaftEntry) -> ApplyEntry {
+pub(super) fn apply_entry(entry: RaftEntry) -> ApplyEntry {
     let payload = match entry.payload {
         EntryPayload::Blank => ApplyPayload::Blank,
         EntryPayload::Normal(command) => ApplyPayload::Command(command),

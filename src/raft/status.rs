@@ -4,6 +4,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::base::{LogId, NodeId, StorageId, Term};
+use crate::model::GroupMembers;
 
 /// A node of the group, as in the replicated membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +81,16 @@ impl RaftStatus {
     pub fn leader_member(&self) -> Option<(NodeId, &Member)> {
         let leader = self.leader?;
         self.members.get(&leader).map(|member| (leader, member))
+    }
+
+    /// The members, unless a change of them is half done or not committed.
+    pub fn settled_members(&self) -> Option<GroupMembers> {
+        let at = self.members_at.filter(|_| self.members_committed && !self.joint)?;
+        Some(GroupMembers {
+            at,
+            voters: self.voters.iter().copied().collect(),
+            nodes: self.members.keys().copied().collect(),
+        })
     }
 
     pub fn is_voter(&self, node: NodeId) -> bool {

@@ -10,7 +10,7 @@ use openraft_rt_tokio::TokioRuntime;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use super::actor::GroupStorage;
+use super::GroupStorage;
 use super::{Member, RaftHandle, RaftServer, RaftSettings, answer_probe};
 use crate::apply::{ApplyHandle, ApplySettings};
 use crate::base::{GroupId, Level, LogId, Monotonic, NodeId, RequestId, StorageId, WallTime};
@@ -118,6 +118,8 @@ fn member(node: NodeId) -> Member {
 /// The settings of a node in tests.
 pub(super) fn raft_settings(node: NodeId) -> RaftSettings {
     RaftSettings {
+        votes_from: None,
+        is_newborn: false,
         cluster: "c".into(),
         node,
         group: GROUP,

@@ -10,7 +10,7 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::{OptionalSend, StorageError};
 use openraft_rt_tokio::TokioRuntime;
 
-use super::actor::GroupStorage;
+use super::GroupStorage;
 use super::codec;
 use super::log_store::LogStore;
 use super::state_machine::{SnapshotBuilder, StateMachine};

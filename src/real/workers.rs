@@ -4,6 +4,8 @@ use std::sync::Arc;
 use super::pool::{Pool, Priority, Strand};
 use crate::host::{Lifeline, Work, Workers};
 
+/// Each Raft group uses one at a time. A group whose store waits for the disk must not delay the others.
+const APPLY_THREADS: usize = 8;
 /// Number of reads that can wait for the disk at the same time. All of them may be waiting for the same sync.
 const READ_THREADS: usize = 4;
 /// More threads would slow down the tasks that answer heartbeats.
@@ -20,7 +22,7 @@ impl Threads {
     pub fn start(lifeline: &Arc<dyn Lifeline>) -> io::Result<Threads> {
         let start = |name, threads, priority| Pool::start(name, threads, priority, lifeline.clone());
         Ok(Threads {
-            apply: start("apply", 1, Priority::Normal)?,
+            apply: start("apply", APPLY_THREADS, Priority::Normal)?,
             // Large reads, snapshots and checks must not delay small requests.
             read: start("read", READ_THREADS, Priority::Low)?,
             compute: start("compute", COMPUTE_THREADS, Priority::Low)?,

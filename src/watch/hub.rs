@@ -123,7 +123,10 @@ impl Shared {
                     return;
                 }
             }
-            if let Err(error) = self.read_store(Shared::read_next_changes).await {
+            let read = self.read_store(Shared::read_next_changes).await;
+            if let Ok(Some(budget)) = read {
+                self.fetch_next_changes(budget).await;
+            } else if let Err(error) = read {
                 // The watchers miss nothing: they get the changes once the store can be read again.
                 tracing::error!(
                     %error,
@@ -136,8 +139,42 @@ impl Shared {
         }
     }
 
-    /// Reads the next changes into memory.
-    fn read_next_changes(&self) -> Result<(), StoreError> {
+    /// Gets the next changes from other groups or nodes.
+    async fn fetch_next_changes(self: &Arc<Self>, budget: OwnedSemaphorePermit) {
+        let after = self.recent().upto().index;
+        match self.fetch(after, Filter::default(), budget).await {
+            Ok((revisions, upto)) => {
+                let woken = self.recent().extend(revisions, upto);
+                wake(&woken);
+            }
+            // Each watcher reads for itself, and so learns whether the error concerns it.
+            Err(_) => match self.read_store(|hub| hub.source.before_last(0)).await {
+                Ok(last) => {
+                    let woken = self.recent().reset(last);
+                    wake(&woken);
+                }
+                Err(_) => self.host.sleep(RETRY_PAUSE).await,
+            },
+        }
+    }
+
+    async fn fetch(
+        self: &Arc<Self>,
+        after: LogIndex,
+        filter: Filter,
+        budget: OwnedSemaphorePermit,
+    ) -> Result<(Vec<Arc<Revision>>, LogId), Ended> {
+        match self.source.fetch(after, filter).await? {
+            Since::Changed(page) => {
+                Ok(self.read_store(move |hub| (hub.encode_revisions(page.revisions, budget), page.upto)).await)
+            }
+            Since::Compacted { oldest, current } => Err(Ended::Compacted { oldest, current }),
+            Since::Elsewhere => Err(Ended::Stopped),
+        }
+    }
+
+    /// Reads the next changes into memory. Returns the budget for them if they have to be fetched.
+    fn read_next_changes(&self) -> Result<Option<OwnedSemaphorePermit>, StoreError> {
         let upto = self.recent().upto();
         // If slow clients use the whole budget, each watcher reads for itself.
         let woken = match self.new_budget.clone().try_acquire_many_owned(units(READ_BYTES_MAX)) {
@@ -152,10 +189,11 @@ impl Shared {
                 }
                 // An installed snapshot replaced the state, and has less history.
                 Since::Compacted { oldest, .. } => self.recent().reset(oldest),
+                Since::Elsewhere => return Ok(Some(budget)),
             },
         };
         wake(&woken);
-        Ok(())
+        Ok(None)
     }
 
     /// The changes after `after`, once it is this watcher's turn, and the last log id that they cover.
@@ -167,16 +205,22 @@ impl Shared {
         // The budget first, because others may hold it for long. Nobody holds the turn for long.
         let budget =
             self.catch_up_budget.clone().acquire_many_owned(units(READ_BYTES_MAX)).await.expect("it is never closed");
-        let _turn = self.catch_up_turn.acquire().await.expect("it is never closed");
+        let turn = self.catch_up_turn.acquire().await.expect("it is never closed");
         let filter = filter.clone();
         let read = self.read_store(move |hub| {
             let matches = |namespace: &Namespace, key: &Key| filter.matches(namespace, key);
             match hub.source.changed_since(after, &matches, WATCH_BYTES.get()).map_err(Ended::Failed)? {
-                Since::Changed(page) => Ok((hub.encode_revisions(page.revisions, budget), page.upto)),
+                Since::Changed(page) => Ok(Ok((hub.encode_revisions(page.revisions, budget), page.upto))),
+                Since::Elsewhere => Ok(Err((filter, budget))),
                 Since::Compacted { oldest, current } => Err(Ended::Compacted { oldest, current }),
             }
         });
-        read.await
+        let read = read.await?;
+        drop(turn);
+        match read {
+            Ok(found) => Ok(found),
+            Err((filter, budget)) => self.fetch(after, filter, budget).await,
+        }
     }
 
     /// Reads the store on a thread that may wait for it.

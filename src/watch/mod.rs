@@ -26,17 +26,18 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 
-pub use hub::Hub;
-pub use watcher::Watcher;
-
-use crate::base::{LogId, LogIndex};
+use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError};
 use crate::keys::{ChangedPage, KeyChange};
 use crate::model::{Grants, Key, Namespace, Role};
 
+pub use hub::Hub;
+pub use watcher::{Step, Watcher};
+
 /// Which changes a watcher gets.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Filter {
     /// `None` for all namespaces.
     pub namespace: Option<Namespace>,
@@ -116,11 +117,18 @@ pub trait Source: Send + Sync {
     fn before_last(&self, entries: u64) -> Result<LogId, StoreError>;
     /// Returns true once `index` is applied, or false if it never will be.
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool>;
+    /// Gets the changes that [`Source::changed_since`] has reported as [`Since::Elsewhere`].
+    fn fetch(&self, _after: LogIndex, _filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
+        Box::pin(std::future::ready(Ok(Since::Elsewhere)))
+    }
 }
 
 /// See [`Source::changed_since`].
+#[derive(Serialize, Deserialize)]
 pub enum Since {
     Changed(ChangedPage),
+    /// Other groups or other nodes have some of these changes: see [`Source::fetch`].
+    Elsewhere,
     /// History before `oldest` is no longer kept.
     Compacted {
         oldest: LogId,
@@ -137,6 +145,9 @@ pub enum Ended {
     /// This node has ended all watches. The watcher can continue from the same position on another node.
     #[error("this node has ended its watches")]
     Stopped,
+    /// No replica of this group responds.
+    #[error("group {0} does not respond")]
+    Unavailable(GroupId),
     /// The store failed.
     #[error("{0}")]
     Failed(StoreError),

@@ -91,7 +91,7 @@ impl Source for Log {
                 split(name, |namespace, key| {
                     let (namespace, key, deleted_by) = (namespace.clone(), key.clone(), "ann".to_owned());
                     let gone = Tombstone { namespace, key, revision, deleted_at: WallTime(0), deleted_by };
-                    KeyChange { before: None, after: KeyState::Deleted(gone) }
+                    KeyChange { n: 0, before: None, after: KeyState::Deleted(gone) }
                 })
             };
             let is_wanted = |name: &&&str| split(name, wanted);

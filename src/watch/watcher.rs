@@ -1,5 +1,5 @@
 use std::collections::VecDeque;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 
 use tokio::sync::Notify;
@@ -21,6 +21,15 @@ pub struct Watcher {
     /// Revisions that were read from the store and not returned yet, and the last log id that they cover.
     buffered: VecDeque<Arc<Revision>>,
     buffered_upto: LogId,
+}
+
+/// See [`Watcher::step`].
+pub enum Step {
+    Found(Arc<Revision>),
+    /// Call [`Watcher::read_store`].
+    ReadStore,
+    /// There is nothing new until this completes.
+    Wait(Pin<Box<tokio::sync::futures::OwnedNotified>>),
 }
 
 impl Watcher {
@@ -72,6 +81,31 @@ impl Watcher {
         }
     }
 
+    /// [`Watcher::next`] without waiting, for a caller that has several watchers.
+    pub fn step(&mut self) -> Result<Step, Ended> {
+        let mut woken = Box::pin(self.woken.clone().notified_owned());
+        woken.as_mut().enable();
+        Ok(match self.lookup()? {
+            Lookup::Found(revision) => Step::Found(revision),
+            Lookup::ReadStore => Step::ReadStore,
+            _ => Step::Wait(woken),
+        })
+    }
+
+    /// Whether the first step would read the store.
+    pub fn starts_in_store(&self) -> bool {
+        let mut position = self.position;
+        match self.hub.recent().lookup(&mut position, &self.filter) {
+            Lookup::Nothing => position.index < self.applied_at_start.index,
+            found => matches!(found, Lookup::ReadStore),
+        }
+    }
+
+    /// The position will reach this applied entry even if nothing matches.
+    pub fn advance_to(&mut self, applied: LogId) {
+        self.applied_at_start = self.applied_at_start.max(applied);
+    }
+
     fn lookup(&mut self) -> Result<Lookup, Ended> {
         if let Some(revision) = self.buffered.pop_front() {
             self.position = if self.buffered.is_empty() { self.buffered_upto } else { revision.id };
@@ -84,7 +118,8 @@ impl Watcher {
         }
     }
 
-    async fn read_store(&mut self) -> Result<(), Ended> {
+    /// Reads the next changes, which are not in memory.
+    pub async fn read_store(&mut self) -> Result<(), Ended> {
         let (revisions, upto) = self.hub.read(self.position.index, &self.filter).await?;
         (self.buffered, self.buffered_upto) = (revisions.into(), upto);
         if self.buffered.is_empty() {

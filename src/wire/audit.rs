@@ -12,7 +12,7 @@ pub struct AuditEvent {
     pub timestamp: String,
     #[cfg_attr(feature = "node", schemars(extend("enum" = [
         "config.set", "config.delete", "namespace.set", "namespace.delete", "key.create", "key.rotate", "key.revoke",
-        "quota.set", "quota.delete"
+        "quota.set", "quota.delete", "group.split"
     ])))]
     pub action: String,
     pub actor: String,
@@ -66,6 +66,25 @@ pub struct AuditVerification {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub broken: Option<AuditBreak>,
+    /// The chains of the other Raft groups. `valid`, `events` and `broken` include them; the rest is about group 0.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub groups: Vec<GroupChain>,
+}
+
+/// The audit chain of a Raft group. It begins with the event of its split in the chain of group 0.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct GroupChain {
+    /// The number of the group.
+    pub group: u32,
+    /// Whether the chain and its beginning are valid.
+    pub valid: bool,
+    /// The number of valid events after that of the split.
+    pub events: u64,
+    /// The hash of the last valid event.
+    pub last_hash: String,
 }
 
 /// Where and why an audit chain is broken.
@@ -90,5 +109,9 @@ pub struct AuditList {
     /// What this node had applied when it read the page. Absent before the first write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
+    /// With several Raft groups: the pages have all events up to this time, and no later ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub complete_until: Option<String>,
     pub pagination: Pagination,
 }

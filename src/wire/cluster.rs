@@ -15,6 +15,10 @@ pub struct Cluster {
     /// The formats that the cluster uses. Absent from nodes of version 0.1.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub formats: Option<Formats>,
+    /// The Raft groups. Absent if there is only one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub groups: Vec<super::Group>,
     /// What needs an operator. Empty if all is well.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [[]])))]
     pub alarms: Vec<Alarm>,

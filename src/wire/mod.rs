@@ -10,6 +10,7 @@ mod audit;
 mod cluster;
 mod entry;
 mod file;
+mod groups;
 mod history;
 mod list;
 mod members;
@@ -25,10 +26,11 @@ mod whole;
 mod yaml;
 
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, Role, RotateApiKeyRequest};
-pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification};
+pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready};
 pub use entry::{Entry, EntryView, HistoryItem, Labels, SetRequest, TxnOp};
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
+pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, HistoryList, RollbackRequest};
 pub use list::{EntryList, Pagination};
 pub use members::{

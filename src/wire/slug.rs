@@ -72,6 +72,10 @@ slugs! {
     ApiKeyExists = "api-key-exists", 409, "API key exists";
     /// The write needs more than the quota of a namespace allows. Nothing was written.
     QuotaExceeded = "quota-exceeded", 409, "Quota exceeded";
+    /// The request needs one Raft group, but concerns several. Nothing was written.
+    DifferentGroups = "different-groups", 422, "Different groups";
+    /// The split or the move is not possible now. Nothing was changed.
+    GroupConflict = "group-conflict", 409, "Group conflict";
     /// The cluster can store this once its upgrade is finished. Nothing was written.
     UpgradeInProgress = "upgrade-in-progress", 409, "Upgrade in progress";
     /// This node was removed from the cluster, or is not added yet. Use another node.
@@ -114,7 +118,8 @@ mod tests {
     fn the_slugs_of_the_contract_are_all_here_and_no_others() {
         let contract = "not-found method-not-allowed unauthorized forbidden invalid-request invalid-cursor \
             cursor-expired invalid-value payload-too-large header-too-large unsupported-media-type not-acceptable \
-            precondition-failed idempotency-mismatch namespace-not-empty membership-conflict api-key-exists quota-exceeded upgrade-in-progress not-a-member \
+            precondition-failed idempotency-mismatch namespace-not-empty membership-conflict api-key-exists quota-exceeded \
+            different-groups group-conflict upgrade-in-progress not-a-member \
             version-not-reached version-unknown compacted no-leader not-leader outcome-unknown rate-limited overloaded \
             storage-full not-implemented internal";
         let ours: Vec<&str> = Slug::ALL.iter().map(|slug| slug.as_str()).collect();

@@ -16,19 +16,18 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use serde_json::{Map, Value, json};
 
-#[cfg(test)]
-pub(crate) use self::problems::details as details_of_problems;
 use self::problems::problems_of;
 use self::schemas::Schemas;
-use super::HttpState;
 use super::admit::{Call, IN_PATH};
-use super::answer;
 use super::auth::role_in_files;
-use super::conditional;
 use super::endpoint::{Access, Effect, Endpoint, Header, Parameter, answer, json, local};
 use super::problem::Problem;
 use super::routes::{GROUPS, Group, endpoints};
-use super::shape;
+use super::session;
+use super::{HttpState, answer, conditional, shape};
+
+#[cfg(test)]
+pub(crate) use self::problems::details as details_of_problems;
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "getOpenApi",
@@ -158,7 +157,7 @@ fn responses(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     for answer in endpoint.answers.iter().chain(not_modified) {
         let mut headers: Vec<&Header> = answer.headers.iter().collect();
         if is_read || endpoint.effect == Effect::Write {
-            headers.push(&shape::VERSION);
+            headers.extend([&shape::VERSION, &session::HEADER]);
         }
         // A deleted resource has no ETag.
         if endpoint.has_etag && answer.status != 204 {
@@ -186,7 +185,8 @@ fn references<'a>(own: impl IntoIterator<Item = &'a Header>) -> Value {
 /// All response headers.
 fn headers() -> Value {
     let own = endpoints().flat_map(|endpoint| endpoint.answers).flat_map(|answer| answer.headers);
-    let all = own.chain(answer::HEADERS).chain([&shape::VERSION, &shape::ETAG]).chain(problems::HEADERS);
+    let all =
+        own.chain(answer::HEADERS).chain([&shape::VERSION, &shape::ETAG, &session::HEADER]).chain(problems::HEADERS);
     let described = all.map(|header| {
         let described = json!({
             "description": header.description, "required": header.required, "schema": { "type": "string" },

@@ -8,6 +8,7 @@ use super::forms::reference;
 use super::references;
 use crate::http::endpoint::{Access, Effect, Endpoint, Header};
 use crate::http::problem::LOCATION;
+use crate::http::session;
 use crate::http::shape::VERSION;
 use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
@@ -84,7 +85,7 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let own: &[Header] = match status {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
-        404 | 409 | 410 | 412 | 422 => &[VERSION],
+        404 | 409 | 410 | 412 | 422 => &[VERSION, session::HEADER],
         429 | 503 => &[RETRY_AFTER],
         _ => &[],
     };
@@ -192,6 +193,10 @@ fn detail(status: u16, slug: Slug) -> &'static str {
         Slug::ApiKeyExists => {
             "nothing was written: there is an API key with this name. Use another name, or rotate that key"
         }
+        Slug::DifferentGroups => {
+            "nothing was written: the namespaces are in groups 0 and 1. Send one request for each group"
+        }
+        Slug::GroupConflict => "the split of group 1 is in progress: wait until it has ended",
         Slug::QuotaExceeded => {
             "nothing was written: the quota of teams, together with all namespaces below it, is 10000 entries. Delete \
              entries there, or ask for a higher quota"
@@ -201,7 +206,7 @@ fn detail(status: u16, slug: Slug) -> &'static str {
              try again after the time in Retry-After"
         }
         Slug::UpgradeInProgress => {
-            "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, labels, and keys with \
+            "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, groups, labels, and keys with \
              [ ] + , or a leading '/' need the new version on all nodes. See `confman status` for what the upgrade waits for"
         }
         Slug::MembershipConflict => {

@@ -181,6 +181,10 @@ fn problem() -> Value {
                 "description": "Of invalid-value: the keys that the format cannot represent."
             },
             "quota": { "type": "string", "description": "Of quota-exceeded: the namespace with the quota." },
+            "groups": {
+                "type": "array", "items": { "type": "integer" }, "description": "Of different-groups: their numbers."
+            },
+            "session": { "type": "string", "description": "Of invalid-request: a session whose time was refused." },
             "freeBytes": number("Of storage-full: the free bytes on the disk."),
             "current": {
                 "type": ["string", "null"],

@@ -11,7 +11,7 @@ impl Snapshots {
     pub async fn adopt(
         &self,
         meta: SnapshotMeta,
-        rows: SnapshotRows,
+        rows: &mut SnapshotRows,
         change: impl Fn(Row) -> Row,
     ) -> Result<SnapshotFile, LogError> {
         if let Some(current) = self.current().filter(|current| current.meta().last >= meta.last) {
@@ -28,7 +28,7 @@ impl Snapshots {
         file: &dyn File,
         path: &str,
         meta: &SnapshotMeta,
-        mut rows: SnapshotRows,
+        rows: &mut SnapshotRows,
         change: impl Fn(Row) -> Row,
     ) -> Result<u64, LogError> {
         let refused = |what: String| LogError::Refused { file: path.to_owned(), what };

@@ -124,6 +124,13 @@ pub struct SnapshotRows {
     rows: u64,
     crc: u32,
     ended: bool,
+    group: GroupId,
+    /// The offset of the header.
+    start: u64,
+    /// Whether the snapshots of other groups may follow, as in a backup.
+    is_section: bool,
+    /// Whether there are bytes after the trailer.
+    has_more: bool,
 }
 
 impl SnapshotRows {
@@ -133,8 +140,33 @@ impl SnapshotRows {
         path: &str,
         group: GroupId,
     ) -> Result<(SnapshotMeta, SnapshotRows), LogError> {
-        let rows = SnapshotRows { file, path: path.to_owned(), offset: 0, chunks: 0, rows: 0, crc: 0, ended: false };
-        let fixed = rows.read(0, HEADER_FIXED_BYTES).await?;
+        let (meta, rows) = SnapshotRows::open_section(file, path, 0).await?;
+        if rows.group != group {
+            return Err(LogError::damaged(path, 0, format!("the file belongs to group {}", rows.group)));
+        }
+        Ok((meta, SnapshotRows { is_section: false, ..rows }))
+    }
+
+    /// Reads the header at an offset of a file that may have several snapshots.
+    pub(super) async fn open_section(
+        file: Arc<dyn File>,
+        path: &str,
+        start: u64,
+    ) -> Result<(SnapshotMeta, SnapshotRows), LogError> {
+        let rows = SnapshotRows {
+            file,
+            path: path.to_owned(),
+            offset: start,
+            chunks: 0,
+            rows: 0,
+            crc: 0,
+            ended: false,
+            group: GroupId::MAIN,
+            start,
+            is_section: true,
+            has_more: false,
+        };
+        let fixed = rows.read(start, HEADER_FIXED_BYTES).await?;
         let format = read_prefix(&fixed, MAGIC).map_err(|what| rows.damaged(what))?;
         if format > FORMAT {
             return Err(LogError::NewerFormat { file: path.to_owned(), found: format, known: FORMAT });
@@ -145,17 +177,34 @@ impl SnapshotRows {
         if membership_bytes > MEMBERSHIP_BYTES_MAX {
             return Err(rows.damaged("the header is inconsistent"));
         }
-        let all = rows.read(0, HEADER_FIXED_BYTES + membership_bytes + 4).await?;
+        let all = rows.read(start, HEADER_FIXED_BYTES + membership_bytes + 4).await?;
         let (covered, mut sum) = all.split_at(all.len() - 4);
         if sum.get_u32_le() != crc32c::crc32c(covered) {
             return Err(rows.damaged("the header has an invalid checksum"));
         }
-        if found != group.0 {
-            return Err(rows.damaged(format!("the file belongs to group {found}")));
-        }
         let membership = all.slice(HEADER_FIXED_BYTES..all.len() - 4);
-        let (offset, crc) = (all.len() as u64, crc32c::crc32c(&all));
-        Ok((SnapshotMeta { last, membership }, SnapshotRows { offset, crc, ..rows }))
+        let (offset, crc) = (start + all.len() as u64, crc32c::crc32c(&all));
+        Ok((SnapshotMeta { last, membership }, SnapshotRows { offset, crc, group: GroupId(found), ..rows }))
+    }
+
+    pub fn group(&self) -> GroupId {
+        self.group
+    }
+
+    /// Skips the remaining rows, and opens the section of the next group. `None` at the end of the file.
+    pub async fn next_section(mut self) -> Result<Option<(SnapshotMeta, SnapshotRows)>, LogError> {
+        while self.next_chunk().await?.is_some() {}
+        if !self.has_more {
+            return Ok(None);
+        }
+        let start = self.offset + TRAILER_BYTES as u64;
+        if self.file.read_at(start, MAGIC.len()).await.map_err(LogError::io(&self.path))? == MAGIC[..] {
+            let (meta, next) = SnapshotRows::open_section(self.file.clone(), &self.path, start).await?;
+            if next.group > self.group {
+                return Ok(Some((meta, next)));
+            }
+        }
+        Err(self.damaged("there are bytes after the trailer"))
     }
 
     fn damaged(&self, what: impl Into<String>) -> LogError {
@@ -217,11 +266,12 @@ impl SnapshotRows {
         if fields.get_u32_le() != crc32c::crc32c(&trailer[..TRAILER_BYTES - 4]) {
             return Err(self.damaged("the trailer has an invalid checksum"));
         }
-        if totals != (self.chunks, self.rows, self.offset, self.crc) {
+        if totals != (self.chunks, self.rows, self.offset - self.start, self.crc) {
             return Err(self.damaged("the totals in the trailer do not match the file"));
         }
         let len = self.file.len().await.map_err(LogError::io(&self.path))?;
-        if len != self.offset + TRAILER_BYTES as u64 {
+        self.has_more = len != self.offset + TRAILER_BYTES as u64;
+        if self.has_more && !self.is_section {
             return Err(self.damaged("there are bytes after the trailer"));
         }
         self.ended = true;

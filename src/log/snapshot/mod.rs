@@ -285,6 +285,12 @@ pub async fn read(files: &dyn Files, group: GroupId, path: &str) -> Result<(Snap
     SnapshotRows::open(file, path, group).await
 }
 
+/// Reads the first section of a backup. A backup is the snapshot files of all groups, in the order of their numbers.
+pub async fn read_backup(files: &dyn Files, path: &str) -> Result<(SnapshotMeta, SnapshotRows), LogError> {
+    let file = files.open(path).await.map_err(LogError::io(path))?;
+    SnapshotRows::open_section(file, path, 0).await
+}
+
 /// Writes a whole stream and syncs it. Returns its length. The view is released before the last sync.
 async fn write_stream(host: &Host, file: &dyn File, path: &str, mut stream: SnapshotStream) -> Result<u64, LogError> {
     let mut at = 0;

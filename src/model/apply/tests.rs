@@ -10,11 +10,12 @@ mod txn;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt::Write as _;
+use std::sync::Arc;
 
 use expect_test::{Expect, expect};
 
 use super::*;
-use crate::base::{Level, RequestId};
+use crate::base::{Level, LogIndex, RequestId};
 use crate::model::content_tests::labels;
 use crate::model::{CHAIN_START, Compare, Condition, Fingerprint, Labels, Once, Revisions, ValueType, Write};
 
@@ -38,6 +39,7 @@ struct State {
     level: Option<Level>,
     api_keys: BTreeMap<ApiKeyName, ApiKeyState>,
     quotas: BTreeMap<Namespace, QuotaState>,
+    registry: Arc<Registry>,
 }
 
 impl View for State {
@@ -69,6 +71,15 @@ impl View for State {
             }
         }
         Ok(used)
+    }
+    fn group(&self) -> GroupId {
+        GroupId::MAIN
+    }
+    fn registry(&self) -> &Registry {
+        &self.registry
+    }
+    fn membership(&self) -> Result<Option<(LogId, Bytes)>, Infallible> {
+        Ok(None)
     }
     fn floor(&self) -> Option<LogId> {
         self.floor
@@ -127,6 +138,8 @@ impl State {
                 Change::ApiKey(key) => drop(self.api_keys.insert(key.name.clone(), key)),
                 Change::RevokeApiKey(name) => drop(self.api_keys.remove(&name)),
                 Change::Quota(quota) => drop(self.quotas.insert(quota.prefix.clone(), quota)),
+                Change::Registry(registry) => self.registry = registry.clone(),
+                Change::Sweep => {}
                 Change::DeleteQuota(prefix) => drop(self.quotas.remove(&prefix)),
                 Change::Forget(place) => {
                     self.receipts.remove(&(place.principal, place.key));
@@ -194,6 +207,7 @@ fn show(at: LogId, effects: &Effects) -> String {
     }
     for change in &effects.changes {
         match change {
+            Change::Registry(_) | Change::Sweep => unreachable!("these stories have one group"),
             Change::Key { state: KeyState::Live(e), replaces, .. } => {
                 write!(
                     out,

@@ -336,6 +336,7 @@ impl Consensus for Layers {
             Op::Txn(txn) => Outcome::Txn { results: txn.ops().iter().map(|_| OpResult::Deleted).collect() },
             Op::CreateApiKey(_) => Outcome::ApiKeyExists,
             Op::RotateApiKey { .. } | Op::RevokeApiKey { .. } | Op::DeleteQuota { .. } => Outcome::Absent,
+            Op::Group(_) | Op::Inherit { .. } => Outcome::GroupRefused("this node has one group".to_owned()),
             Op::SetQuota { prefix, limits } => Outcome::QuotaSet(Box::new(QuotaState {
                 prefix,
                 limits,

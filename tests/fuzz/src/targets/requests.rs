@@ -231,7 +231,12 @@ fn is_within_the_limits(op: &Op) {
         | Op::RevokeApiKey { .. }
         | Op::DeleteQuota { .. } => {}
         Op::SetQuota { limits, .. } => assert!(limits.entries.is_some() || limits.bytes.is_some()),
-        Op::Bootstrap { .. } | Op::Trim { .. } | Op::RaiseLevel { .. } => panic!("no client can ask for it"),
+        Op::Group(op) => {
+            assert!(matches!(**op, confman::model::GroupOp::Prepare(_) | confman::model::GroupOp::Cancel { .. }))
+        }
+        Op::Inherit { .. } | Op::Bootstrap { .. } | Op::Trim { .. } | Op::RaiseLevel { .. } => {
+            panic!("no client can ask for it")
+        }
         // A read at a time may advance log time.
         Op::Tick => {}
     }

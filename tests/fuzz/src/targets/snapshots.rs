@@ -139,7 +139,7 @@ fn inspected(bytes: &[u8]) -> bool {
     let disk = Disk::with(PATH, bytes.to_vec());
     let mut report = Report::default();
     let found = bounded((1 << 20) + read_memory(bytes.len()), || {
-        now(inspect::check_snapshot::<TokioRuntime>(&disk, GROUP, PATH, &mut report))
+        now(inspect::check_snapshot::<TokioRuntime>(&disk, PATH, &mut report))
     });
     assert!(found.is_some() || !report.is_whole(), "nothing was found, and nothing is wrong");
     if let Ok((_, rows)) = read(bytes) {

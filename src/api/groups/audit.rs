@@ -1,0 +1,181 @@
+//! The audit logs of several groups as one, ordered by log time, group and index.
+//!
+//! Events stay in the chain of the group that made them, but values move with their namespace.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use serde::{Deserialize, Serialize};
+
+use super::lists::fitting;
+use super::replica::Question;
+use super::{Groups, Wanted};
+use crate::api::cursor::{Cursor, Position, Query};
+use crate::api::{ApiHandle, AuditAnswer, AuditRecord, PageRequest, ReadError, Verification};
+use crate::audit::{Break, with_values};
+use crate::base::limits::PAGE_ITEMS_BYTES;
+use crate::base::{GroupId, LogId, VersionVector, WallTime};
+use crate::keys::StateView;
+use crate::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry};
+
+/// The place of an event in the common order. The term in its id orders the groups.
+type Place = (WallTime, EventId);
+
+fn place(event: &AuditEvent) -> Place {
+    (event.timestamp, event.id)
+}
+
+/// The events of one group for a page.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct AuditQuery {
+    namespace: Option<Namespace>,
+    grants: Arc<Grants>,
+    until: WallTime,
+    before: Option<Place>,
+    limit: usize,
+}
+
+/// The answer to an [`AuditQuery`].
+#[derive(Serialize, Deserialize)]
+pub(super) struct AuditShare {
+    /// The last change up to `until`.
+    revision: LogId,
+    records: Vec<AuditRecord>,
+    /// If there may be older events, they are before this place.
+    end: Option<Place>,
+}
+
+impl ApiHandle {
+    pub(super) async fn audit_share(&self, query: AuditQuery) -> Result<AuditShare, ReadError> {
+        let (group, deadline) = (self.identity().group, self.read_deadline());
+        let revision = self.at_time(query.until, deadline).await?.1;
+        let after = |revision| EventId { revision, n: u32::MAX };
+        let before = match query.before {
+            None => after(revision),
+            Some((_, id)) if id.revision.group() == group => id,
+            Some((time, id)) => {
+                let time = time.before(Duration::from_millis((group > id.revision.group()).into()));
+                after(self.at_time(time, deadline).await?.1)
+            }
+        };
+        let page = self.shared.backend.audit.events(query.namespace, query.grants, Some(before), query.limit);
+        let mut page = self.shared.host.until(deadline, page).await.ok_or(ReadError::Overloaded)??;
+        // Group 0 shows the anchor.
+        page.records.retain(|record| record.event.id.revision.group() == group);
+        let end = match page.next.filter(|id| id.revision.group() == group) {
+            Some(id) => self.event(id).await?.as_ref().map(place),
+            None => None,
+        };
+        Ok(AuditShare { revision, records: page.records, end })
+    }
+
+    pub(super) async fn audit_values(&self, events: Vec<AuditEvent>) -> Result<Vec<AuditRecord>, ReadError> {
+        let read = move |view: &StateView| {
+            let (mut records, mut bytes) = (Vec::new(), 0);
+            for event in &events {
+                let record = with_values(view, event.clone())?;
+                bytes += record.bytes();
+                records.push(record);
+                if bytes > PAGE_ITEMS_BYTES.get() {
+                    break;
+                }
+            }
+            Ok(records)
+        };
+        self.look(&self.view()?, read).await
+    }
+
+    async fn event(&self, id: EventId) -> Result<Option<AuditEvent>, ReadError> {
+        let next = EventId { n: id.n.saturating_add(1), ..id };
+        let found = self.look(&self.view()?, move |view| Ok(view.audit_before(None, Some(next), 1)?.pop())).await?;
+        Ok(found.filter(|event| event.id == id))
+    }
+}
+
+impl Groups {
+    /// Like [`ApiHandle::audit`]. Also returns the log time up to which the pages are complete: no group will add an
+    /// event with that time or an earlier one.
+    pub async fn audit(
+        &self,
+        namespace: Option<Namespace>,
+        grants: Arc<Grants>,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, AuditAnswer, WallTime), ReadError> {
+        let (query, registry) = (Query::Audit { namespace: namespace.as_ref() }.encode(), self.registry());
+        let owner = namespace.as_ref().map(|namespace| registry.routes.group_of(namespace));
+        let groups =
+            Vec::from_iter(registry.ids().filter(|it| *it == GroupId::MAIN || owner.is_none_or(|owner| owner == *it)));
+        let cursor = self.main.open_cursor(page.cursor, &query)?;
+        if let Some(cursor) = &cursor {
+            self.main.view_with(cursor.revision, self.main.read_deadline()).await?;
+        }
+        let (until, before) = match cursor.map(|cursor| cursor.position) {
+            None => (self.last_change(&groups, wanted).await?, None),
+            Some(Position::BeforeInGroups { event, until }) => (until, Some(event)),
+            // From before the split.
+            Some(Position::Before(id)) => {
+                let event = self.main.event(id).await?.ok_or(ReadError::InvalidCursor)?;
+                (event.timestamp, Some(place(&event)))
+            }
+            Some(_) => return Err(ReadError::InvalidCursor),
+        };
+        let (question, any) =
+            (Question::Audit(AuditQuery { namespace, grants, until, before, limit: page.limit }), Wanted::default());
+        let shares: Vec<AuditShare> =
+            try_join_all(groups.iter().map(|group| self.ask(*group, &any, question.clone()))).await?;
+        let revisions = VersionVector::from_iter(shares.iter().map(|share| share.revision));
+        let end = shares.iter().filter_map(|share| share.end).max();
+        let mut records = Vec::from_iter(shares.into_iter().flat_map(|share| share.records));
+        records.retain(|record| Some(place(&record.event)) >= end);
+        records.sort_by_key(|record| std::cmp::Reverse(place(&record.event)));
+        let found = records.len();
+        records.truncate(page.limit);
+        self.add_moved_values(&registry, &mut records).await?;
+        records.truncate(fitting(records.iter().map(AuditRecord::bytes)));
+        let end = if records.len() < found { records.last().map(|last| place(&last.event)) } else { end };
+        let next = end.map(|event| Position::BeforeInGroups { event, until });
+        let next_cursor = Cursor::of_next_page(&self.main.view()?, revisions.get(GroupId::MAIN), next, &query)?;
+        Ok((revisions, AuditAnswer { records, next_cursor }, until))
+    }
+
+    /// Gets the values of events from before a split. Those that get none do not fit on the page.
+    async fn add_moved_values(&self, registry: &Registry, records: &mut [AuditRecord]) -> Result<(), ReadError> {
+        let mut moved: BTreeMap<GroupId, Vec<&mut AuditRecord>> = BTreeMap::new();
+        for record in records {
+            let AuditEvent { id, action: Action::ConfigSet | Action::ConfigDelete, namespace: Some(namespace), .. } =
+                &record.event
+            else {
+                continue;
+            };
+            let owner = registry.routes.group_of(namespace);
+            if owner != id.revision.group() {
+                moved.entry(owner).or_default().push(record);
+            }
+        }
+        for (group, records) in moved {
+            let events = records.iter().map(|record| record.event.clone()).collect();
+            let filled: Vec<AuditRecord> = self.ask(group, &Wanted::default(), Question::Values(events)).await?;
+            records.into_iter().zip(filled).for_each(|(record, filled)| *record = filled);
+        }
+        Ok(())
+    }
+
+    /// Verifies the chain of each group other than group 0, and that it begins with its anchor in that of group 0.
+    pub async fn verify_audits(&self, wanted: &Wanted) -> Result<Vec<(GroupId, Verification)>, ReadError> {
+        let mut all = Vec::new();
+        for (group, state) in &self.registry().groups {
+            let (mut verification, first): (Verification, Option<AuditEvent>) =
+                self.ask(*group, wanted, Question::Verify).await?;
+            let id = EventId { revision: state.birth, n: 0 };
+            if first.is_none() || first != self.main.event(id).await? {
+                let what = "the chain does not begin with the event of its split in group 0".to_owned();
+                verification.broken.get_or_insert(Break { event: Some(id), what });
+            }
+            all.push((*group, verification));
+        }
+        Ok(all)
+    }
+}

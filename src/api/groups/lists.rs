@@ -1,0 +1,127 @@
+//! Lists over all groups.
+//!
+//! A list shows each group at the same log time. A change has a later log time than its causes, in whichever group, so
+//! the list never has a change without its causes.
+
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use serde::{Deserialize, Serialize};
+
+use super::replica::Question;
+use super::{Groups, Wanted};
+use crate::api::cursor::{Cursor, Position, Query};
+use crate::api::{ApiHandle, Moment, PageRequest, ReadError};
+use crate::base::limits::PAGE_ITEMS_BYTES;
+use crate::base::{GroupId, LogId, VersionVector, WallTime};
+use crate::keys::{NamespacePage, namespace_bytes};
+use crate::model::{Grants, Namespace, NamespaceState, QuotaState};
+
+/// A page of the namespaces of one group.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct NamespaceQuery {
+    prefix: String,
+    grants: Arc<Grants>,
+    after: Option<Namespace>,
+    limit: usize,
+    at: Moment,
+}
+
+impl ApiHandle {
+    pub(super) async fn namespace_share(&self, query: NamespaceQuery) -> Result<(LogId, NamespacePage), ReadError> {
+        let NamespaceQuery { prefix, grants, after, limit, at } = query;
+        let (view, at) = self.as_of(at, self.read_deadline()).await?;
+        let page = self.look(&view, move |view| {
+            Ok(view.namespaces((&prefix, &grants), after.as_ref(), limit, PAGE_ITEMS_BYTES.get(), Some(at.index))?)
+        });
+        Ok((view.registry().to_token(view.group(), at), page.await?))
+    }
+}
+
+impl Groups {
+    /// The log time of the last change in any of these groups.
+    pub(super) async fn last_change(&self, groups: &[GroupId], wanted: &Wanted) -> Result<WallTime, ReadError> {
+        let times = try_join_all(groups.iter().map(|group| self.ask::<WallTime>(*group, wanted, Question::LastChange)));
+        Ok(times.await?.into_iter().max().unwrap_or_default())
+    }
+
+    /// Like [`ApiHandle::namespaces`]. Returns the revisions that all pages show, the page, and the next cursor.
+    pub async fn namespaces(
+        &self,
+        prefix: &str,
+        grants: Arc<Grants>,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
+        let (query, groups) = (Query::Namespaces { prefix }.encode(), Vec::from_iter(self.registry().ids()));
+        let (at, after) = match self.main.open_cursor(page.cursor, &query)? {
+            None => (Moment::Time(self.last_change(&groups, wanted).await?), None),
+            // From before the first split.
+            Some(Cursor { revision, position: Position::AfterNamespace(after) }) => {
+                (Moment::Revision(revision), Some(after))
+            }
+            Some(Cursor { revision, position: Position::AfterNamespaceAt { namespace, time } }) => {
+                self.main.view_with(revision, self.main.read_deadline()).await?;
+                (Moment::Time(time), Some(namespace))
+            }
+            Some(_) => return Err(ReadError::InvalidCursor),
+        };
+        let question =
+            Question::Namespaces(NamespaceQuery { prefix: prefix.to_owned(), grants, after, limit: page.limit, at });
+        let any = Wanted::default();
+        let shares =
+            try_join_all(groups.iter().map(|group| self.ask::<(LogId, NamespacePage)>(*group, &any, question.clone())));
+        let shares = shares.await.map_err(|error| match error {
+            ReadError::Compacted { current, .. } if page.cursor.is_some() => ReadError::CursorExpired { current },
+            // History was removed during this request.
+            ReadError::Compacted { .. } => ReadError::Overloaded,
+            other => other,
+        })?;
+        let (revisions, pages): (VersionVector, Vec<_>) = shares.into_iter().unzip();
+        let NamespacePage { namespaces, more } = merge(pages, page.limit);
+        let next = namespaces.last().filter(|_| more).map(|last| match at {
+            Moment::Revision(_) => Position::AfterNamespace(last.path.clone()),
+            Moment::Time(time) => Position::AfterNamespaceAt { namespace: last.path.clone(), time },
+        });
+        let next_cursor = Cursor::of_next_page(&self.main.view()?, revisions.get(GroupId::MAIN), next, &query)?;
+        Ok((revisions, namespaces, next_cursor))
+    }
+
+    /// Like [`ApiHandle::quotas`]. Quotas have no history, so each group shows its current ones.
+    pub async fn quotas(
+        &self,
+        grants: Arc<Grants>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, Vec<QuotaState>), ReadError> {
+        let registry = self.registry();
+        let shares =
+            try_join_all(registry.ids().map(|group| self.ask(group, wanted, Question::Quotas(grants.clone()))));
+        let shares: Vec<(Option<LogId>, Vec<QuotaState>)> = shares.await?;
+        let revisions = shares.iter().filter_map(|(applied, _)| *applied).collect();
+        let mut quotas = Vec::from_iter(shares.into_iter().flat_map(|(_, quotas)| quotas));
+        quotas.sort_by(|one, other| one.prefix.cmp(&other.prefix));
+        Ok((revisions, quotas))
+    }
+}
+
+/// One page from those of all groups. It ends where the first of them does that has more.
+fn merge(pages: Vec<NamespacePage>, limit: usize) -> NamespacePage {
+    let end = pages.iter().filter(|page| page.more).filter_map(|page| Some(page.namespaces.last()?.path.clone())).min();
+    let mut namespaces = Vec::from_iter(pages.into_iter().flat_map(|page| page.namespaces));
+    namespaces.retain(|namespace| end.as_ref().is_none_or(|end| namespace.path <= *end));
+    namespaces.sort_by(|one, other| one.path.cmp(&other.path));
+    let count = fitting(namespaces.iter().map(namespace_bytes)).min(limit);
+    let more = end.is_some() || count < namespaces.len();
+    namespaces.truncate(count);
+    NamespacePage { namespaces, more }
+}
+
+/// How many items of these sizes fit on a page. The first one always does.
+pub(super) fn fitting(sizes: impl Iterator<Item = usize>) -> usize {
+    let mut total = 0;
+    let fits = sizes.take_while(|bytes| {
+        total += bytes;
+        total <= PAGE_ITEMS_BYTES.get()
+    });
+    fits.count().max(1)
+}

@@ -1,0 +1,264 @@
+//! All Raft groups, as one node sees them. Each node has group 0 with the registry, so it can route any request. It uses
+//! its own replica of a group if it has one, and is a gateway to the replicas on other nodes otherwise.
+//!
+//! | file | content |
+//! |---|---|
+//! | here | the replicas on this node, and how new a read must be in each group |
+//! | `write` | routes writes, and orders them in time |
+//! | `gateway` | asks a replica, on whichever node |
+//! | `replica` | the questions, and how a replica answers them |
+//! | `streams` | answers that are longer than a frame |
+//! | `lists`, `audit` | reads over several groups |
+//! | `changes`, `watcher` | watches over several groups, and across splits |
+//! | `status` | the state of the groups, for operators |
+
+mod audit;
+mod changes;
+mod gateway;
+mod lists;
+mod replica;
+mod status;
+mod streams;
+mod watcher;
+mod write;
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
+use tokio::sync::futures::OwnedNotified;
+
+use self::streams::OpenStreams;
+use super::{ApiHandle, Freshness, ReadError, Readiness};
+use crate::apply::ApplyHandle;
+use crate::base::{GroupId, HeardTime, LogId, NodeId, VersionVector};
+use crate::host::{BoxFuture, Host};
+use crate::keys::meta::Summary;
+use crate::model::Registry;
+use crate::watch::Hub;
+
+pub use status::GroupView;
+pub use watcher::GroupWatcher;
+
+/// The groups of a cluster. Cheap to clone.
+#[derive(Clone)]
+pub struct Groups {
+    main: ApiHandle,
+}
+
+/// Executes an HTTP request on a replica. Request and response are in the encoding of `http/relay.rs`.
+type Relay = Box<dyn Fn(ApiHandle, Bytes) -> BoxFuture<'static, Result<Bytes, ReadError>> + Send + Sync>;
+
+/// What a node knows about the groups other than group 0.
+#[derive(Default)]
+pub(super) struct GroupTable {
+    heard: HeardTime,
+    /// See [`Groups::splits`].
+    splits: AtomicUsize,
+    split_applied: Arc<Notify>,
+    registry_changed: Arc<Notify>,
+    rows: Mutex<BTreeMap<GroupId, GroupRow>>,
+    streams: OpenStreams,
+    relay: OnceLock<Relay>,
+    has_caught_up: AtomicBool,
+    watches_ended: AtomicBool,
+}
+
+#[derive(Default)]
+struct GroupRow {
+    replica: Option<ApiHandle>,
+    readied: Readied,
+    /// The newest version that this node may have shown without its replica. It never shows an older state.
+    seen: Option<LogId>,
+    /// The node to ask next.
+    contact: Option<NodeId>,
+    /// Whether the last node that was asked failed, or knew no leader.
+    is_cut_off: bool,
+    /// For watchers, while this node has no replica.
+    remote_hub: Option<Hub>,
+}
+
+/// How far a node is with its first replica of a group. It is sent between nodes, so the order of variants is fixed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Readied {
+    #[default]
+    No,
+    /// It has copied the rows, and keeps up with group 0.
+    Prepared,
+    /// It has the state at the switch on disk.
+    Made,
+}
+
+/// How new a read must be, in any group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Wanted {
+    pub versions: VersionVector,
+    pub linearizable: bool,
+    /// See [`Freshness::timeout`].
+    pub timeout: Option<Duration>,
+}
+
+impl Wanted {
+    /// The requirements on one group. A client that names only versions of other groups may have written to this one
+    /// too, so its read is linearizable.
+    pub fn of(&self, group: GroupId) -> Freshness<'static> {
+        let min_version = self.versions.get(group);
+        let linearizable = self.linearizable || (min_version.is_none() && !self.versions.is_empty());
+        Freshness { min_version, linearizable, timeout: self.timeout, ..Freshness::default() }
+    }
+}
+
+impl GroupTable {
+    pub fn new(heard: HeardTime) -> GroupTable {
+        GroupTable { heard, ..GroupTable::default() }
+    }
+}
+
+impl ApiHandle {
+    /// The groups of the cluster, if this is the handle of group 0.
+    pub fn groups(&self) -> Groups {
+        Groups { main: self.clone() }
+    }
+}
+
+impl Groups {
+    pub fn main(&self) -> &ApiHandle {
+        &self.main
+    }
+
+    fn table(&self) -> &GroupTable {
+        &self.main.shared.groups
+    }
+
+    fn host(&self) -> &Host {
+        &self.main.shared.host
+    }
+
+    fn rows(&self) -> MutexGuard<'_, BTreeMap<GroupId, GroupRow>> {
+        self.table().rows.lock().expect("no holder of this lock can panic")
+    }
+
+    fn with_row<T>(&self, group: GroupId, access: impl FnOnce(&mut GroupRow) -> T) -> T {
+        access(self.rows().entry(group).or_default())
+    }
+
+    /// Follows the log time of a replica, and the registry if it is of group 0.
+    pub fn listen_to(&self, apply: &ApplyHandle) {
+        let (table, is_main) = (self.main.shared.groups.clone(), apply.group() == GroupId::MAIN);
+        let mut known = Arc::default();
+        apply.listen(move |Summary { registry, log_time, .. }| {
+            if registry.is_unused() {
+                return;
+            }
+            table.heard.raise(*log_time);
+            if is_main && !Arc::ptr_eq(&known, registry) {
+                known = registry.clone();
+                if table.splits.swap(registry.groups.len(), Ordering::AcqRel) != registry.groups.len() {
+                    table.split_applied.notify_waiters();
+                }
+                table.registry_changed.notify_waiters();
+            }
+        });
+    }
+
+    /// The number of switches that this node has applied. If it is the same after a read as before, the read has used
+    /// the routes that belong to its state.
+    pub fn splits(&self) -> usize {
+        self.table().splits.load(Ordering::Acquire)
+    }
+
+    pub fn registry(&self) -> Arc<Registry> {
+        self.main.shared.backend.state.view().registry().clone()
+    }
+
+    /// Completes at the first change of the registry after this call.
+    pub fn registry_changed(&self) -> OwnedNotified {
+        self.table().registry_changed.clone().notified_owned()
+    }
+
+    /// Waits until this node knows the groups of these versions. Fails if one does not exist.
+    pub async fn learn(&self, versions: &VersionVector, timeout: Option<Duration>) -> Result<(), ReadError> {
+        let is_new = |version: &LogId| version.group() != GroupId::MAIN && !self.registry().has(version.group());
+        while let Some(version) = versions.iter().find(is_new) {
+            match self.main.fresh(&Freshness { min_version: Some(version), timeout, ..Freshness::default() }).await {
+                Ok(()) | Err(ReadError::OtherGroup { .. }) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    pub fn add_replica(&self, replica: &ApiHandle) {
+        replica.shared.parent.get_or_init(|| self.main.shared.backend.state.clone());
+        self.with_row(replica.identity().group, |row| row.replica = Some(replica.clone()));
+    }
+
+    pub fn remove_replica(&self, group: GroupId) {
+        self.note_seen(group, None);
+        self.with_row(group, |row| row.replica = None);
+    }
+
+    pub fn set_readied(&self, group: GroupId, readied: Readied) {
+        self.with_row(group, |row| row.readied = readied);
+    }
+
+    /// Sets the function that executes the HTTP requests of gateways.
+    pub fn set_relay(&self, relay: Relay) {
+        self.table().relay.get_or_init(|| relay);
+    }
+
+    /// The replicas on this node, except that of group 0.
+    pub fn replicas(&self) -> Vec<ApiHandle> {
+        self.rows().values().filter_map(|row| row.replica.clone()).collect()
+    }
+
+    /// The replica on this node, if it can answer.
+    fn readable(&self, group: GroupId) -> Option<ApiHandle> {
+        let replica = self.rows().get(&group)?.replica.clone()?;
+        let is_born = |api: &ApiHandle| api.view().is_ok_and(|view| view.registry().has(group));
+        (is_born(&replica) && is_born(&self.main)).then_some(replica)
+    }
+
+    /// The replica that this node uses for its own clients. A replica that is joining or leaving may lag.
+    pub fn local(&self, group: GroupId) -> Option<ApiHandle> {
+        if group == GroupId::MAIN {
+            return Some(self.main.clone());
+        }
+        let replica = self.readable(group).filter(|_| self.is_staying_voter(group))?;
+        (replica.shared.backend.state.status().applied >= self.with_row(group, |row| row.seen)).then_some(replica)
+    }
+
+    fn is_staying_voter(&self, group: GroupId) -> bool {
+        let node = &self.main.identity().node;
+        self.registry()
+            .groups
+            .get(&group)
+            .is_some_and(|it| it.target.contains(node) && it.members.voters.contains(node))
+    }
+
+    /// Returns the newest version of a group that this node may have shown, including this one.
+    fn note_seen(&self, group: GroupId, version: Option<LogId>) -> Option<LogId> {
+        self.with_row(group, |row| {
+            let applied = row.replica.as_ref().and_then(|replica| replica.shared.backend.state.status().applied);
+            row.seen = row.seen.max(version).max(applied);
+            row.seen
+        })
+    }
+
+    /// Like [`ApiHandle::ready`]. After its start, a node must also have caught up in each group in which it votes:
+    /// otherwise a rolling restart could stop a second voter too early.
+    pub fn ready(&self) -> Readiness {
+        let (readiness, has_caught_up) = (self.main.ready(), &self.table().has_caught_up);
+        if matches!(readiness, Readiness::Ready { .. }) && !has_caught_up.load(Ordering::Relaxed) {
+            if self.registry().ids().any(|group| self.is_staying_voter(group) && self.readable(group).is_none()) {
+                return Readiness::NotCaughtUp;
+            }
+            has_caught_up.store(true, Ordering::Relaxed);
+        }
+        readiness
+    }
+}

@@ -1,0 +1,184 @@
+//! What a node can ask of a group's replica, and how that answers. These types are sent between nodes
+//! ([`FrameKind::Group`](crate::peer::FrameKind)), so the order of their fields and variants is fixed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use serde::{Deserialize, Serialize};
+
+use super::audit::AuditQuery;
+use super::lists::NamespaceQuery;
+use super::streams::{ByteStream, Piece};
+use super::{Groups, Readied, Wanted};
+use crate::api::watch::Changes;
+use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
+use crate::base::limits::WATCH_BYTES;
+use crate::base::{GroupId, LogId, LogIndex, NodeId, WallTime};
+use crate::host::{BoxFuture, Work};
+use crate::model::{AuditEvent, Grants, Write};
+use crate::watch::Source;
+
+/// How long [`Question::Advanced`] waits.
+const ADVANCE_WAIT: Duration = Duration::from_millis(800);
+
+/// The comments name the responses.
+#[derive(Serialize, Deserialize)]
+pub(super) enum GroupRequest {
+    /// An optional [`Reply`]: `None` if the node has no replica that can answer, and has done nothing.
+    Ask(Arc<Inquiry>),
+    /// The next [`Piece`] of a stream, or an error.
+    More(u128),
+    /// Nothing. The reader of a stream is still there.
+    Keep(u128),
+    /// Nothing. The reader of a stream is gone.
+    Discard(u128),
+    /// [`Readied`].
+    Readied,
+}
+
+/// A question, and how new the state for its answer must be.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Inquiry {
+    pub question: Question,
+    /// That of the client, and the newest that the gateway has shown.
+    pub min_versions: [Option<LogId>; 2],
+    pub linearizable: bool,
+    pub timeout: Option<Duration>,
+}
+
+/// The comments name the answers.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Question {
+    /// The last applied entry.
+    Head,
+    /// Nothing, once this index is applied or some time has passed.
+    Advanced(LogIndex),
+    /// The log time of the last change.
+    LastChange,
+    /// The result of the write.
+    Write(LeaderRequest<Arc<Write>>),
+    /// The response to an HTTP request.
+    Relay(Bytes),
+    /// [`Since`](crate::watch::Since).
+    Changes { after: LogIndex, filter: Filter },
+    /// The revision of the moment, and a page.
+    Namespaces(NamespaceQuery),
+    /// The last applied entry, and the quotas.
+    Quotas(Arc<Grants>),
+    /// See [`ApiHandle::audit_share`].
+    Audit(AuditQuery),
+    /// The first of these events with their values, as many as fit on a page.
+    Values(Vec<AuditEvent>),
+    /// The verification of the audit chain, and its first event.
+    Verify,
+    /// The bytes of a snapshot file.
+    Backup,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Reply {
+    /// Not older than the answer.
+    pub applied: Option<LogId>,
+    pub leader: Option<NodeId>,
+    pub first: Result<Piece, ReadError>,
+}
+
+impl Groups {
+    /// Serves a request of another node.
+    pub async fn handle(&self, group: GroupId, body: Bytes) -> Result<Bytes, String> {
+        let (streams, host) = (&self.table().streams, self.host());
+        Ok(match host.compute(body.len(), move || forward::decode(&body)).await? {
+            GroupRequest::Ask(inquiry) => forward::encode(&self.reply(group, &inquiry).await),
+            GroupRequest::More(stream) => forward::encode(&streams.more(host, stream).await),
+            GroupRequest::Keep(stream) => {
+                streams.keep(host, stream);
+                forward::encode(&())
+            }
+            GroupRequest::Discard(stream) => {
+                streams.discard(stream);
+                forward::encode(&())
+            }
+            GroupRequest::Readied => forward::encode(&self.rows().get(&group).map_or(Readied::No, |row| row.readied)),
+        })
+    }
+
+    /// Serves such a request on a node that has no actors yet. A gateway must learn that its write was not executed.
+    pub fn handle_while_starting(body: &[u8]) -> Result<Bytes, String> {
+        match forward::decode(body)? {
+            GroupRequest::Ask(_) => Ok(forward::encode(&None::<Reply>)),
+            _ => Err("this node is starting: try again".to_owned()),
+        }
+    }
+
+    async fn reply(&self, group: GroupId, inquiry: &Inquiry) -> Option<Reply> {
+        let replica = self.readable(group)?;
+        let first = match self.answer(&replica, inquiry).await {
+            Ok(answer) => self.table().streams.begin(self.host(), answer).await,
+            Err(error) => Err(error),
+        };
+        let Backend { state, status, .. } = &replica.shared.backend;
+        let leader = status.borrow().leader;
+        Some(Reply { applied: state.status().applied, leader, first })
+    }
+
+    /// The answer of a replica on this node.
+    pub(super) fn answer<'a>(
+        &'a self,
+        api: &'a ApiHandle,
+        inquiry: &'a Inquiry,
+    ) -> BoxFuture<'a, Result<ByteStream, ReadError>> {
+        let Inquiry { min_versions: [of_client, of_gateway], linearizable, timeout, .. } = *inquiry;
+        Box::pin(async move {
+            api.fresh(&Freshness { min_version: of_client, linearizable, timeout, ..Freshness::default() }).await?;
+            api.fresh(&Freshness { min_version: of_gateway, timeout, ..Freshness::default() }).await?;
+            self.execute(api, inquiry.question.clone()).await
+        })
+    }
+
+    async fn execute(&self, api: &ApiHandle, question: Question) -> Result<ByteStream, ReadError> {
+        let (host, state) = (self.host(), &api.shared.backend.state);
+        let bytes = match question {
+            Question::Head => forward::encode(&api.view()?.applied().unwrap_or_default()),
+            Question::Advanced(index) => {
+                host.until(host.clock.now().after(ADVANCE_WAIT), state.wait_applied(index)).await;
+                forward::encode(&())
+            }
+            Question::LastChange => {
+                let last = api.look(&api.view()?, |view| Ok(view.audit_before(None, None, 1)?.pop())).await?;
+                forward::encode(&last.map_or(WallTime(0), |event| event.timestamp))
+            }
+            Question::Write(request) => forward::encode(&api.write(request).await),
+            Question::Relay(request) => {
+                let relay = self.table().relay.get().ok_or(ReadError::NotCaughtUp { leader_known: true })?;
+                forward::encode(&relay(api.clone(), request).await?)
+            }
+            Question::Changes { after, filter } => {
+                let changes = Changes(state.clone(), api.downgrade());
+                let read = move || {
+                    changes.changed_since(after, &|namespace, key| filter.matches(namespace, key), WATCH_BYTES.get())
+                };
+                host.offload(Work::Read, move || read().map(|since| forward::encode(&since))).await?
+            }
+            Question::Namespaces(query) => forward::encode(&api.namespace_share(query).await?),
+            Question::Quotas(grants) => {
+                forward::encode(&api.quotas(grants).await.map(|found| (found.applied, found.value))?)
+            }
+            Question::Audit(query) => forward::encode(&api.audit_share(query).await?),
+            Question::Values(events) => forward::encode(&api.audit_values(events).await?),
+            Question::Verify => {
+                let verification = api.verify_audit().await?;
+                let first = api.look(&api.view()?, |view| Ok(view.audit_after(None, 1)?.pop())).await;
+                // The verification has reported an event that cannot be read.
+                let first = if verification.broken.is_some() { first.unwrap_or_default() } else { first? };
+                forward::encode(&(verification, first))
+            }
+            Question::Backup => {
+                let next = |mut backup: Backup| async move { Ok(backup.next().await?.map(|bytes| (bytes, backup))) };
+                return Ok(stream::try_unfold(api.backup(&Wanted::default()).await?, next).boxed());
+            }
+        };
+        Ok(stream::iter([Ok(bytes)]).boxed())
+    }
+}

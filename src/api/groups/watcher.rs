@@ -1,0 +1,312 @@
+//! A watch over the groups that its filter concerns, with one watcher and one position for each.
+//!
+//! The watcher of a new group starts when that of group 0 has reached the split. So the changes of a namespace stay in
+//! order, and a position after a split always names the new group.
+
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{Either, select};
+use tokio::sync::futures::OwnedNotified;
+use tokio::sync::oneshot;
+
+use super::{Groups, Wanted};
+use crate::api::{Filter, ReadAnswer, ReadError, Watcher};
+use crate::base::{GroupId, LogId, Monotonic, VersionVector};
+use crate::model::{GroupState, Registry};
+use crate::watch::{Revision, Step};
+
+/// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always end
+/// with the changes of the fastest group.
+const START_WAIT: Duration = Duration::from_secs(1);
+/// The pause before a group is tried again.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// See the module.
+pub struct GroupWatcher {
+    groups: Groups,
+    filter: Filter,
+    registry: Arc<Registry>,
+    /// The next one to be asked first.
+    parts: VecDeque<Part>,
+    /// The position that the client came with.
+    from: VersionVector,
+}
+
+struct Part {
+    group: GroupId,
+    position: LogId,
+    state: PartState,
+}
+
+enum PartState {
+    Idle(Watcher),
+    /// A task opens the watcher or reads for it, so that the other groups go on.
+    Busy(oneshot::Receiver<Result<Watcher, ReadError>>),
+    Failed(ReadError),
+}
+
+impl Groups {
+    /// Watches the changes after `from`. In a group that `from` does not name, the watch begins at the split if `from`
+    /// is older, and otherwise now.
+    pub async fn watch(
+        &self,
+        from: VersionVector,
+        filter: Filter,
+        wanted: &Wanted,
+    ) -> Result<ReadAnswer<GroupWatcher>, ReadError> {
+        self.learn(&from, wanted.timeout).await?;
+        let (registry, in_main) = (self.registry(), from.get(GroupId::MAIN));
+        let mut watch = GroupWatcher {
+            groups: self.clone(),
+            filter: filter.clone(),
+            registry: registry.clone(),
+            parts: VecDeque::new(),
+            from,
+        };
+        if registry.groups.is_empty() {
+            let ReadAnswer { applied, value: watcher } = self.main.watch(in_main, filter).await?;
+            watch.parts.push_back(Part {
+                group: GroupId::MAIN,
+                position: watcher.position(),
+                state: PartState::Idle(watcher),
+            });
+            watch.follow_splits();
+            return Ok(ReadAnswer { applied, value: watch });
+        }
+        for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
+            let inherited = in_main.filter(|position| registry.is_in_history(group, *position));
+            let named = watch.from.get(group).map(|position| registry.resolve(position));
+            let is_further = group != GroupId::MAIN && filter.namespace.is_none();
+            let part = match named {
+                Some(position) if is_further => watch.open(group, position, Duration::ZERO),
+                None if is_further && inherited.is_some() => continue,
+                _ => {
+                    // A position is more exact than the versions of a session, and needs no quorum.
+                    let from = named.or(inherited);
+                    let wanted = if from.is_some() && !wanted.linearizable { &Wanted::default() } else { wanted };
+                    let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), wanted)).await?;
+                    let position = watcher.position();
+                    if watcher.starts_in_store() {
+                        watcher.read_store().await?;
+                    }
+                    Part { group, position, state: PartState::Idle(watcher) }
+                }
+            };
+            watch.parts.push_back(part);
+        }
+        watch.follow_splits();
+        let deadline = self.host().clock.now().after(START_WAIT);
+        for part in &mut watch.parts {
+            if let PartState::Busy(opened) = &mut part.state
+                && !self.is_cut_off(part.group)
+                && let Some(Ok(opened)) = self.host().until(deadline, opened).await
+            {
+                part.state = match opened {
+                    Err(error) if is_final(&error) => return Err(error),
+                    opened => opened.map_or_else(PartState::Failed, PartState::Idle),
+                };
+            }
+        }
+        Ok(ReadAnswer { applied: watch.position().iter().next(), value: watch })
+    }
+}
+
+impl GroupWatcher {
+    pub fn filter(&self) -> &Filter {
+        &self.filter
+    }
+
+    /// See [`Watcher::position`]. In a watch of one namespace, this is a single version.
+    pub fn position(&self) -> VersionVector {
+        let token = |part: &Part| {
+            if self.parts.len() == 1 { part.position } else { self.registry.to_token(part.group, part.position) }
+        };
+        self.parts.iter().map(token).collect()
+    }
+
+    /// Whether this node may be missing changes. It helps to go to another node only if that concerns all groups, or
+    /// the registry.
+    pub fn is_cut_off(&self) -> bool {
+        let is_first = |part: &&Part| self.parts.len() == 1 || part.group == GroupId::MAIN;
+        self.parts.iter().filter(is_first).any(|part| self.groups.is_cut_off(part.group))
+    }
+
+    /// See [`Watcher::next`].
+    pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, ReadError> {
+        let mut is_late = false;
+        loop {
+            let mut split = pin!(self.groups.table().split_applied.clone().notified_owned());
+            if self.groups.splits() == 0
+                && let Some(Part { state: PartState::Idle(watcher), position, .. }) = self.parts.front_mut()
+            {
+                let next = match select(pin!(watcher.next(deadline)), split).await {
+                    Either::Left((next, _)) => next,
+                    Either::Right(_) => continue,
+                };
+                *position = watcher.position();
+                self.follow_splits();
+                return Ok(next?);
+            }
+            let mut wakeups = Vec::new();
+            if let Some(revision) = self.step(&mut wakeups)? {
+                return Ok(Some(revision));
+            }
+            if is_late {
+                return Ok(None);
+            }
+            let woken = poll_fn(|cx| {
+                let mut is_woken =
+                    split.as_mut().poll(cx).is_ready() || wakeups.iter_mut().any(|it| it.poll_unpin(cx).is_ready());
+                for part in &mut self.parts {
+                    if let PartState::Busy(done) = &mut part.state
+                        && let Poll::Ready(done) = done.poll_unpin(cx)
+                    {
+                        part.state =
+                            done.unwrap_or(Err(ReadError::Stopping)).map_or_else(PartState::Failed, PartState::Idle);
+                        is_woken = true;
+                    }
+                }
+                if is_woken { Poll::Ready(()) } else { Poll::Pending }
+            });
+            self.groups.host().until(deadline, woken).await;
+            is_late = self.groups.host().clock.now() >= deadline;
+        }
+    }
+
+    /// The next revision for a page that already has one. A client derives the positions within a page from the one
+    /// that it sent, so there is none if that lacks a group.
+    pub fn next_ready(&mut self) -> Option<Arc<Revision>> {
+        for _ in 0..self.parts.len() {
+            if self.parts.len() > 1 && self.parts.iter().any(|part| self.from.get(part.group).is_none()) {
+                return None;
+            }
+            self.parts.rotate_left(1);
+            if let Some(Part { state: PartState::Idle(watcher), position, .. }) = self.parts.back_mut() {
+                let next = watcher.next_ready();
+                *position = watcher.position();
+                self.follow_splits();
+                if next.is_some() {
+                    return next;
+                }
+            }
+        }
+        None
+    }
+
+    /// Asks each part once, until one has a revision.
+    fn step(&mut self, wakeups: &mut Vec<Pin<Box<OwnedNotified>>>) -> Result<Option<Arc<Revision>>, ReadError> {
+        self.follow_splits();
+        let mut next = Ok(None);
+        for _ in 0..self.parts.len() {
+            let Some(Part { group, mut position, state }) = self.parts.pop_front() else { break };
+            let state = match state {
+                PartState::Idle(mut watcher) => {
+                    let step = watcher.step();
+                    position = watcher.position();
+                    match step {
+                        Ok(Step::Found(revision)) => {
+                            next = Ok(Some(revision));
+                            PartState::Idle(watcher)
+                        }
+                        Ok(Step::Wait(woken)) => {
+                            wakeups.push(woken);
+                            PartState::Idle(watcher)
+                        }
+                        Ok(Step::ReadStore) => {
+                            self.spawn(async move { Ok(watcher.read_store().await.map(|()| watcher)?) })
+                        }
+                        Err(ended) => PartState::Failed(ended.into()),
+                    }
+                }
+                other => other,
+            };
+            let part = match &state {
+                PartState::Failed(error) if group == GroupId::MAIN || is_final(error) || self.has_ended() => {
+                    next = Err(error.clone());
+                    Part { group, position, state }
+                }
+                // For example, the group has moved away from this node.
+                PartState::Failed(_) => self.open(group, position, RETRY_PAUSE),
+                _ => Part { group, position, state },
+            };
+            self.parts.push_back(part);
+            if !matches!(next, Ok(None)) {
+                break;
+            }
+        }
+        self.follow_splits();
+        next
+    }
+
+    fn has_ended(&self) -> bool {
+        self.groups.table().watches_ended.load(Ordering::Acquire)
+    }
+
+    fn concerns(&self, group: GroupId) -> bool {
+        self.filter.namespace.as_ref().is_none_or(|namespace| self.registry.routes.group_of(namespace) == group)
+    }
+
+    /// Adds the groups whose splits the watcher of group 0 has reached. To be called after each of its steps.
+    fn follow_splits(&mut self) {
+        if self.registry.groups.len() != self.groups.splits() {
+            self.registry = self.groups.registry();
+        }
+        if self.parts.len() > self.registry.groups.len() {
+            return;
+        }
+        for (&group, &GroupState { birth, .. }) in &self.registry.clone().groups {
+            if !self.concerns(group) || self.parts.iter().any(|part| part.group == group) {
+                continue;
+            }
+            match self.parts.iter_mut().find(|part| part.group == GroupId::MAIN) {
+                Some(main) if main.position.index >= birth.index => {
+                    if self.filter.namespace.is_some() {
+                        self.parts.clear();
+                    }
+                    self.parts.push_back(self.open(group, birth, Duration::ZERO));
+                }
+                Some(Part { state: PartState::Idle(watcher), .. }) => watcher.advance_to(birth),
+                _ => {}
+            }
+        }
+    }
+
+    fn open(&self, group: GroupId, position: LogId, pause: Duration) -> Part {
+        let (groups, filter) = (self.groups.clone(), self.filter.clone());
+        let state = self.spawn(async move {
+            if !pause.is_zero() {
+                groups.host().sleep(pause).await;
+            }
+            let mut watcher = groups.watch_group(group, Some(position), filter, &Wanted::default()).await?;
+            if watcher.starts_in_store() {
+                watcher.read_store().await?;
+            }
+            Ok(watcher)
+        });
+        Part { group, position, state }
+    }
+
+    fn spawn(&self, work: impl Future<Output = Result<Watcher, ReadError>> + Send + 'static) -> PartState {
+        let (mut done, outcome) = oneshot::channel();
+        self.groups.host().spawn("group-watch", async move {
+            let watcher = match select(pin!(work), pin!(done.closed())).await {
+                Either::Left((watcher, _)) => watcher,
+                Either::Right(_) => return,
+            };
+            drop(done.send(watcher));
+        });
+        PartState::Busy(outcome)
+    }
+}
+
+/// Whether every replica would give this error.
+fn is_final(error: &ReadError) -> bool {
+    matches!(error, ReadError::Compacted { .. } | ReadError::UnknownVersion(_) | ReadError::OtherGroup { .. })
+}

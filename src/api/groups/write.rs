@@ -1,0 +1,107 @@
+//! Sends a write to the group of its namespaces.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::{Groups, Wanted};
+use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
+use crate::base::{GroupId, LogId, SessionToken, WallTime};
+use crate::model::{Applied, Credential, Outcome, Write};
+
+/// How far the time of a session may be ahead of this node's clock.
+const SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
+/// The resolution of log time.
+const TIME_STEP: Duration = Duration::from_millis(1);
+
+impl Groups {
+    /// Like [`ApiHandle::write`], in any group. The outcome is never [`Outcome::Moved`].
+    pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+        let mut request = request.map(Arc::new);
+        if self.group_for(&request.operation) == GroupId::MAIN {
+            let applied = self.main.write(request.clone()).await?;
+            if applied.outcome != Outcome::Moved {
+                return Ok(applied);
+            }
+            // The client may have used up its redirects.
+            request.on_follower = OnFollower::Forward;
+        }
+        // After `Moved`, this node has applied the switch too.
+        Box::pin(self.write_elsewhere(self.group_for(&request.operation), request)).await
+    }
+
+    /// A write over several groups goes to group 0. That refuses it, unless it has executed it before the split.
+    fn group_for(&self, write: &Write) -> GroupId {
+        if self.splits() == 0 {
+            return GroupId::MAIN;
+        }
+        let groups = self.registry().routes.groups_of(&write.op);
+        groups.first().copied().filter(|_| groups.len() == 1).unwrap_or(GroupId::MAIN)
+    }
+
+    async fn write_elsewhere(
+        &self,
+        group: GroupId,
+        mut request: LeaderRequest<Arc<Write>>,
+    ) -> Result<Applied, WriteError> {
+        if let Some(Credential::Key { secret, .. }) = request.operation.credential.as_deref() {
+            // Only group 0 knows whether the key was revoked.
+            self.catch_up().await?;
+            let Some(key) = self.main.api_key(secret) else {
+                return Ok(Applied { revision: LogId::default(), outcome: Outcome::Refused });
+            };
+            Arc::make_mut(&mut request.operation).credential = Some(Box::new(Credential::Token(key.grants.clone())));
+        }
+        match self.local(group) {
+            Some(replica) => replica.write(request).await,
+            None => self.write_remote(group, LeaderRequest { on_follower: OnFollower::Forward, ..request }).await,
+        }
+    }
+
+    /// Waits until this node has applied everything that group 0 has committed.
+    pub async fn catch_up(&self) -> Result<(), WriteError> {
+        self.main
+            .fresh(&Freshness { linearizable: true, ..Freshness::default() })
+            .await
+            .map_err(|_| WriteError::NoLeader)
+    }
+
+    /// Gives the next writes through this node a later log time than all that a session has seen. Returns false if the
+    /// session's time is too far ahead to be true.
+    pub async fn order_after(&self, session: &SessionToken) -> Result<bool, WriteError> {
+        let (heard, clock) = (&self.table().heard, &self.host().clock);
+        if session.time == WallTime(0) {
+            return Ok(true);
+        }
+        if self.splits() == 0 {
+            self.catch_up().await?;
+            // One group orders its writes by itself.
+            if self.splits() == 0 {
+                return Ok(true);
+            }
+        }
+        let is_credible = || session.time <= heard.get().max(clock.wall().after(SESSION_AHEAD_MAX));
+        if !is_credible() {
+            // The clock of a leader may be that far ahead. Its response has its log time.
+            self.catch_up().await?;
+            let (registry, newest) = (self.registry(), Wanted { linearizable: true, ..Wanted::default() });
+            let heads = join_all(registry.ids().map(|group| self.head(group, &newest))).await;
+            if !is_credible() {
+                return if heads.iter().all(Result::is_ok) { Ok(false) } else { Err(WriteError::NoLeader) };
+            }
+        }
+        if session.time >= clock.wall().max(heard.get()) {
+            // Otherwise a chain of quick writes would advance log time faster than the clocks.
+            self.host().sleep(TIME_STEP).await;
+        }
+        heard.raise(session.time.after(TIME_STEP));
+        Ok(true)
+    }
+
+    /// A log time that is not before that of a version which this node has shown.
+    pub fn time_of(&self, version: LogId) -> WallTime {
+        let own = self.local(version.group()).map(|replica| replica.shared.backend.state.status());
+        own.filter(|own| own.applied >= Some(version)).map_or_else(|| self.table().heard.get(), |own| own.log_time)
+    }
+}

@@ -1,0 +1,78 @@
+//! The leader of a group changes its members, one at a time, until they are its target in the registry.
+//!
+//! It reports each membership before the next change. So the registry names every node that may be a voter.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Context;
+use crate::base::{GroupId, NodeId};
+use crate::model::{GroupMembers, GroupOp, Registry};
+use crate::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
+
+/// How long a change may take, including a learner's catching up. The next attempt goes on from there.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The status of a group shows a change a moment after it has ended.
+const STEP_PAUSE: Duration = Duration::from_millis(10);
+
+pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
+    let Context { host, groups, .. } = &*context;
+    let next = || next_step(group, &groups.registry(), &groups.main().members().members, &raft.status());
+    loop {
+        let pause = context.next_check();
+        // The registry of this node may be old.
+        let step = if next().is_some() && groups.catch_up().await.is_ok() { next() } else { None };
+        let is_done = match step {
+            Some(Step::Report(members)) => {
+                context.change_registry(context.request(GroupOp::Report { group, members })).await
+            }
+            Some(Step::Change(change)) => {
+                // The change logs why it has failed.
+                raft.change_members(ChangeRequest { change, force: false }, host.clock.now().after(CHANGE_TIMEOUT))
+                    .await
+                    .is_ok()
+            }
+            None => false,
+        };
+        if is_done { host.sleep(STEP_PAUSE).await } else { pause.await }
+    }
+}
+
+enum Step {
+    Report(GroupMembers),
+    Change(MemberChange),
+}
+
+/// `cluster` has the members of group 0, and `status` is that of this group.
+fn next_step(
+    group: GroupId,
+    registry: &Registry,
+    cluster: &BTreeMap<NodeId, Member>,
+    status: &RaftStatus,
+) -> Option<Step> {
+    let state =
+        registry.groups.get(&group).filter(|_| status.leader == Some(status.node) && registry.is_born(group))?;
+    let members = status.settled_members()?;
+    if members != state.members {
+        // Otherwise this leader has been replaced.
+        return (members.at > state.members.at).then_some(Step::Report(members));
+    }
+    let GroupMembers { voters, nodes, .. } = &members;
+    let target = BTreeSet::from_iter(state.target.iter().copied().filter(|node| cluster.contains_key(node)));
+    let remove = |node: &NodeId| MemberChange::Remove { node: *node };
+    let unwanted = || nodes.difference(&target);
+    let useless = || unwanted().find(|node| !voters.contains(node) || !cluster.contains_key(node)).map(remove);
+    let join = || {
+        target.difference(nodes).next().map(|node| MemberChange::Join { node: *node, member: cluster[node].clone() })
+    };
+    let promote = || target.difference(voters).next().map(|node| MemberChange::Promote { node: *node });
+    // The leader leaves last, so it hands over only once.
+    let leave = || unwanted().min_by_key(|node| **node == status.node).map(remove);
+    let readdress = || {
+        let (node, now) =
+            cluster.iter().find(|(node, now)| status.members.get(node).is_some_and(|known| known != *now))?;
+        Some(MemberChange::Move { node: *node, peer: now.peer.clone(), url: now.url.clone() })
+    };
+    useless().or_else(join).or_else(promote).or_else(leave).or_else(readdress).map(Step::Change)
+}

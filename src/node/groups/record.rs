@@ -1,0 +1,106 @@
+//! The file `groups/{group}`: what the other files of a group on this node are worth.
+//!
+//! It has a format byte, postcard, and a CRC-32C of both. It is replaced as a whole, and never removed.
+
+use std::collections::BTreeSet;
+use std::io;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use crate::base::{GroupId, LogId, encode_versioned};
+use crate::host::{Files, Host};
+use crate::log::{LOG_DIR, LogError};
+use crate::node::StartError;
+
+const DIR: &str = "groups";
+const FORMAT: u8 = 1;
+const BYTES_MAX: usize = 4 << 10;
+
+/// The order of variants is a stored format.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReplicaRecord {
+    /// The node has never taken part in the group. Its files are an unfinished copy.
+    Unmade,
+    /// The files are a replica. Written before its first vote, so the node never makes the group a second time.
+    Running {
+        /// See [`RaftSettings::votes_from`](crate::raft::RaftSettings::votes_from).
+        votes_from: LogId,
+    },
+    /// The group has moved away, and its files are left over. If it returns, the new replica keeps the promises of the
+    /// old one: it has its vote, and abstains until its log is as long.
+    Removed { vote: Bytes, votes_from: LogId },
+}
+
+impl ReplicaRecord {
+    /// The groups that have a record.
+    pub async fn groups(files: &dyn Files) -> io::Result<BTreeSet<GroupId>> {
+        Ok(files.list(DIR).await?.iter().filter_map(|name| name.parse().ok().map(GroupId)).collect())
+    }
+
+    /// `None` if the node has no files of the group.
+    pub async fn read(files: &dyn Files, group: GroupId) -> Result<Option<ReplicaRecord>, LogError> {
+        let path = format!("{DIR}/{group}");
+        let failed = |source| LogError::Io { file: path.clone(), source };
+        let damaged = |what: &str| LogError::Damaged { file: path.clone(), offset: 0, what: what.to_owned() };
+        let bytes = match files.open(&path).await {
+            Ok(file) => file.read_at(0, BYTES_MAX).await.map_err(failed)?,
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
+            Err(_) if files_of(files, LOG_DIR, group).await.map_err(failed)?.is_empty() => return Ok(None),
+            Err(_) => return Err(damaged("the file is missing, but there is a log of this group")),
+        };
+        match bytes.split_last_chunk().filter(|(record, crc)| crc32c::crc32c(record).to_be_bytes() == **crc) {
+            Some(([FORMAT, record @ ..], _)) => {
+                postcard::from_bytes(record).map(Some).map_err(|_| damaged("invalid content"))
+            }
+            Some(([found, ..], _)) => {
+                Err(LogError::NewerFormat { file: path, found: (*found).into(), known: FORMAT.into() })
+            }
+            _ => Err(damaged("invalid checksum")),
+        }
+    }
+
+    /// Replaces the record, durably.
+    pub(in crate::node) async fn write(&self, files: &dyn Files, group: GroupId) -> io::Result<()> {
+        let (record, temporary) = (encode_versioned(FORMAT, self), format!("{DIR}/{group}.tmp"));
+        files.create_dir(DIR).await?;
+        files.sync_dir("").await?;
+        remove(files, &temporary).await?;
+        let bytes = [&record[..], &crc32c::crc32c(&record).to_be_bytes()].concat();
+        files.create(&temporary).await?.write_and_sync(0, bytes.into()).await?;
+        files.rename(&temporary, &format!("{DIR}/{group}")).await?;
+        files.sync_dir(DIR).await
+    }
+
+    /// A process that crashed may have renamed a record without a sync.
+    pub(super) async fn sync(files: &dyn Files) -> io::Result<()> {
+        files.sync_dir(DIR).await
+    }
+}
+
+/// Removes the log, the snapshots and the stores of a group, durably.
+pub(super) async fn remove_data(host: &Host, group: GroupId) -> Result<(), StartError> {
+    crate::apply::remove_stores(host, group).await?;
+    for dir in [LOG_DIR, crate::log::snapshot::SNAPSHOT_DIR] {
+        for path in files_of(&*host.files, dir, group).await? {
+            remove(&*host.files, &path).await?;
+        }
+        host.files.sync_dir(dir).await?;
+    }
+    Ok(())
+}
+
+async fn files_of(files: &dyn Files, dir: &str, group: GroupId) -> io::Result<Vec<String>> {
+    let prefix = format!("{group}-");
+    Ok(files
+        .list(dir)
+        .await?
+        .iter()
+        .filter(|name| name.starts_with(&prefix))
+        .map(|name| format!("{dir}/{name}"))
+        .collect())
+}
+
+async fn remove(files: &dyn Files, path: &str) -> io::Result<()> {
+    files.remove(path).await.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+}

@@ -1,0 +1,267 @@
+//! The life of this node's replica of one group.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use openraft::AsyncRuntime;
+
+use super::{Context, Replica, ReplicaRecord, Scope, placement, record};
+use crate::api::{Formats, HistoryLimits, Readied};
+use crate::audit::AuditHandle;
+use crate::base::{GroupId, LogId, Term};
+use crate::log::{LOG_DIR, LogError};
+use crate::model::GroupState;
+use crate::node::{StartError, retention, start_api, storage, upgrade};
+use crate::raft;
+use crate::raft::{GroupStorage, RaftHandle, RaftRole, RaftSettings};
+
+/// The pause after a copy has failed, and while the disk is full.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take over.
+const CAMPAIGN_INTERVAL: Duration = Duration::from_millis(30);
+const CAMPAIGNS: u32 = 4;
+
+/// Keeps the replica as the registry wants it, for as long as the node runs.
+pub(super) async fn run<R: AsyncRuntime>(context: Arc<Context>, group: GroupId) {
+    if let Err(error) = (Keeper { context: context.clone(), group }).run::<R>().await {
+        context.host.fatal(&format!("group {group}: {error}"));
+    }
+}
+
+struct Keeper {
+    context: Arc<Context>,
+    group: GroupId,
+}
+
+/// The storage of a replica whose record says that it runs.
+struct Opened {
+    scope: Scope,
+    storage: GroupStorage,
+    votes_from: LogId,
+    is_newborn: bool,
+}
+
+impl Keeper {
+    async fn run<R: AsyncRuntime>(&self) -> Result<(), StartError> {
+        let Context { host, groups, .. } = &*self.context;
+        loop {
+            let record = ReplicaRecord::read(&*host.files, self.group).await?;
+            if record.is_some() {
+                ReplicaRecord::sync(&*host.files).await?;
+            }
+            let opened = match record {
+                Some(ReplicaRecord::Running { votes_from }) => Some(self.reopen::<R>(votes_from).await?),
+                record => {
+                    if record.is_some() {
+                        record::remove_data(host, self.group).await?;
+                    }
+                    let registry = groups.registry();
+                    if !registry.has(self.group) && registry.phase(self.group).is_none() {
+                        // The split was cancelled.
+                        return Ok(());
+                    }
+                    self.create::<R>(record).await?
+                }
+            };
+            if let Some(opened) = opened {
+                self.serve::<R>(opened).await?;
+            }
+        }
+    }
+
+    async fn open<R: AsyncRuntime>(&self) -> Result<(Scope, GroupStorage), StartError> {
+        let Context { host, config, .. } = &*self.context;
+        let scope = Scope::new(host, config.node, self.group);
+        let storage = storage::open::<R>(&scope.host, self.group, &config.storage, None).await?;
+        Ok((scope, storage))
+    }
+
+    async fn reopen<R: AsyncRuntime>(&self, votes_from: LogId) -> Result<Opened, StartError> {
+        let (scope, storage) = self.open::<R>().await?;
+        if storage.wal.vote().is_none() {
+            let what = "the log of a replica is missing".to_owned();
+            return Err(LogError::Damaged { file: LOG_DIR.to_owned(), offset: 0, what }.into());
+        }
+        Ok(Opened { scope, storage, votes_from, is_newborn: false })
+    }
+
+    /// Waits until this node needs a replica, and creates it. `None` if that must be tried again.
+    async fn create<R: AsyncRuntime>(&self, record: Option<ReplicaRecord>) -> Result<Option<Opened>, StartError> {
+        let (Context { groups, config, .. }, group) = (&*self.context, self.group);
+        let removed = match record {
+            Some(ReplicaRecord::Removed { vote, votes_from }) => Some((vote, votes_from)),
+            _ => None,
+        };
+        loop {
+            let (pause, main, registry) = (self.context.next_check(), groups.main().members(), groups.registry());
+            let state = registry.groups.get(&group);
+            // A node that catches up passes through registries that are long gone.
+            if main.caught_up && !main.storage_full {
+                match state.filter(|state| state.involves(config.node)) {
+                    Some(state) if registry.is_born(group) => {
+                        return self.join::<R>(state.birth, removed).await.map(Some);
+                    }
+                    _ if removed.is_some() => {}
+                    Some(state) if state.members.voters.contains(&config.node) => return self.derive::<R>().await,
+                    _ if state.is_none() && registry.phase(group).is_none() => return Ok(None),
+                    _ if state.is_none() && main.is_voter(config.node) => return self.derive::<R>().await,
+                    _ => {}
+                }
+            }
+            pause.await;
+        }
+    }
+
+    /// Makes the group from this node's rows of group 0.
+    async fn derive<R: AsyncRuntime>(&self) -> Result<Option<Opened>, StartError> {
+        let (Context { host, groups, config, main, .. }, group) = (&*self.context, self.group);
+        tracing::info!("copying the rows of a new group");
+        self.write(ReplicaRecord::Unmade).await?;
+        let (scope, storage) = self.open::<R>().await?;
+        let prepared = |keeps_up| groups.set_readied(group, if keeps_up { Readied::Prepared } else { Readied::No });
+        match raft::derive_replica::<R>(&scope.host, main, &storage, config.storage.reserve_bytes, prepared).await {
+            Ok(birth) => {
+                storage.wal.save_vote(self.first_vote::<R>(birth)).await?;
+                self.write(ReplicaRecord::Running { votes_from: birth }).await?;
+                tracing::info!(%birth, "made the replica of a new group");
+                Ok(Some(Opened { scope, storage, votes_from: birth, is_newborn: true }))
+            }
+            Err(error) => {
+                prepared(false);
+                tracing::warn!(%error, "the copy for a new group has ended: it begins again if it is still needed");
+                storage.apply.stop().await;
+                scope.close().await;
+                host.sleep(RETRY_PAUSE).await;
+                Ok(None)
+            }
+        }
+    }
+
+    /// Makes an empty replica, which gets a snapshot from the group's leader.
+    async fn join<R: AsyncRuntime>(&self, birth: LogId, removed: Option<(Bytes, LogId)>) -> Result<Opened, StartError> {
+        if removed.is_none() {
+            self.write(ReplicaRecord::Unmade).await?;
+        }
+        let (vote, votes_from) = removed.unwrap_or_else(|| (self.first_vote::<R>(birth), birth));
+        let (scope, storage) = self.open::<R>().await?;
+        storage.wal.save_vote(vote).await?;
+        self.write(ReplicaRecord::Running { votes_from }).await?;
+        tracing::info!(%votes_from, "made an empty replica");
+        Ok(Opened { scope, storage, votes_from, is_newborn: false })
+    }
+
+    /// After a restore, group 0 has a much higher term. So a group whose number is used again has new terms too.
+    fn first_vote<R: AsyncRuntime>(&self, birth: LogId) -> Bytes {
+        raft::vote_for_itself::<R>(Term(self.group.base_term().0 + birth.term.0), self.context.config.node)
+    }
+
+    /// Waits while the disk is full.
+    async fn write(&self, record: ReplicaRecord) -> io::Result<()> {
+        let host = &self.context.host;
+        loop {
+            match record.write(&*host.files, self.group).await {
+                Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
+                    host.sleep(RETRY_PAUSE).await
+                }
+                written => return written,
+            }
+        }
+    }
+
+    /// Runs the replica until the group has moved away.
+    async fn serve<R: AsyncRuntime>(&self, opened: Opened) -> Result<(), StartError> {
+        let (Context { groups, replicas, .. }, group) = (&*self.context, self.group);
+        let replica = Arc::new(self.start::<R>(&opened).await?);
+        replicas.lock().insert(group, replica.clone());
+        groups.add_replica(&replica.api);
+        let Opened { scope, storage: GroupStorage { wal, apply, .. }, votes_from, is_newborn } = opened;
+        if wal.synced() >= Some(votes_from) {
+            groups.set_readied(group, Readied::Made);
+        }
+        if is_newborn {
+            self.elect_first_leader(&replica.raft).await;
+        }
+        loop {
+            let pause = self.context.next_check();
+            // The registry of this node may be old.
+            if self.has_left(&replica.raft) && groups.catch_up().await.is_ok() && self.has_left(&replica.raft) {
+                break;
+            }
+            pause.await;
+        }
+        groups.remove_replica(group);
+        replica.api.end_watches();
+        scope.mute();
+        replica.raft.stop().await;
+        apply.stop().await;
+        replica.api.stop().await;
+        replicas.lock().remove(&group);
+        scope.close().await;
+        let vote = wal.vote().expect("a replica is created with a vote");
+        self.write(ReplicaRecord::Removed { vote, votes_from: votes_from.max(wal.last().unwrap_or_default()) }).await?;
+        tracing::info!("the group has moved away: deleting its replica");
+        Ok(())
+    }
+
+    /// Whether the group has committed a membership without this node, and has not added it since.
+    fn has_left(&self, raft: &RaftHandle) -> bool {
+        let is_without = |state: &GroupState| {
+            !state.involves(self.context.config.node) && raft.status().members_at <= Some(state.members.at)
+        };
+        self.context.groups.registry().groups.get(&self.group).is_some_and(is_without)
+    }
+
+    async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
+        let (Context { config, groups, peers, traces, .. }, group) = (&*self.context, self.group);
+        let (host, storage) = (&opened.scope.host, opened.storage.clone());
+        groups.listen_to(&storage.apply);
+        let settings = RaftSettings {
+            cluster: config.cluster.clone(),
+            node: config.node,
+            group,
+            raft: config.raft.clone(),
+            storage: config.storage.clone(),
+            votes_from: Some(opened.votes_from),
+            is_newborn: opened.is_newborn,
+        };
+        let (raft, server) =
+            raft::start::<R>(host, settings, storage.clone(), peers.clone()).await.map_err(StartError::Raft)?;
+        let audit = AuditHandle::start(host, group, storage.apply.views());
+        let api = start_api(host, config, &storage, &raft, &audit, peers);
+        if let (Some(traces), Some(config)) = (traces, &config.monitoring.traces) {
+            api.export_traces(traces.clone(), config.sample_percent);
+        }
+        let finish_after = config.upgrade.finish_after;
+        api.publish_formats(Formats { newest: config.storage.newest, finish_after });
+        host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after));
+        let limits = HistoryLimits::of(&config.history);
+        api.publish_history(limits);
+        host.spawn(
+            "retention",
+            retention::Trimmer::new(host.clone(), limits, raft.clone(), storage.apply.clone(), api.clone()).run(),
+        );
+        host.spawn("placement", placement::run(self.context.clone(), group, raft.clone()));
+        Ok(Replica { api, raft, server, storage })
+    }
+
+    /// The groups take turns among the voters, so their first leaders are spread over the nodes.
+    async fn elect_first_leader(&self, raft: &RaftHandle) {
+        let Context { host, groups, config, .. } = &*self.context;
+        let Some(voters) = groups.registry().groups.get(&self.group).map(|state| state.members.voters.clone()) else {
+            return;
+        };
+        if voters.iter().cycle().nth(self.group.0 as usize) != Some(&config.node) {
+            return;
+        }
+        for _ in 0..CAMPAIGNS {
+            let status = raft.status();
+            if status.leader.is_some() || matches!(status.role, RaftRole::Candidate | RaftRole::Leader) {
+                return;
+            }
+            raft.campaign().await;
+            host.sleep(CAMPAIGN_INTERVAL).await;
+        }
+    }
+}

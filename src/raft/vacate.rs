@@ -1,0 +1,84 @@
+//! A node leaves all other groups before it leaves group 0. Afterwards no node accepts its calls, so a group that still
+//! counted on it could lose its quorum.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use openraft::AsyncRuntime;
+
+use super::catch_up::response_deadline;
+use super::members::conflict;
+use super::membership_change::{MembershipChange, Waiter};
+use super::{ChangeError, Changed};
+use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
+use crate::model::{Command, GroupOp, Op, Outcome};
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a replacement waits for the groups. The new node gets a snapshot of each.
+const REPLACE_WAIT_MAX: Duration = Duration::from_secs(3600);
+/// A forced change ends its wait this long before it must respond.
+const FORCED_MARGIN: Duration = Duration::from_secs(15);
+
+impl<R: AsyncRuntime> MembershipChange<R> {
+    /// The groups that a node has or should have, if this change is of group 0.
+    pub(super) fn other_groups_of(&self, node: NodeId) -> Vec<GroupId> {
+        let view = self.apply.view();
+        view.registry().groups.iter().filter(|(_, state)| state.involves(node)).map(|(group, _)| *group).collect()
+    }
+
+    /// Has the leaders of the other groups remove or replace a node, and waits for them. A forced change waits briefly.
+    pub(super) async fn vacate(
+        &mut self,
+        node: NodeId,
+        successor: Option<NodeId>,
+        force: bool,
+        waiter: &mut Waiter,
+    ) -> Result<(), ChangeError> {
+        self.is_vacating.store(true, Ordering::Release);
+        if self.apply.group() != GroupId::MAIN || self.apply.view().registry().is_unused() {
+            return Ok(());
+        }
+        let base = self.base()?;
+        if !base.nodes.contains_key(&node) {
+            return Err(ChangeError::NoSuchMember(node));
+        }
+        // The groups stay as they are if group 0 would refuse the change.
+        let remaining = base.target_voters(Some(node), None);
+        let target = base.target_voters(Some(node), successor.filter(|_| base.is_voter(node)));
+        if target.is_empty() {
+            return Ok(());
+        }
+        let responding = self.check_quorum(&base, &target, force).await?;
+        if node == self.node {
+            return self.delegate_to_one_of(&remaining & &responding).await.map(drop);
+        }
+        let write = Op::from(GroupOp::Vacate { node, successor }).into();
+        let command =
+            Command { stamp: WallTime(0), actor: "confman".to_owned(), request_id: RequestId::default(), write };
+        let written = self.raft.client_write(Arc::new(command)).await.map_err(|_| ChangeError::NotLeader)?;
+        if let Outcome::GroupRefused(why) = written.data.outcome {
+            return conflict(why);
+        }
+        let respond_at = response_deadline(waiter.deadline);
+        let give_up = if successor.is_some() { respond_at.after(REPLACE_WAIT_MAX) } else { respond_at };
+        loop {
+            let (left, now) = (self.other_groups_of(node), self.host.clock.now());
+            if left.is_empty() || (force && now >= Monotonic(respond_at.0.saturating_sub(FORCED_MARGIN))) {
+                return Ok(());
+            }
+            if now >= give_up || *self.cancelled.borrow() {
+                let left = Vec::from_iter(left.iter().map(GroupId::to_string)).join(", ");
+                return conflict(format!(
+                    "node {node} was not removed, because it has not left these groups yet: {left}. Their leaders keep \
+                     trying: see `confman group list`, then try again"
+                ));
+            }
+            if now >= respond_at {
+                waiter.respond(Ok(Changed { at: base.at, pending: true }));
+            }
+            self.base()?;
+            self.host.sleep(CHECK_INTERVAL).await;
+        }
+    }
+}
