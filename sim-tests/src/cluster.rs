@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::Router;
+use confman::api::Groups;
 use confman::base::{Level, LogId, NodeId};
 use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
@@ -48,6 +49,11 @@ pub trait SimNode: Send + Sync {
 
     /// The history that the node keeps, with the changes from the log index `from` on. `None` while it cannot be read.
     fn history(&self, _from: u64) -> Option<KeptHistory> {
+        None
+    }
+
+    /// The Raft groups, as the node sees them.
+    fn groups(&self) -> Option<Groups> {
         None
     }
 
@@ -490,7 +496,11 @@ impl Cluster {
                     schedule::FollowerWrites::Auto => FollowerWrites::Auto,
                 },
                 // Few, so that requests which are never finished fill the node during a run.
-                in_flight_max: 64,
+                in_flight_max: if schedule.groups.as_ref().is_some_and(|plan| plan.speedup.is_some()) {
+                    4096
+                } else {
+                    64
+                },
                 per_second_max: 0,
             },
             monitoring: MonitoringConfig::default(),

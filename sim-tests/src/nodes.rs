@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use axum::Router;
 use bytes::Bytes;
+use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, LogIndex, NodeId};
 use confman::config::NodeConfig;
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row};
@@ -100,6 +101,10 @@ impl SimNode for RealNode {
         self.node.raft.status().members
     }
 
+    fn groups(&self) -> Option<Groups> {
+        Some(self.node.api.groups())
+    }
+
     fn rows(&self) -> Option<Vec<Row>> {
         let view = self.node.apply.view();
         let scan = |space: Space| view.raw().scan(&space.range(GroupId::MAIN), usize::MAX, Direction::Forward).ok();
@@ -156,6 +161,21 @@ struct Tap {
     frames: Frames,
 }
 
+impl Tap {
+    /// Reports a vote in a group other than group 0, at the moment when it is sent.
+    fn check_group_vote(&self, from: Place, frame: &Bytes) {
+        if frame.get(1) != Some(&(FrameKind::Vote as u8)) {
+            return;
+        }
+        let Ok(Frame { role, group, body, .. }) = Frame::decode(frame.clone()) else { return };
+        let grants = role == FrameRole::Response
+            && read::<VoteResponse<Types<MadRuntime>>>(&body).is_some_and(|it| it.vote_granted);
+        if group != GroupId::MAIN && (grants || role == FrameRole::Request) {
+            self.votes.laws().group_vote(from, group);
+        }
+    }
+}
+
 impl FrameTap for Tap {
     fn what(&self, frame: &Bytes) -> &'static str {
         let Ok(Frame { kind, role, body, .. }) = Frame::decode(frame.clone()) else { return "handshake" };
@@ -171,6 +191,7 @@ impl FrameTap for Tap {
             (FrameRole::Request, FrameKind::Probe) => "probe",
             (FrameRole::Request, FrameKind::Status) => "status",
             (FrameRole::Request, FrameKind::Ticket) => "ticket",
+            (FrameRole::Request, FrameKind::Group) => "question to a group",
             (FrameRole::Response, FrameKind::Append) => "answer to append",
             (FrameRole::Response, FrameKind::Vote) => "answer to vote",
             (FrameRole::Response, FrameKind::PreVote) => "answer to pre-vote",
@@ -241,7 +262,12 @@ impl FrameTap for Tap {
 
     fn sent(&self, link: u64, from: Place, _to: Place, frame: &Bytes) -> Option<Point> {
         self.frames.sent(link, from, frame);
-        let (kind, role, body) = Frame::decode(frame.clone()).map(|frame| (frame.kind, frame.role, frame.body)).ok()?;
+        self.check_group_vote(from, frame);
+        let mut has_time = false;
+        let Frame { kind, role, body, group, .. } = Frame::decode_with(frame.clone(), |_| has_time = true).ok()?;
+        if has_time || group != GroupId::MAIN || kind == FrameKind::Group {
+            self.votes.laws().frame_of_groups(from);
+        }
         if (kind, role) != (FrameKind::Append, FrameRole::Request) {
             return None;
         }

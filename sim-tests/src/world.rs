@@ -95,6 +95,8 @@ pub struct World {
     pub points: Points,
     machines: Mutex<BTreeMap<u64, Machine>>,
     deaths: Mutex<Vec<Death>>,
+    /// Each node that has made a group from the rows of group 0, with its log line.
+    pub births: Mutex<Vec<(u64, String)>>,
     processes: Mutex<BTreeMap<madsim::task::NodeId, Arc<Incarnation>>>,
 }
 
@@ -127,6 +129,7 @@ impl World {
             trace,
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
             deaths: Mutex::default(),
+            births: Mutex::default(),
             processes: Mutex::default(),
         });
         WORLD.with(|current| *current.borrow_mut() = Arc::downgrade(&world));
@@ -414,6 +417,12 @@ pub fn current_node() -> Option<(u64, u32)> {
 pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
+        if what.contains("copying the rows of a new group") {
+            process.reach(Point::CopyBegan);
+        }
+        if let Some(world) = process.world.upgrade().filter(|_| what.contains("made the replica of a new group")) {
+            world.births.lock().expect("no panic under this lock").push((process.node, what.to_owned()));
+        }
         if let (Some(point), Some(world)) = (coverage::of_log_line(what), process.world.upgrade()) {
             world.trace.sometimes(point);
         }

@@ -83,8 +83,7 @@ async fn replica<R: AsyncRuntime>(
     open_store: &mut impl AsyncFnMut(&str) -> StoreFiles,
     report: &mut Report,
 ) -> DirectoryReport {
-    let mut dir = DirectoryReport::default();
-    dir.store = match apply::current_store(files, group).await {
+    let store = match apply::current_store(files, group).await {
         Ok(Some(name)) => {
             let files = open_store(&name).await;
             Some(store::<R>(group, name, files, report))
@@ -99,7 +98,8 @@ async fn replica<R: AsyncRuntime>(
             None
         }
     };
-    dir.snapshots = snapshots::<R>(files, group, report).await;
+    let mut dir =
+        DirectoryReport { store, snapshots: snapshots::<R>(files, group, report).await, ..DirectoryReport::default() };
     if group == GroupId::MAIN
         && files.list("restore").await.is_ok_and(|names| names.iter().any(|name| restore::STAGED.ends_with(name)))
     {

@@ -47,7 +47,7 @@ impl Writer {
         let mut writer = Writer {
             host: host.clone(),
             group,
-            settings: settings.clone(),
+            settings: *settings,
             active: recovered.active.clone(),
             offset: recovered.offset,
             buffer: BytesMut::new(),
@@ -174,7 +174,7 @@ impl Writer {
         }
         let seq = self.active.as_ref().map_or(1, |active| active.seq + 1);
         let (tx, rx) = oneshot::channel();
-        let (host, group, settings) = (self.host.clone(), self.group, self.settings.clone());
+        let (host, group, settings) = (self.host.clone(), self.group, self.settings);
         self.host.spawn("log-prepare", async move {
             let bytes = settings.segment_bytes();
             let prepared = Segment::prepare(&host, group, seq, bytes, settings.reserve_bytes, || !tx.is_closed()).await;

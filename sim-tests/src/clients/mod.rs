@@ -3,6 +3,7 @@
 mod answer;
 mod auditor;
 mod copies;
+pub mod groups;
 mod library;
 mod memory;
 mod namespaces;

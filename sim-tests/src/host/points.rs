@@ -142,6 +142,7 @@ pub fn before_rename(to: &str) -> &'static [Point] {
         to if is_log(to) => &[Point::BeforeRename, Point::BeforeSegmentRename],
         to if is_snapshot(to) => &[Point::BeforeRename, Point::BeforeSnapshotRename],
         to if is_current(to) => &[Point::BeforeRename, Point::BeforeCurrentSwap],
+        to if to.starts_with("groups/") => &[Point::BeforeRename, Point::BeforeReplicaRecord],
         _ => &[Point::BeforeRename],
     }
 }
@@ -151,6 +152,7 @@ pub fn after_rename(to: &str) -> &'static [Point] {
     match to {
         to if is_snapshot(to) => &[Point::AfterSnapshotRename],
         to if is_current(to) => &[Point::AfterCurrentSwap],
+        to if to.starts_with("groups/") => &[Point::AfterReplicaRecord],
         _ => &[],
     }
 }
@@ -160,10 +162,14 @@ pub fn after_remove(path: &str) -> &'static [Point] {
     if is_log(path) { &[Point::SegmentRemoved] } else { &[] }
 }
 
+/// The highest bit of the role says whether the frame has a log time.
+fn has_role(frame: &Bytes, role: FrameRole) -> bool {
+    frame.get(2).is_some_and(|byte| byte & 0x7f == role as u8)
+}
+
 /// The point before a frame is sent to another node.
 pub fn before_frame(frame: &Bytes) -> Option<Point> {
-    let answers =
-        |kind: FrameKind| frame.get(1) == Some(&(kind as u8)) && frame.get(2) == Some(&(FrameRole::Response as u8));
+    let answers = |kind: FrameKind| frame.get(1) == Some(&(kind as u8)) && has_role(frame, FrameRole::Response);
     let of = [
         (FrameKind::Append, Point::BeforeAppendAnswer),
         (FrameKind::Forward, Point::BeforeForwardAnswer),
@@ -177,8 +183,8 @@ pub fn of_frame(frame: &Bytes, sent: bool) -> Option<Point> {
     let is = |at: usize, byte: u8| frame.get(at) == Some(&byte);
     // The first byte is the format, followed by kind and role: see `confman::peer`.
     let kind = FrameKind::ALL.into_iter().find(|kind| is(1, *kind as u8))?;
-    let asks = is(2, FrameRole::Request as u8);
-    let answers = is(2, FrameRole::Response as u8);
+    let asks = has_role(frame, FrameRole::Request);
+    let answers = has_role(frame, FrameRole::Response);
     match (kind, sent) {
         (FrameKind::Vote, true) if asks => Some(Point::VoteSent),
         (FrameKind::Vote, false) if asks => Some(Point::VoteReceived),

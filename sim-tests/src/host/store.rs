@@ -196,6 +196,11 @@ impl Shelf {
         self.0.lock().expect("no panic under this lock")
     }
 
+    /// The names of all stores.
+    pub fn names(&self) -> Vec<String> {
+        self.lock().stores.keys().cloned().collect()
+    }
+
     /// Takes all stores away.
     pub fn take_stores(&self) -> TakenStores {
         let mut inner = self.lock();

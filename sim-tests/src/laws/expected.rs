@@ -63,6 +63,6 @@ pub fn expected(law: &'static str) -> &'static str {
         votes::NAME => "A node votes for only one candidate in a term, also after restarts.",
         watch::NAME => "A watch delivers each matching change once, in order and complete.",
         witness::NAME => "The audit log is the same on all nodes, with one event for each change that took effect.",
-        _ => durable::expected(law),
+        _ => super::groups::expected(law).unwrap_or_else(|| durable::expected(law)),
     }
 }

@@ -21,6 +21,7 @@ pub mod files;
 pub mod floor;
 pub mod fresh;
 pub mod grants;
+pub mod groups;
 pub mod handover;
 mod history;
 pub mod leaders;
@@ -63,9 +64,11 @@ pub mod witness;
 #[cfg(test)]
 pub(crate) mod testing;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman::base::{GroupId, LogId};
 use tokio::sync::oneshot;
 
 use crate::clients::Record;
@@ -110,6 +113,8 @@ struct Inner {
     upgrade: upgrade::NotTooEarly,
     votes: votes::OneVotePerTerm,
     durable: durable::DurableState,
+    replicas: groups::Replicas,
+    group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
     after: AfterViolation,
@@ -153,7 +158,11 @@ impl Laws {
     /// A node voted for a candidate in a term.
     pub fn vote(&self, at: Duration, voter: u64, term: u64, candidate: u64) {
         let mut inner = self.lock();
-        let checked = inner.votes.vote(voter, term, candidate).map_err(|what| (votes::NAME, what));
+        let of_group = match LogId::new(term, 0).group() {
+            GroupId::MAIN => &mut inner.votes,
+            group => inner.group_votes.entry(group).or_default(),
+        };
+        let checked = of_group.vote(voter, term, candidate).map_err(|what| (votes::NAME, what));
         // The message with the vote.
         let about = cause::current();
         inner.note(at, checked, about.as_slice());

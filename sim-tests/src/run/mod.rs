@@ -5,6 +5,7 @@ mod calm;
 mod clocks;
 mod disks;
 mod faults;
+mod groups;
 mod handover;
 mod notice;
 mod operator;
@@ -142,7 +143,10 @@ impl Course {
         }
         let cluster = Cluster::new(world, factory, schedule.clone());
         self.watch(&cluster);
-        retention::watch(&cluster, schedule.knobs.history, &self.laws);
+        // A split takes history away from group 0.
+        if schedule.groups.is_none() {
+            retention::watch(&cluster, schedule.knobs.history, &self.laws);
+        }
         self.laws.first_members(cluster.members().into_iter().collect());
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
@@ -153,6 +157,9 @@ impl Course {
         let nobody = BTreeSet::new();
         self.serves(&cluster, &nobody, 0).await?;
 
+        if let Some(plan) = &schedule.groups {
+            return self.with_groups(&cluster, plan).await;
+        }
         self.phase("disturb");
         if let Some(theme) = schedule.theme {
             self.trace.count(theme.name());

@@ -94,7 +94,11 @@ fn as_the_leader_has_it(cluster: &Cluster) -> Membership {
 
 /// The next change that an operator has to request.
 fn left_to_do(schedule: &Schedule, cluster: &Cluster, membership: &Membership) -> Option<Asked> {
-    if let Some(node) = membership.learners.first() {
+    if let Some(node) = membership
+        .learners
+        .iter()
+        .find(|node| schedule.groups.as_ref().is_none_or(|plan| !plan.learners.contains(node)))
+    {
         return Some(Asked::Promote { node: *node });
     }
     let old = *membership.voters.iter().find(|node| cluster.is_lost(**node))?;

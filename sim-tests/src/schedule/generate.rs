@@ -5,8 +5,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Drawn, Expect, Fault, FollowerWrites, History, Knobs, Mix, Point, Schedule, VERSION, What, When,
-    Where, Who, Whose, Work, Workload, draw, limits, members, theme,
+    At, Damaged, Drawn, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Mix, Point, Schedule, VERSION,
+    What, When, Where, Who, Whose, Work, Workload, draw, limits, members, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -20,8 +20,10 @@ const DAMAGE_ONE_IN: u32 = 12;
 pub fn generate(seed: u64) -> Schedule {
     let mut rng = stream(seed, "schedule/cluster");
     let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let disturbed_ms = rng.random_range(15_000..40_000);
-    let expect = expect(seed, nodes);
+    let has_groups = GROUP_SEEDS.contains(&seed);
+    // Each group costs as much real time as a whole cluster without them.
+    let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
+    let expect = if has_groups { Expect::Holds } else { expect(seed, nodes) };
     let mut faults = draw::faults(seed, nodes, disturbed_ms);
     faults.extend(members::others(seed, nodes, disturbed_ms));
     let mut spares = 0;
@@ -74,6 +76,7 @@ pub fn generate(seed: u64) -> Schedule {
         disk: disk(&mut stream(seed, "schedule/disk")),
         disturbed_ms,
         faults,
+        groups: None,
         lost: None,
         expect,
     };
@@ -87,7 +90,11 @@ pub fn generate(seed: u64) -> Schedule {
             schedule.knobs.limits.entry("batchBytes".to_owned()).or_insert(1 << 30);
         }
     }
-    theme::add(&mut schedule);
+    if has_groups {
+        super::groups::add(&mut schedule)
+    } else {
+        theme::add(&mut schedule)
+    }
     schedule
 }
 

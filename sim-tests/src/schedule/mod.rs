@@ -11,6 +11,7 @@ pub mod atlas;
 mod draw;
 mod fault;
 mod generate;
+mod groups;
 pub mod limits;
 mod members;
 mod operation;
@@ -25,6 +26,7 @@ use std::path::Path;
 
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
+pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep, NAMESPACES};
 pub use operation::{Action, Changes, Consistency, LIMIT_MAX, Operation, Past, Place};
 pub use point::Point;
 use serde::{Deserialize, Serialize};
@@ -65,6 +67,9 @@ pub struct Schedule {
     /// The duration of the operations and faults.
     pub disturbed_ms: u64,
     pub faults: Vec<Fault>,
+    /// The splits and moves. A run with them has clients and laws of its own: see `run::groups`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub groups: Option<GroupPlan>,
     /// The lost messages. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,

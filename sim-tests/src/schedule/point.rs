@@ -11,7 +11,7 @@ macro_rules! points {
         }
 
         impl Point {
-            pub const ALL: &'static [Point] = &[$(Point::$name,)+];
+            const EVERY: &'static [Point] = &[$(Point::$name,)+];
 
             /// The name in the code.
             pub fn name(self) -> &'static str {
@@ -106,9 +106,24 @@ points! {
     MembersSent,
     /// A leader has sent a joint membership: a change of the voters is half done.
     JointSent,
+    /// A node has begun to copy rows for a new group.
+    CopyBegan,
+    /// A node has applied the switch of a split.
+    Switched,
+    /// A node has applied the entry after which sealed rows are removed.
+    Born,
+    /// The record of a replica is about to be replaced.
+    BeforeReplicaRecord,
+    /// The record of a replica was replaced, but this is not durable yet.
+    AfterReplicaRecord,
 }
 
 impl Point {
+    /// The points of a cluster with one group.
+    pub const ALL: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).0;
+    /// The points of splits and moves.
+    pub const OF_GROUPS: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).1;
+
     /// Whether a busy cluster reaches this point many times per second.
     pub(super) fn is_frequent(self) -> bool {
         matches!(

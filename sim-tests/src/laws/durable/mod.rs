@@ -1,4 +1,4 @@
-//! The laws of Raft on durable state. They check the disks, not the reports of the nodes.
+//! The laws of Raft on durable state. They check the disks, not the reports of the nodes. They cover group 0.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -32,7 +32,7 @@ mod votes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman::base::{GroupId, LogId};
 use log::Event;
 use machine::Machine;
 
@@ -140,7 +140,7 @@ impl DurableState {
 
     /// A client was told that its write is this entry.
     fn acknowledged(&mut self, id: LogId) -> Judged {
-        if self.is_blind() {
+        if self.is_blind() || id.group() != GroupId::MAIN {
             return Ok(());
         }
         let by = format_args!("the answer to a client");

@@ -1,0 +1,125 @@
+//! What the replicas of the groups report.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman::api::{GroupReport, RaftRole};
+use confman::base::{GroupId, LogId};
+use confman::model::Registry;
+
+use super::{ABSTAINS, BORN_ONCE, ONE_GROUP, UNNOTICED};
+use crate::cluster::Observation;
+use crate::laws::{Laws, leaders, progress, state};
+use crate::runtime::elapsed;
+
+/// The replicas of all groups other than group 0.
+#[derive(Default)]
+pub struct Replicas {
+    states: BTreeMap<GroupId, state::EqualState>,
+    /// The newest entry that a node has applied in a group, in any of its processes and replicas.
+    applied: BTreeMap<(u64, GroupId), LogId>,
+    /// The votes since the last reports.
+    votes: BTreeSet<(u64, GroupId)>,
+    /// The voters of each group at its switch.
+    first_voters: BTreeMap<GroupId, BTreeSet<u64>>,
+    born: BTreeSet<GroupId>,
+    may_split: bool,
+}
+
+impl Laws {
+    /// An operator is about to ask for a split.
+    pub fn split_asked(&self) {
+        self.lock().replicas.may_split = true;
+    }
+
+    /// A node has sent a frame that version 0.1.0 cannot read.
+    pub fn frame_of_groups(&self, node: u64) {
+        if !self.lock().replicas.may_split {
+            self.judge(elapsed(), UNNOTICED, Err(format!("node {node} sends a frame for several groups")));
+        }
+    }
+
+    /// A node has sent a vote in a group, for itself or for another node.
+    pub fn group_vote(&self, node: u64, group: GroupId) {
+        self.lock().replicas.votes.insert((node, group));
+    }
+
+    /// Forgets the votes of replicas that have not reported since. They have ended.
+    pub fn forget_group_votes(&self) {
+        self.lock().replicas.votes.clear();
+    }
+
+    /// Checks the report of a replica. `birth` is known if its node has applied the switch.
+    pub fn observe_replica(&self, node: u64, report: &GroupReport, birth: Option<LogId>) {
+        let GroupReport { group, term, applied, state_hash, last_log, .. } = *report;
+        // Consensus has not reported yet.
+        if term.0 == 0 {
+            return;
+        }
+        let seen = Observation {
+            term: term.0,
+            leads: report.role == RaftRole::Leader,
+            applied,
+            state_hash,
+            ..Observation::default()
+        };
+        let inner = &mut *self.lock();
+        let replicas = &mut inner.replicas;
+        let had = replicas.applied.entry((node, group)).or_default();
+        let needed = birth.unwrap_or_default().max(*had);
+        let voted_early = replicas.votes.remove(&(node, group)) && last_log < Some(needed.index);
+        let fail = |is_broken: bool, law, what: std::fmt::Arguments<'_>| {
+            if is_broken { Err((law, format!("node {node} in group {group} {what}"))) } else { Ok(()) }
+        };
+        let checked = [
+            fail(voted_early, ABSTAINS, format_args!("has voted with a log up to {last_log:?}, which lacks {needed}")),
+            fail(term < had.term, progress::NAME, format_args!("is in term {term} after it had applied {had}")),
+            fail(
+                LogId { term, ..needed }.group() != group,
+                ONE_GROUP,
+                format_args!("is in term {term} of another group"),
+            ),
+            inner.leaders.observe(node, &seen).map_err(|what| (leaders::NAME, what)),
+            replicas
+                .states
+                .entry(group)
+                .or_default()
+                .observe(node, &seen)
+                .map_err(|what| (state::NAME, format!("group {group}: {what}"))),
+        ];
+        *had = applied.unwrap_or_default().max(*had);
+        checked.into_iter().for_each(|checked| inner.note(elapsed(), checked, &[]));
+    }
+
+    /// Checks the registry of a node against the log lines of the nodes that have made a group.
+    pub fn observe_births(&self, registry: &Registry, births: &[(u64, String)]) {
+        let inner = &mut *self.lock();
+        for (group, state) in &registry.groups {
+            let Replicas { first_voters, born, applied, .. } = &mut inner.replicas;
+            let voters =
+                first_voters.entry(*group).or_insert_with(|| state.members.voters.iter().map(|node| node.0).collect());
+            if !registry.is_born(*group) || !born.insert(*group) {
+                continue;
+            }
+            let birth = format!("={}", state.birth);
+            let has_made = |node: &&u64| {
+                applied.contains_key(&(**node, *group))
+                    || births.iter().any(|(by, line)| by == *node && line.ends_with(&birth))
+            };
+            let made = Vec::from_iter(voters.iter().filter(has_made));
+            if made.len() <= voters.len() / 2 {
+                let what =
+                    format!("group {group} counts as born, but of its voters {voters:?} only {made:?} have made it");
+                inner.note(elapsed(), Err((BORN_ONCE, what)), &[]);
+            }
+        }
+        if let Some((last, earlier)) = births.split_last()
+            && earlier.contains(last)
+        {
+            inner.note(
+                elapsed(),
+                Err((BORN_ONCE, format!("node {} says for the second time: {}", last.0, last.1))),
+                &[],
+            );
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Measures writes per second, in virtual time. Processors cost no time here, so this shows the limit of the logs.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use confman::model::Namespace;
+
+use super::{newest_registry, spawn, steps};
+use crate::clients::Plain;
+use crate::clients::groups::Users;
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::host::net::FIRST_CLIENT;
+use crate::laws::groups::{SCALES, SETTLES};
+use crate::run::{Course, Stopped};
+use crate::runtime::elapsed;
+use crate::schedule::{GroupPlan, NAMESPACES};
+
+const WARM_UP: Duration = Duration::from_millis(100);
+const MEASURED: Duration = Duration::from_millis(300);
+
+impl Course {
+    pub(super) async fn scales(&self, users: &Users, plan: &GroupPlan, speedup: f64) -> Result<(), Stopped> {
+        let before = self.highest_rate(&users.cluster).await;
+        self.in_time(SETTLES, "the operator", steps::perform(users.clone(), plan.steps.clone())).await?;
+        self.settles(users).await?;
+        let after = self.highest_rate(&users.cluster).await;
+        if before == 0.0 || after < before * speedup {
+            users
+                .violate(SCALES, format!("{before:.0} writes per second before the splits, and {after:.0} after them"));
+        }
+        self.stop_if_violated()
+    }
+
+    /// Doubles the clients until that brings less than a tenth more.
+    async fn highest_rate(&self, cluster: &Cluster) -> f64 {
+        let (mut clients, mut best) = (self.schedule.knobs.append_entries_max, 0.0);
+        loop {
+            let rate = rate(cluster, clients).await;
+            let groups = newest_registry(cluster).ids().count();
+            self.phase(&format!("{groups} groups with {clients} clients each: {rate:.0} writes per second"));
+            if rate <= best * 1.1 {
+                return rate.max(best);
+            }
+            (clients, best) = (clients * 2, rate);
+        }
+    }
+}
+
+/// The writes per second of so many clients for each group.
+async fn rate(cluster: &Cluster, clients: u64) -> f64 {
+    let routes = &newest_registry(cluster).routes;
+    let namespaces =
+        BTreeMap::from(NAMESPACES.map(|name| (routes.group_of(&Namespace::parse(name).expect("a valid name")), name)));
+    let (written, from) = (Arc::new(AtomicU64::new(0)), elapsed() + WARM_UP);
+    let mut running = Vec::new();
+    for (namespace, client) in
+        namespaces.values().flat_map(|namespace| (0..clients).map(move |client| (namespace, client)))
+    {
+        let request = Plain::put(format!("/api/v1/config/{namespace}/-/{client}"), serde_json::json!({ "value": "" }));
+        let (cluster, written) = (cluster.clone(), written.clone());
+        running.push(spawn(async move {
+            let mut node = 1;
+            while let Some(told) = request.send(&cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await
+                && elapsed() < from + MEASURED
+            {
+                written.fetch_add((told.status.is_success() && elapsed() >= from).into(), Ordering::Relaxed);
+                node = told.node;
+            }
+        }));
+    }
+    futures_util::future::join_all(running).await;
+    written.load(Ordering::Relaxed) as f64 / MEASURED.as_secs_f64()
+}

@@ -1,0 +1,105 @@
+//! The operator of the groups.
+
+use std::time::Duration;
+
+use confman::base::NodeId;
+use confman::client::{Client, Consistency, Error};
+use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
+use rand::RngExt;
+use rand::rngs::StdRng;
+
+use super::{newest_registry, spawn};
+use crate::clients::groups::Users;
+use crate::laws::groups::SETTLES;
+use crate::laws::members::Asked;
+use crate::runtime::{elapsed, sleep, sleep_until};
+use crate::schedule::{GroupChange, GroupStep};
+use crate::seed::stream;
+use crate::world::Stop;
+
+const OPERATOR: u64 = 970;
+const PAUSE: Duration = Duration::from_millis(100);
+
+pub(super) async fn add_learners(users: &Users, learners: &[u64]) {
+    let (cluster, mut rng) = (&users.cluster, stream(users.cluster.world().seed, "groups/learners"));
+    let client = users.client(OPERATOR, Consistency::Eventual, &mut rng);
+    learners.iter().for_each(|node| cluster.take_into_service(*node));
+    for &id in learners {
+        users.laws.change_asked(Asked::Add { node: id });
+        let request = AddMemberRequest { id, peer: cluster.peer_address(id), url: cluster.url(id), promote: false };
+        while client.add_member(&request, false).await.is_err() {
+            sleep(PAUSE).await;
+        }
+    }
+    cluster.set_members(cluster.members().into_iter().chain(learners.iter().copied()).collect());
+    // A quota moves with its namespace. This fails in a cluster that is not upgraded yet.
+    client.set_quota("b/x", &SetQuotaRequest { max_entries: Some(1_000_000), max_bytes: None }).await.ok();
+}
+
+/// Restarts the nodes that still have the old version, and has the cluster use the new formats.
+pub(super) async fn finish_upgrade(users: &Users) {
+    let (cluster, mut rng) = (&users.cluster, stream(users.cluster.world().seed, "groups/upgrade"));
+    for node in cluster.of_old_version() {
+        cluster.install(node, true);
+        if cluster.stop(node, Stop::Crash) {
+            cluster.start(node);
+        }
+    }
+    users.laws.upgrade_may_finish();
+    while users.client(OPERATOR, Consistency::Eventual, &mut rng).finish_upgrade().await.is_err() {
+        sleep(PAUSE).await;
+    }
+}
+
+/// Repeats each step until the cluster has accepted it, or can never do so.
+pub(super) async fn perform(users: Users, steps: Vec<GroupStep>) {
+    let (began, mut rng) = (elapsed(), stream(users.cluster.world().seed, "groups/operator"));
+    for GroupStep { at_ms, change } in steps {
+        sleep_until(began + Duration::from_millis(at_ms)).await;
+        users.laws.split_asked();
+        loop {
+            let client = users.client(OPERATOR, Consistency::Eventual, &mut rng);
+            let told = attempt(&users, client, &change, &mut rng).await;
+            users.cluster.world().trace.of_run(
+                "operator",
+                &[("told", crate::trace::Member::Text(&format!("{told:?}")))],
+                format_args!("{change:?}"),
+            );
+            match told {
+                Ok(()) => break,
+                Err(error) if error.to_string().contains("only group 0 can be split") => break,
+                Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }) => {}
+                Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
+                Err(error) => return users.violate(SETTLES, format!("{change:?} fails: {error:?}")),
+            }
+            sleep(PAUSE).await;
+        }
+    }
+}
+
+async fn attempt(users: &Users, client: Client, change: &GroupChange, rng: &mut StdRng) -> Result<(), Error> {
+    let registry = newest_registry(&users.cluster);
+    match change {
+        GroupChange::Split(prefix) => client.split(&[prefix], None).await.map(drop),
+        GroupChange::SplitSlots(slots) => client.split(&[], Some(slots)).await.map(drop),
+        GroupChange::Cancel(prefix) => {
+            let (other, prefix) = (client.clone(), prefix.clone());
+            let splitting = spawn(async move { other.split(&[&prefix], None).await.is_ok() });
+            sleep(Duration::from_millis(rng.random_range(5..80))).await;
+            if client.cancel_split(registry.last_group.0 + 1).await.is_ok() {
+                users.count("splits cancelled");
+            }
+            splitting.await.ok();
+            Ok(())
+        }
+        GroupChange::Move { nth, size, to } => {
+            let Some(group) = registry.groups.keys().cycle().nth(*nth) else {
+                return Err(Error::Unavailable { why: "no node has a group yet".to_owned() });
+            };
+            let mut voters = to.clone();
+            voters.retain(|node| registry.main.nodes.contains(&NodeId(*node)) && !users.cluster.is_lost(*node));
+            let Some(voters) = voters.get(..*size).or(voters.get(..3)) else { return Ok(()) };
+            client.move_group(group.0, voters).await.map(|_| users.count("groups moved"))
+        }
+    }
+}
