@@ -45,7 +45,7 @@ impl ApiHandle {
         let permit = self.shared.backups.clone().try_acquire_owned().map_err(|_| ReadError::Overloaded)?;
         self.readable()?;
         let (revision, bytes) = (self.shared.backend.open_backup)().await?;
-        let others = self.groups().backup_sections(wanted).await?;
+        let others = self.groups().backup_sections(revision, wanted).await?;
         let bytes = bytes.chain(stream::iter(others).flatten()).boxed();
         Ok(Backup { revision, bytes, shared: self.shared.clone(), _permit: permit })
     }

@@ -45,7 +45,8 @@ impl ApiHandle {
         )?;
         let history = self.shared.backend.state.view().history_bytes();
         report.gauge("confman_history_bytes", "Size of the old revisions.", history as f64)?;
-        report.gauge("confman_watchers", "Watches on this node.", self.shared.watches.watchers() as f64)?;
+        let watchers = self.shared.watches.watchers() + self.groups().watchers();
+        report.gauge("confman_watchers", "Watches on this node.", watchers as f64)?;
         report.gauge(
             "confman_backup_last_success_timestamp_seconds",
             "When this node last sent a complete backup, as Unix time. 0 if it did not since it started.",

@@ -17,8 +17,9 @@ use crate::keys::meta::Summary;
 use crate::keys::{Space, StateView, Steps, audit, everything, meta, space_of, split};
 use crate::model::{Birth, Phase, Split};
 
-/// The batches that can wait for the log of the new group, which is on the same disk as that of group 0.
-const FEED_BATCHES_MAX: usize = 1024;
+/// The batches that can wait for the log of the new group, which is on the same disk as that of group 0. It
+/// lags most while its first segment is created.
+const FEED_BATCHES_MAX: usize = 16 << 10;
 
 /// The state of group 0 during a split, and what follows it.
 pub struct Fork {
@@ -90,11 +91,15 @@ impl Fork {
 }
 
 impl ForkBase {
-    /// The rows of the new group with this membership, to be scanned once and forward.
+    /// The rows of the new group with this membership, to be scanned once and forward, and their size in bytes.
     ///
     /// This first reads all rows of group 0, and fails if they do not match its state hash. A damaged row would
     /// otherwise get a valid hash in the new group.
-    pub fn into_rows(mut self, membership: &[u8]) -> Result<(Arc<dyn StoreView>, KeyRange), StoreError> {
+    pub fn into_rows(
+        mut self,
+        membership: &[u8],
+        is_wanted: impl Fn() -> bool,
+    ) -> Result<(Arc<dyn StoreView>, KeyRange, u64), StoreError> {
         let group = self.split.group;
         let mut own = BTreeMap::new();
         if let Phase::Switched(Birth { anchor, .. }) = &self.split.phase {
@@ -102,10 +107,14 @@ impl ForkBase {
             self.summary.state_hash = row_hash(&key, &value);
             own.insert(key, value);
         }
-        let mut steps = Steps::new(everything());
+        let (mut steps, mut bytes) = (Steps::new(everything()), 0);
         while !steps.is_done() {
+            if !is_wanted() {
+                return Err(StoreError::new(&self.store, "the copy was cancelled"));
+            }
             for (key, value) in self.inherited(steps.next(&self.checked, usize::MAX)?)? {
                 self.summary.state_hash = self.summary.state_hash.wrapping_add(row_hash(&key, &value));
+                bytes += (key.len() + value.len()) as u64;
                 if space_of(group, &key).is_some_and(Space::is_history) {
                     self.summary.history_bytes += (key.len() + value.len()) as u64;
                 }
@@ -115,7 +124,7 @@ impl ForkBase {
         own.insert(meta::membership_key(group), meta::encode_membership(self.membership.0, membership));
         own.insert(meta::summary_key(group), meta::encode_summary(&self.summary));
         let progress = Mutex::new(Progress { spaces: Space::ALL.iter(), steps: None, ready: VecDeque::new() });
-        Ok((Arc::new(NewRows { base: self, own, progress }), everything()))
+        Ok((Arc::new(NewRows { base: self, own, progress }), everything(), bytes))
     }
 
     fn inherited(&self, rows: Vec<Row>) -> Result<Vec<Row>, StoreError> {

@@ -88,15 +88,19 @@ pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
                 at = at.or(page.revision);
             }
         }
-        if at.is_none() && names.len() > 1 {
-            // With several Raft groups, this list has a revision of each, from the same moment.
-            at = client.namespaces("").with_page_size(1).next_page().await?.and_then(|page| page.revision);
-        }
+        let is_several = names.len() > 1;
         let mut missing = Vec::new();
         for name in names {
             let mut pages = client.list_at(&name, "", at.as_deref().unwrap_or_default())?;
             let mut is_empty = true;
             while let Some(page) = pages.next_page().await? {
+                if at.is_none() && is_several && client.version().is_some_and(|session| session.contains('@')) {
+                    // The cluster has several Raft groups. This list has a revision of each, from the same moment.
+                    let listed = client.namespaces("").with_page_size(1).next_page().await?;
+                    let cut = at.insert(listed.and_then(|page| page.revision).unwrap_or_default());
+                    pages = client.list_at(&name, "", cut)?;
+                    continue;
+                }
                 // All pages show the revision of the first one.
                 at = at.or(page.revision);
                 is_empty &= page.items.is_empty();

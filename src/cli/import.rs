@@ -171,6 +171,10 @@ async fn apply(
                 report.print(&lines.collect::<String>());
                 progress.show(done);
             }
+            // The namespaces are in several Raft groups.
+            Some(Err(error)) if error.slug() == Some(Slug::DifferentGroups) => {
+                by_namespace(txn).into_values().rev().for_each(|part| txns.push_front(part));
+            }
             Some(Err(error)) => {
                 let in_doubt = if error.may_have_happened() { txn.ops.len() } else { 0 };
                 let Some(changed) = entries_changed_by_others(&error) else {
@@ -221,6 +225,14 @@ fn entries_changed_by_others(error: &Error) -> Option<Vec<FailedCompare>> {
     let Error::Refused(refusal) = error else { return None };
     let failed = refusal.problem.as_ref()?.members.get("failed")?;
     serde_json::from_value(failed.clone()).ok().filter(|failed: &Vec<FailedCompare>| !failed.is_empty())
+}
+
+/// One transaction for each namespace.
+fn by_namespace(txn: TxnRequest) -> BTreeMap<String, TxnRequest> {
+    let (mut parts, empty) = (BTreeMap::new(), || TxnRequest { compare: Vec::new(), ops: Vec::new() });
+    txn.ops.into_iter().for_each(|op| parts.entry(op.name().0.to_owned()).or_insert_with(empty).ops.push(op));
+    txn.compare.into_iter().for_each(|it| parts.entry(it.namespace.clone()).or_insert_with(empty).compare.push(it));
+    parts
 }
 
 /// The transaction without the operations on these entries. `None` if nothing is left.

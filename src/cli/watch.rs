@@ -30,7 +30,8 @@ pub(super) struct Arguments {
 const EXAMPLES: &str = "\
 Prints a line for each change: revision, action (set or deleted), namespace, key and value, separated by tabs. With
 --output json, prints a line for each revision, with the old and the new state of each entry. Each change is printed
-once and in order, even if nodes fail. Stop with Ctrl-C: it prints the revision to resume with.
+once and in order, even if nodes fail. Stop with Ctrl-C: it prints the revision to resume with. In a watch of several
+Raft groups, that is a revision of each, which lines of JSON also have as position.
 
 Examples:
   confman watch payments
@@ -62,12 +63,25 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     })
 }
 
+/// A line of JSON.
+#[derive(serde::Serialize)]
+struct Line<'a> {
+    #[serde(flatten)]
+    message: WatchMessage,
+    /// Where to resume, if the revision does not say that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    position: Option<&'a str>,
+}
+
 /// Prints changes until an error occurs.
 async fn print(watch: &mut Watch, format: Format) -> Result<std::convert::Infallible, Failure> {
     let mut is_reported = false;
     loop {
         match watch.next().await {
-            Ok(message) if format == Format::Json => output::print_json(&message)?,
+            Ok(message) if format == Format::Json => {
+                let position = Some(watch.position()).filter(|position| position.contains(','));
+                output::print_json(&Line { message, position })?;
+            }
             Ok(message) => output::print(&table(message))?,
             Err(Error::Unavailable { why }) => {
                 // Printed once per outage.

@@ -23,6 +23,8 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Maximum number of redirects per attempt. Working nodes never send more than two in a row.
 const REDIRECTS_MAX: usize = 3;
+/// The paths whose leaders a client remembers.
+const LEADERS_MAX: usize = 1024;
 /// The pause after the first unsuccessful round. It doubles after each further round.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -77,6 +79,11 @@ impl Call {
     /// A cluster change. It has no idempotency key.
     pub fn cluster_change(method: Method, path: String, body: impl Into<Bytes>) -> Call {
         Call::new(method, path, body.into(), Kind::ClusterChange)
+    }
+
+    /// The path without its last segment. For an entry, that names its namespace.
+    fn parent(&self) -> &str {
+        self.path.rsplit_once('/').map_or("", |(parent, _)| parent)
     }
 
     fn new(method: Method, path: String, body: Bytes, kind: Kind) -> Call {
@@ -135,7 +142,7 @@ impl Client {
         let mut pause = PAUSE_MIN;
         loop {
             let (mut reasons, mut not_before) = (Vec::new(), Duration::ZERO);
-            for base in self.nodes_in_order(call.kind.is_write()) {
+            for base in self.nodes_in_order(call) {
                 match self.attempt(&mut operation, base).await {
                     Attempt::Done(result) => return result,
                     Attempt::Retry { why, after, in_doubt, from_node } => {
@@ -210,6 +217,7 @@ impl Client {
             match judge(call.kind, operation.in_doubt.is_some(), &base, &outcome) {
                 Verdict::Done => {
                     self.prefer(&base);
+                    self.remember_leader(call, &base);
                     let unavailable = |error: SendError| Error::Unavailable { why: error.to_string() };
                     return Attempt::Done(outcome.map_err(unavailable));
                 }
@@ -377,14 +385,30 @@ impl Client {
     }
 
     /// The nodes, in the order in which to ask them. Writes go to the leader first.
-    fn nodes_in_order(&self, is_write: bool) -> Vec<String> {
+    fn nodes_in_order(&self, call: &Call) -> Vec<String> {
         let addresses = &self.inner.config.addresses;
         self.session(|session| {
-            let leader = session.leader.clone().filter(|_| is_write);
+            let leader = session
+                .leaders
+                .get(call.parent())
+                .or(session.leader.as_ref())
+                .filter(|_| call.kind.is_write())
+                .cloned();
             let (before, from) = addresses.split_at(session.preferred);
             let others = from.iter().chain(before).filter(|base| Some(*base) != leader.as_ref());
             leader.iter().chain(others).cloned().collect()
         })
+    }
+
+    fn remember_leader(&self, call: &Call, base: &str) {
+        self.session(|session| {
+            if call.kind.is_write() && session.seen.time != WallTime(0) {
+                if session.leaders.len() >= LEADERS_MAX {
+                    session.leaders.clear();
+                }
+                session.leaders.insert(call.parent().to_owned(), base.to_owned());
+            }
+        });
     }
 
     /// The next operation starts with this node.
@@ -403,6 +427,7 @@ impl Client {
     fn avoid(&self, base: &str) {
         let count = self.inner.config.addresses.len();
         self.session(|session| {
+            session.leaders.retain(|_, leader| leader != base);
             if session.leader.as_deref() == Some(base) {
                 session.leader = None;
             }

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use http::Method;
 
 use super::exchange::Call;
+use super::operations::parse;
 use super::{Client, Error};
 use crate::wire::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest};
 
@@ -15,8 +16,9 @@ impl Client {
         Ok(self.must_read::<GroupList>(GROUPS).await?.items)
     }
 
+    /// One group of [`Client::groups`].
     pub async fn group(&self, group: u32) -> Result<Group, Error> {
-        self.must_read(&format!("{GROUPS}/{group}")).await
+        parse(&self.must_find(&Call::get(format!("{GROUPS}/{group}"))).await?, false)
     }
 
     /// Splits a new group off group 0, with these namespaces and all below them, and with hash slots like `128-255`.

@@ -73,6 +73,7 @@ mod tests;
 mod verdict;
 mod watch;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use self::pool::Pool;
@@ -110,6 +111,8 @@ struct Session {
     preferred: usize,
     /// The leader, according to the last redirect. Writes go there first.
     leader: Option<String>,
+    /// With several Raft groups: the node that took the last write below a path. It takes precedence over `leader`.
+    leaders: BTreeMap<String, String>,
     /// The newest version of each Raft group in a response. The next read of the session must not be older.
     seen: SessionToken,
 }

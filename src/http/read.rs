@@ -4,6 +4,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 
 use super::admit::Call;
+use super::auth::Proof;
 use super::endpoint::{Access, Effect, Endpoint};
 use super::problem::Problem;
 use super::query::Query;
@@ -62,9 +63,16 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
         return on_replica(endpoint, state.clone(), call, redirect).await;
     }
     // The routes and the API keys are in group 0. So is a version from before the split, which a restore may have lost.
-    let Wanted { versions, timeout, .. } = &call.wanted;
-    let min_version = versions.get(GroupId::MAIN).filter(|_| versions.get(group).is_none());
-    groups.main().fresh(&Freshness { min_version, timeout: *timeout, ..Freshness::default() }).await?;
+    let Wanted { versions, timeout, linearizable } = &call.wanted;
+    let has_cluster_key = call.caller.as_ref().is_some_and(|caller| matches!(caller.proof, Proof::KeyInCluster { .. }));
+    let needs_main = has_cluster_key || endpoint.spans_groups || versions.get(group).is_none();
+    let of_main = Freshness {
+        min_version: versions.get(GroupId::MAIN).filter(|_| needs_main),
+        linearizable: *linearizable && has_cluster_key,
+        timeout: *timeout,
+        ..Freshness::default()
+    };
+    consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
     match groups.local(group) {
         _ if endpoint.spans_groups => (endpoint.handler)(state.clone(), call).await,
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,

@@ -25,7 +25,7 @@ pub(super) struct Progress {
 
 impl Progress {
     pub fn waited(&self, time: Duration) {
-        self.waited_us.store(time.as_micros() as u64, Ordering::Relaxed);
+        self.waited_us.fetch_add(time.as_micros() as u64, Ordering::Relaxed);
     }
 
     pub fn write_begins(&self, now: Monotonic) {

@@ -274,6 +274,7 @@ impl Op {
             Op::Txn(txn) => txn.ops().iter().map(TxnOp::value_bytes).sum(),
             Op::Rollback { .. } => VALUE_BYTES_MAX,
             Op::Trim { .. } => TRIMMED_BYTES_MAX,
+            Op::Group(op) if **op == GroupOp::Sweep => TRIMMED_BYTES_MAX,
             Op::Inherit { changes, .. } => changes.iter().map(Change::value_bytes).sum(),
             Op::Delete { .. }
             | Op::SetNamespace { .. }

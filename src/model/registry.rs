@@ -106,9 +106,12 @@ pub enum GroupOp {
 }
 
 impl GroupOp {
-    /// Whether it can give a group to further nodes.
-    pub fn places_replicas(&self) -> bool {
-        matches!(self, GroupOp::Switch { .. } | GroupOp::Move { .. } | GroupOp::Follow { .. })
+    /// Whether it can give a group to this node.
+    pub fn may_place_on(&self, node: NodeId, registry: &Registry) -> bool {
+        match self {
+            GroupOp::Move { target, main, .. } => target.contains(&node) || main.voters != registry.main.voters,
+            other => matches!(other, GroupOp::Switch { .. } | GroupOp::Follow { .. }),
+        }
     }
 }
 

@@ -1,7 +1,6 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -229,8 +228,8 @@ pub(super) struct RunningChange {
     /// The learner that the change may have to wait for.
     learner: Option<NodeId>,
     cancel: watch::Sender<bool>,
-    /// See [`MembershipChange::is_vacating`].
-    is_vacating: Arc<AtomicBool>,
+    /// See [`MembershipChange::vacating`].
+    vacating: Arc<OnceLock<NodeId>>,
 }
 
 #[expect(clippy::large_enum_variant, reason = "there is one at a time, on the stack")]
@@ -323,10 +322,10 @@ impl<R: AsyncRuntime> Actor<R> {
 
     fn start_change(&mut self, what: String, learner: Option<NodeId>) -> MembershipChange<R> {
         let (cancel, cancelled) = watch::channel(false);
-        let is_vacating = Arc::new(AtomicBool::new(false));
-        self.change = Some(RunningChange { what, learner, cancel, is_vacating: is_vacating.clone() });
+        let vacating = Arc::new(OnceLock::new());
+        self.change = Some(RunningChange { what, learner, cancel, vacating: vacating.clone() });
         MembershipChange {
-            is_vacating,
+            vacating,
             apply: self.apply.clone(),
             host: self.host.clone(),
             raft: self.raft.clone(),
@@ -381,8 +380,10 @@ impl<R: AsyncRuntime> Actor<R> {
         let of_registry = if let Op::Group(op) = &command.write.op { Some(&**op) } else { None };
         // A split or a move that has begun frees space when it ends.
         let makes_room = makes_room || of_registry.is_some_and(|op| !matches!(op, GroupOp::Prepare(_)));
-        let is_vacating = self.change.as_ref().is_some_and(|change| change.is_vacating.load(Ordering::Acquire));
-        if is_vacating && of_registry.is_some_and(GroupOp::places_replicas) {
+        if let Some(op) = of_registry
+            && let Some(node) = self.change.as_ref().and_then(|change| change.vacating.get())
+            && op.may_place_on(*node, self.apply.view().registry())
+        {
             response.send(Err(ProposeError::Overloaded)).ok();
             return;
         }

@@ -50,15 +50,19 @@ pub async fn derive_replica<R: AsyncRuntime>(
         let stored: StoredMembership = codec::decode(&base.membership.1)?;
         let membership = codec::encode(&StoredMembership::new(*stored.log_id(), voters_of(&stored)));
         let meta = SnapshotMeta { last, membership: membership.clone() };
-        let rows = host.offload(Work::Read, move || base.into_rows(&membership)).await;
+        let (reader, _waiter) = oneshot::channel::<()>();
+        let rows = host.offload(Work::Read, move || base.into_rows(&membership, || !reader.is_closed())).await;
         if let Some(what) = damage.get() {
             main.report_damage(store, what.clone()).await;
         }
-        let (rows, range) = rows.map_err(io::Error::other)?;
+        let (rows, range, bytes) = rows.map_err(io::Error::other)?;
+        // The snapshot and the store must leave the reserve alone, or group 0 would refuse writes.
+        let disk_space = DiskSpace::new(host.clone(), reserve_bytes);
+        disk_space.wait_for(reserve_bytes.saturating_add(2 * bytes), "the copy for a new group").await;
         let snapshot = snapshots.build(meta, rows, range).await.map_err(io::Error::other)?;
         let machine = StateMachine::<R>::new(host.clone(), reserve_bytes, storage.clone());
         machine.install_rows(&snapshot, &Arc::default()).await.map_err(io::Error::other)?;
-        let (mut applied, disk_space) = (last, DiskSpace::new(host.clone(), reserve_bytes));
+        let mut applied = last;
         while apply.view().registry().is_unused() {
             prepared(wal.last().is_some_and(|last| last.index.0 - applied.index.0 <= PREPARED_LAG_MAX));
             let next = applied.index.next();
@@ -68,7 +72,10 @@ pub async fn derive_replica<R: AsyncRuntime>(
             applied = entries.last().map_or(applied, |entry| entry.id);
             let entries = entries.into_iter().map(|entry| codec::raft_entry(entry).map(apply_entry));
             let entries = entries.collect::<io::Result<Vec<_>>>()?;
-            disk_space.wait().await;
+            if !disk_space.is_sufficient().await {
+                prepared(false);
+                disk_space.wait().await;
+            }
             apply.apply(entries).await.map_err(io::Error::other)?;
         }
         Ok(())

@@ -1,8 +1,7 @@
 //! Executes changes of the members and of the leader, see [`super::members`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
@@ -39,8 +38,8 @@ pub(super) struct MembershipChange<R: AsyncRuntime> {
     /// Becomes true if the change must no longer wait for a learner.
     pub cancelled: watch::Receiver<bool>,
     pub apply: ApplyHandle,
-    /// Set once a node is leaving its groups. No group may be given to it until the change has ended.
-    pub is_vacating: Arc<AtomicBool>,
+    /// The node that is leaving its groups. No group may be given to it until the change has ended.
+    pub vacating: Arc<OnceLock<NodeId>>,
 }
 
 /// The requester of a change, which waits until the deadline.
@@ -344,7 +343,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
     }
 
     /// The nodes among these that respond to a heartbeat sent after this call.
-    async fn responding(&self, nodes: &BTreeSet<NodeId>) -> Result<BTreeSet<NodeId>, ChangeError> {
+    pub(super) async fn responding(&self, nodes: &BTreeSet<NodeId>) -> Result<BTreeSet<NodeId>, ChangeError> {
         let began = self.host.clock.now();
         let until = began.after(self.election_timeout_max * 2);
         if self.raft.trigger().heartbeat().await.is_err() {

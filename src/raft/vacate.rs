@@ -2,7 +2,6 @@
 //! counted on it could lose its quorum.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
@@ -12,7 +11,7 @@ use super::members::conflict;
 use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
 use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
-use crate::model::{Command, GroupOp, Op, Outcome};
+use crate::model::{Command, GroupOp, GroupState, Op, Outcome};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a replacement waits for the groups. The new node gets a snapshot of each.
@@ -27,7 +26,17 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         view.registry().groups.iter().filter(|(_, state)| state.involves(node)).map(|(group, _)| *group).collect()
     }
 
-    /// Has the leaders of the other groups remove or replace a node, and waits for them. A forced change waits briefly.
+    /// Whether a group has a quorum with this node, and none without it. Its removal would end that group for good.
+    async fn keeps_a_group_alive(&self, node: NodeId) -> Result<bool, ChangeError> {
+        let responding = self.responding(&self.base()?.nodes.into_keys().collect()).await?;
+        Ok(self.apply.view().registry().groups.values().any(|GroupState { members, .. }| {
+            let alive = &members.voters & &responding;
+            alive.contains(&node) && alive.len() == members.voters.len() / 2 + 1
+        }))
+    }
+
+    /// Has the leaders of the other groups remove or replace a node, and waits for them. A forced change waits briefly,
+    /// unless a group needs the node.
     pub(super) async fn vacate(
         &mut self,
         node: NodeId,
@@ -35,7 +44,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         force: bool,
         waiter: &mut Waiter,
     ) -> Result<(), ChangeError> {
-        self.is_vacating.store(true, Ordering::Release);
+        self.vacating.get_or_init(|| node);
         if self.apply.group() != GroupId::MAIN || self.apply.view().registry().is_unused() {
             return Ok(());
         }
@@ -64,7 +73,8 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         let give_up = if successor.is_some() { respond_at.after(REPLACE_WAIT_MAX) } else { respond_at };
         loop {
             let (left, now) = (self.other_groups_of(node), self.host.clock.now());
-            if left.is_empty() || (force && now >= Monotonic(respond_at.0.saturating_sub(FORCED_MARGIN))) {
+            let may_force = force && now >= Monotonic(respond_at.0.saturating_sub(FORCED_MARGIN));
+            if left.is_empty() || (may_force && !self.keeps_a_group_alive(node).await?) {
                 return Ok(());
             }
             if now >= give_up || *self.cancelled.borrow() {

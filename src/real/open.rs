@@ -48,9 +48,10 @@ impl RealHost {
         let listener = listen("peer.listen", peer_listen, net::BACKLOG).await?;
         let bound = listener.local_addr().map_err(OpenError::System)?;
         let pool = Pool::start("file", FILE_THREADS, Priority::Normal, lifeline.clone()).map_err(OpenError::System)?;
-        // A thread of its own, because closing a store waits for the threads of the storage engine. Those have the same
-        // priority, because this thread starts them.
-        let closing = Pool::start("store", 1, Priority::Low, lifeline.clone()).map_err(OpenError::System)?;
+        // Separate threads, because closing a store waits for the threads of the storage engine. Those have the same
+        // priority, because these start them.
+        let closing =
+            Pool::start("store", stores::LANES, Priority::Low, lifeline.clone()).map_err(OpenError::System)?;
         let host = Host {
             clock: Arc::new(clock::SystemClock::start()),
             spawn: Arc::new(spawn::TokioSpawn::new(tokio::runtime::Handle::current(), lifeline.clone())),

@@ -1,11 +1,16 @@
+use crate::base::limits::GROUPS_MAX;
+
 /// Files that a node needs in addition to client connections: up to 900 for the storage engine, up to 256 for
 /// connections of other nodes, and the rest for the log, snapshots and as a reserve.
 const OWN_FILES: u64 = 1536;
+/// The files of all further Raft groups. The node asks for them, but does not keep them from clients: most nodes have
+/// one group.
+const GROUP_FILES: u64 = 160 * GROUPS_MAX as u64;
 
 /// Raises the limit for open files to what the node and `connections` need. Returns how many connections fit within the
 /// actual limit. Clients must not use the files that the log, the store and other nodes need.
 pub fn connections_within_file_limit(connections: usize) -> usize {
-    let wanted = OWN_FILES.saturating_add(connections as u64);
+    let wanted = (OWN_FILES + GROUP_FILES).saturating_add(connections as u64);
     match raise(wanted) {
         Some(limit) => connections.min(usize::try_from(files_for_clients(limit)).unwrap_or(usize::MAX)),
         None => connections,

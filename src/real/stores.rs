@@ -29,6 +29,9 @@ const STORES_DIR: &str = "stores";
 /// keep a whole block in memory.
 const COPY_BYTES_MAX: usize = 4 << 10;
 
+/// The threads that write tables: one for group 0, and the others for all further groups.
+pub(super) const LANES: usize = 4;
+
 /// What this process has in memory of its stores.
 #[derive(Default)]
 struct Registry {
@@ -40,8 +43,8 @@ struct Registry {
 /// [`Stores`] with fjall: one database per store, in `stores/{name}/`.
 pub(super) struct FjallStores {
     dir: Arc<DataDir>,
-    /// Opens, closes and removes stores, and writes their tables, one after another.
-    jobs: Arc<Strand>,
+    /// Opens, closes and removes stores, and writes their tables, one after another. See [`FjallStores::lane`].
+    lanes: [Arc<Strand>; LANES],
     registry: Arc<Mutex<Registry>>,
 }
 
@@ -50,10 +53,18 @@ struct Closing;
 
 impl FjallStores {
     pub fn new(dir: Arc<DataDir>, pool: &Arc<Pool>) -> FjallStores {
-        let jobs = Strand::new(pool);
+        let lanes = std::array::from_fn(|_| Strand::new(pool));
         let root = dir.path().join(STORES_DIR);
-        jobs.submit(move || folder::sweep(&root));
-        FjallStores { dir, jobs, registry: Arc::default() }
+        // A node opens no other store before that of group 0.
+        lanes[0].submit(move || folder::sweep(&root));
+        FjallStores { dir, lanes, registry: Arc::default() }
+    }
+
+    /// The queue for a store like `state-{group}-{generation}`. Writing a table can wait for merges, so the copy for a
+    /// new group must not share a queue with group 0.
+    fn lane(&self, name: &str) -> Arc<Strand> {
+        let group = name.strip_prefix("state-").and_then(|rest| rest.split_once('-')?.0.parse::<usize>().ok());
+        self.lanes[group.filter(|group| *group > 0).map_or(0, |group| 1 + group % (LANES - 1))].clone()
     }
 
     fn folder(&self, name: &str) -> Result<PathBuf, StoreError> {
@@ -70,7 +81,7 @@ impl FjallStores {
         name: &str,
         work: impl Fn(&str, Option<Arc<Engine>>) -> Result<T, StoreError> + Clone + Send + Sync + 'static,
     ) -> BoxFuture<'static, Result<T, StoreError>> {
-        let (jobs, registry, name) = (self.jobs.clone(), self.registry.clone(), name.to_owned());
+        let (jobs, registry, name) = (self.lane(name), self.registry.clone(), name.to_owned());
         Box::pin(async move {
             loop {
                 let turn = {
@@ -100,7 +111,7 @@ impl Stores for FjallStores {
             Ok(folder) => folder,
             Err(error) => return Box::pin(std::future::ready(Err(error))),
         };
-        let (dir, jobs, registry) = (self.dir.clone(), self.jobs.clone(), self.registry.clone());
+        let (dir, jobs, registry) = (self.dir.clone(), self.lane(name), self.registry.clone());
         self.in_turn(name, move |name, live| {
             let engine = match live {
                 Some(live) if live.is_removed.load(Ordering::SeqCst) => {
@@ -140,7 +151,7 @@ impl Stores for FjallStores {
 
     fn list(&self) -> BoxFuture<'static, Result<Vec<String>, StoreError>> {
         let root = self.dir.path().join(STORES_DIR);
-        let found = self.jobs.run(move || folder::list_marked(&root));
+        let found = self.lanes[0].run(move || folder::list_marked(&root));
         Box::pin(async move {
             let listed = match found.await {
                 Ok(listed) => listed,

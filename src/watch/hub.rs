@@ -91,6 +91,11 @@ impl Hub {
         Ok(Watcher::new(self.0.clone(), from, applied, filter, woken))
     }
 
+    /// Whether the watcher is one of this hub.
+    pub fn serves(&self, watcher: &Watcher) -> bool {
+        Arc::ptr_eq(&self.0, &watcher.hub)
+    }
+
     /// How many watchers there are.
     pub fn watchers(&self) -> usize {
         self.0.recent().watchers()

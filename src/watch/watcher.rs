@@ -11,7 +11,7 @@ use crate::base::{LogId, Monotonic};
 
 /// A watcher: a position and a filter.
 pub struct Watcher {
-    hub: Arc<Shared>,
+    pub(super) hub: Arc<Shared>,
     filter: Filter,
     position: LogId,
     /// What was applied when the watch started. Changes up to here already exist, so the watcher reads them without

@@ -17,6 +17,7 @@ mod dev;
 mod disk_full;
 mod docs;
 mod golden;
+mod groups;
 mod history;
 mod hostile;
 mod import;

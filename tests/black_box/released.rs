@@ -27,6 +27,17 @@ fn release() -> Option<PathBuf> {
     Some(folder)
 }
 
+/// Unpacks the program of the release into a folder.
+pub fn released_binary(folder: &Path) -> Option<PathBuf> {
+    let release = release()?;
+    let old = folder.join("confman");
+    // Another process writes the file, because a binary cannot be started while this process has it open for writing.
+    let mut unpack = Command::new("sh");
+    unpack.args(["-c", "xz -dc \"$0\" > \"$1\" && chmod +x \"$1\""]).arg(release.join("confman.xz")).arg(&old);
+    assert!(unpack.status().expect("sh runs").success(), "the binary cannot be unpacked");
+    Some(old)
+}
+
 fn read_json(file: &Path) -> Value {
     let text = fs::read_to_string(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     serde_json::from_str(&text).expect("JSON")
@@ -117,14 +128,8 @@ const KEYS_PER_CLIENT: usize = 10;
 
 #[test]
 fn a_cluster_is_upgraded_node_by_node_under_load() {
-    let Some(release) = release() else { return };
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let old = folder.path().join("confman");
-    // Another process writes the file, because a binary cannot be started while this process has it open for writing.
-    let mut unpack = Command::new("sh");
-    unpack.args(["-c", "xz -dc \"$0\" > \"$1\" && chmod +x \"$1\""]).arg(release.join("confman.xz")).arg(&old);
-    assert!(unpack.status().expect("sh runs").success(), "the binary cannot be unpacked");
-
+    let Some(old) = released_binary(folder.path()) else { return };
     let mut cluster = Cluster::prepare(3, &format!("{CALM}{SMALL_LOGS}"));
     cluster.nodes.iter_mut().for_each(|node| serve(node, &old));
     cluster.wait_ready();

@@ -16,7 +16,7 @@ use crate::api::cursor::{Cursor, Position, Query};
 use crate::api::{ApiHandle, AuditAnswer, AuditRecord, PageRequest, ReadError, Verification};
 use crate::audit::{Break, with_values};
 use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{GroupId, LogId, VersionVector, WallTime};
+use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::StateView;
 use crate::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry};
 
@@ -48,8 +48,8 @@ pub(super) struct AuditShare {
 }
 
 impl ApiHandle {
-    pub(super) async fn audit_share(&self, query: AuditQuery) -> Result<AuditShare, ReadError> {
-        let (group, deadline) = (self.identity().group, self.read_deadline());
+    pub(super) async fn audit_share(&self, query: AuditQuery, deadline: Monotonic) -> Result<AuditShare, ReadError> {
+        let group = self.identity().group;
         let revision = self.at_time(query.until, deadline).await?.1;
         let after = |revision| EventId { revision, n: u32::MAX };
         let before = match query.before {
@@ -122,8 +122,10 @@ impl Groups {
             }
             Some(_) => return Err(ReadError::InvalidCursor),
         };
-        let (question, any) =
-            (Question::Audit(AuditQuery { namespace, grants, until, before, limit: page.limit }), Wanted::default());
+        let (question, any) = (
+            Question::Audit(AuditQuery { namespace, grants, until, before, limit: page.limit }),
+            wanted.only_timeout(),
+        );
         let shares: Vec<AuditShare> =
             try_join_all(groups.iter().map(|group| self.ask(*group, &any, question.clone()))).await?;
         let revisions = VersionVector::from_iter(shares.iter().map(|share| share.revision));

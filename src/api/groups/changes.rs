@@ -6,10 +6,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::replica::Question;
-use super::{Groups, Wanted};
+use super::{GroupRow, Groups, Wanted};
 use crate::api::actor::WeakApi;
 use crate::api::watch::{encode_event, swept_after};
-use crate::api::{ApiHandle, Filter, ReadError, Readiness, Watcher};
+use crate::api::{ApiHandle, Filter, Freshness, ReadError, Readiness, Watcher};
 use crate::base::limits::WATCH_BYTES;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError, Work};
@@ -19,6 +19,8 @@ use crate::watch::{Ended, Hub, Since, Source};
 
 /// The pause after no replica has responded.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// After so many questions without a change, the hub gets to check whether it still has watchers.
+const IDLE_ROUNDS_MAX: usize = 20;
 
 impl Groups {
     /// Watches one group after `from`, which defaults to its newest revision.
@@ -29,13 +31,15 @@ impl Groups {
         filter: Filter,
         wanted: &Wanted,
     ) -> Result<Watcher, ReadError> {
-        if let Some(replica) = self.local(group) {
+        if let Some(replica) = self.watched_replica(group, &filter) {
             replica.fresh(&wanted.of(group)).await?;
+            replica.fresh(&Freshness { min_version: from, timeout: wanted.timeout, ..Freshness::default() }).await?;
             return Ok(replica.watch(from, filter).await?.value);
         }
         if let Some(from) = from {
             // The replica waits for the position, and checks it. Before the birth, group 0 has the same entries.
-            self.head(from.group(), &Wanted { versions: [from].into_iter().collect(), ..Wanted::default() }).await?;
+            self.head(from.group(), &Wanted { versions: [from].into_iter().collect(), ..wanted.only_timeout() })
+                .await?;
         }
         let head = self.head(group, wanted).await?;
         self.note_seen(group, Some(head));
@@ -46,6 +50,26 @@ impl Groups {
             hub.end();
         }
         Ok(hub.watch(from.unwrap_or(head), head, filter).await?)
+    }
+
+    /// The replica on this node that a watch uses. A watch of one namespace ends if its replica is cut off, so that the
+    /// client goes to another node. A watch of all namespaces goes on, and gets that group from other nodes.
+    fn watched_replica(&self, group: GroupId, filter: &Filter) -> Option<ApiHandle> {
+        self.local(group).filter(|_| group == GroupId::MAIN || filter.namespace.is_some() || !self.is_cut_off(group))
+    }
+
+    /// Whether a watcher uses a replica that has since become damaged, cut off or unwanted.
+    pub(super) fn must_reopen(&self, group: GroupId, watcher: &Watcher) -> bool {
+        let is_remote = |row: &mut GroupRow| row.remote_hub.as_ref().is_some_and(|hub| hub.serves(watcher));
+        self.watched_replica(group, watcher.filter()).is_none() && !self.with_row(group, is_remote)
+    }
+
+    /// The watchers of all groups other than group 0.
+    pub(in crate::api) fn watchers(&self) -> usize {
+        let of_row = |row: &GroupRow| {
+            row.replica.iter().map(|api| &api.shared.watches).chain(&row.remote_hub).map(Hub::watchers).sum::<usize>()
+        };
+        self.rows().values().map(of_row).sum()
     }
 
     /// Ends the watches of all groups other than group 0, permanently.
@@ -131,7 +155,8 @@ impl Source for RemoteChanges {
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
         let (main, group) = (self.main.clone(), self.group);
         Box::pin(async move {
-            while let Some(groups) = main.upgrade().map(|main| main.groups()) {
+            for _ in 0..IDLE_ROUNDS_MAX {
+                let Some(groups) = main.upgrade().map(|main| main.groups()) else { return false };
                 if groups.note_seen(group, None).is_some_and(|seen| seen.index >= index) {
                     return true;
                 }
@@ -139,7 +164,7 @@ impl Source for RemoteChanges {
                     groups.host().sleep(RETRY_PAUSE).await;
                 }
             }
-            false
+            true
         })
     }
 

@@ -43,13 +43,19 @@ impl Groups {
         self.ask(group, &Wanted { timeout, ..Wanted::default() }, Question::Relay(request)).await
     }
 
-    /// Begins a backup of each group other than group 0, all at the same time.
-    pub(in crate::api) async fn backup_sections(&self, wanted: &Wanted) -> Result<Vec<ByteStream>, ReadError> {
+    /// Begins a backup of each group that was split off up to this revision of group 0, all at the same time. The rows
+    /// of later groups are still in the section of group 0.
+    pub(in crate::api) async fn backup_sections(
+        &self,
+        main: LogId,
+        wanted: &Wanted,
+    ) -> Result<Vec<ByteStream>, ReadError> {
         if self.splits() == 0 {
             return Ok(Vec::new());
         }
         let registry = self.registry();
-        try_join_all(registry.groups.keys().map(|group| self.open(*group, wanted, Question::Backup))).await
+        let groups = registry.groups.iter().filter(|(_, state)| state.birth.index <= main.index);
+        try_join_all(groups.map(|(group, _)| self.open(*group, wanted, Question::Backup))).await
     }
 
     /// How far a node is with its first replica of a group. `None` if it does not respond.
@@ -68,12 +74,19 @@ impl Groups {
 
     async fn open(&self, group: GroupId, wanted: &Wanted, question: Question) -> Result<ByteStream, ReadError> {
         let Freshness { min_version, linearizable, timeout, .. } = wanted.of(group);
+        let is_first = self.local(group).is_none() && !self.with_row(group, |row| row.knows_seen);
+        // A backup must be possible without a quorum.
+        let linearizable = linearizable || (is_first && !matches!(question, Question::Backup));
         let inquiry =
             Inquiry { question, min_versions: [min_version, self.note_seen(group, None)], linearizable, timeout };
-        self.search(group, Arc::new(inquiry)).await.map_err(|unanswered| match unanswered {
+        let answer = self.search(group, Arc::new(inquiry)).await.map_err(|unanswered| match unanswered {
             Unanswered::NoReplica => ReadError::GroupUnavailable(group),
             Unanswered::Failed(error) => error,
-        })
+        })?;
+        if linearizable {
+            self.set_knows_seen(group);
+        }
+        Ok(answer)
     }
 
     pub(super) async fn write_remote(
@@ -99,9 +112,10 @@ impl Groups {
     async fn search(&self, group: GroupId, inquiry: Arc<Inquiry>) -> Result<ByteStream, Unanswered> {
         let give_up = self.host().clock.now().after(SEARCH_MAX);
         let is_write = matches!(inquiry.question, Question::Write(_));
+        let is_of_watch = matches!(inquiry.question, Question::Advanced(_));
         let mut asked = 0;
         loop {
-            if let Some(replica) = self.local(group) {
+            if let Some(replica) = self.local(group).filter(|_| !is_of_watch || !self.is_cut_off(group)) {
                 return self.answer(&replica, &inquiry).await.map_err(Unanswered::Failed);
             }
             let hosts = self.hosts(group);

@@ -13,7 +13,7 @@ use super::{Groups, Wanted};
 use crate::api::cursor::{Cursor, Position, Query};
 use crate::api::{ApiHandle, Moment, PageRequest, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{GroupId, LogId, VersionVector, WallTime};
+use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::{NamespacePage, namespace_bytes};
 use crate::model::{Grants, Namespace, NamespaceState, QuotaState};
 
@@ -28,9 +28,13 @@ pub(super) struct NamespaceQuery {
 }
 
 impl ApiHandle {
-    pub(super) async fn namespace_share(&self, query: NamespaceQuery) -> Result<(LogId, NamespacePage), ReadError> {
+    pub(super) async fn namespace_share(
+        &self,
+        query: NamespaceQuery,
+        deadline: Monotonic,
+    ) -> Result<(LogId, NamespacePage), ReadError> {
         let NamespaceQuery { prefix, grants, after, limit, at } = query;
-        let (view, at) = self.as_of(at, self.read_deadline()).await?;
+        let (view, at) = self.as_of(at, deadline).await?;
         let page = self.look(&view, move |view| {
             Ok(view.namespaces((&prefix, &grants), after.as_ref(), limit, PAGE_ITEMS_BYTES.get(), Some(at.index))?)
         });
@@ -53,7 +57,11 @@ impl Groups {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
-        let (query, groups) = (Query::Namespaces { prefix }.encode(), Vec::from_iter(self.registry().ids()));
+        let (query, registry) = (Query::Namespaces { prefix }.encode(), self.registry());
+        let parent = prefix.rsplit_once('/').and_then(|(parent, _)| Namespace::parse(parent).ok());
+        let under = parent.map(|parent| registry.routes.groups_under(&parent));
+        let may_match = |group: &GroupId| *group == GroupId::MAIN || under.as_ref().is_none_or(|it| it.contains(group));
+        let groups = Vec::from_iter(registry.ids().filter(may_match));
         let (at, after) = match self.main.open_cursor(page.cursor, &query)? {
             None => (Moment::Time(self.last_change(&groups, wanted).await?), None),
             // From before the first split.
@@ -68,7 +76,7 @@ impl Groups {
         };
         let question =
             Question::Namespaces(NamespaceQuery { prefix: prefix.to_owned(), grants, after, limit: page.limit, at });
-        let any = Wanted::default();
+        let any = wanted.only_timeout();
         let shares =
             try_join_all(groups.iter().map(|group| self.ask::<(LogId, NamespacePage)>(*group, &any, question.clone())));
         let shares = shares.await.map_err(|error| match error {

@@ -74,6 +74,8 @@ struct GroupRow {
     readied: Readied,
     /// The newest version that this node may have shown without its replica. It never shows an older state.
     seen: Option<LogId>,
+    /// Whether `seen` covers what the node showed before its start. Until then, reads from other nodes are linearizable.
+    knows_seen: bool,
     /// The node to ask next.
     contact: Option<NodeId>,
     /// Whether the last node that was asked failed, or knew no leader.
@@ -103,6 +105,11 @@ pub struct Wanted {
 }
 
 impl Wanted {
+    /// For a later step of the same read, which names its own time or position.
+    fn only_timeout(&self) -> Wanted {
+        Wanted { timeout: self.timeout, ..Wanted::default() }
+    }
+
     /// The requirements on one group. A client that names only versions of other groups may have written to this one
     /// too, so its read is linearizable.
     pub fn of(&self, group: GroupId) -> Freshness<'static> {
@@ -204,6 +211,11 @@ impl Groups {
 
     pub fn set_readied(&self, group: GroupId, readied: Readied) {
         self.with_row(group, |row| row.readied = readied);
+    }
+
+    /// Records that this node has shown nothing of a group before its start that is newer than what it knows now.
+    pub fn set_knows_seen(&self, group: GroupId) {
+        self.with_row(group, |row| row.knows_seen = true);
     }
 
     /// Sets the function that executes the HTTP requests of gateways.

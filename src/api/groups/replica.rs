@@ -15,7 +15,7 @@ use super::{Groups, Readied, Wanted};
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
-use crate::base::{GroupId, LogId, LogIndex, NodeId, WallTime};
+use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
 use crate::model::{AuditEvent, Grants, Write};
 use crate::watch::Source;
@@ -130,14 +130,16 @@ impl Groups {
         inquiry: &'a Inquiry,
     ) -> BoxFuture<'a, Result<ByteStream, ReadError>> {
         let Inquiry { min_versions: [of_client, of_gateway], linearizable, timeout, .. } = *inquiry;
+        let longest = api.shared.read_timeout;
+        let deadline = self.host().clock.now().after(timeout.map_or(longest, |timeout| timeout.min(longest)));
         Box::pin(async move {
             api.fresh(&Freshness { min_version: of_client, linearizable, timeout, ..Freshness::default() }).await?;
             api.fresh(&Freshness { min_version: of_gateway, timeout, ..Freshness::default() }).await?;
-            self.execute(api, inquiry.question.clone()).await
+            self.execute(api, inquiry.question.clone(), deadline).await
         })
     }
 
-    async fn execute(&self, api: &ApiHandle, question: Question) -> Result<ByteStream, ReadError> {
+    async fn execute(&self, api: &ApiHandle, question: Question, deadline: Monotonic) -> Result<ByteStream, ReadError> {
         let (host, state) = (self.host(), &api.shared.backend.state);
         let bytes = match question {
             Question::Head => forward::encode(&api.view()?.applied().unwrap_or_default()),
@@ -161,11 +163,11 @@ impl Groups {
                 };
                 host.offload(Work::Read, move || read().map(|since| forward::encode(&since))).await?
             }
-            Question::Namespaces(query) => forward::encode(&api.namespace_share(query).await?),
+            Question::Namespaces(query) => forward::encode(&api.namespace_share(query, deadline).await?),
             Question::Quotas(grants) => {
                 forward::encode(&api.quotas(grants).await.map(|found| (found.applied, found.value))?)
             }
-            Question::Audit(query) => forward::encode(&api.audit_share(query).await?),
+            Question::Audit(query) => forward::encode(&api.audit_share(query, deadline).await?),
             Question::Values(events) => forward::encode(&api.audit_values(events).await?),
             Question::Verify => {
                 let verification = api.verify_audit().await?;

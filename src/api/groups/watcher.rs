@@ -27,6 +27,8 @@ use crate::watch::{Revision, Step};
 const START_WAIT: Duration = Duration::from_secs(1);
 /// The pause before a group is tried again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How often a busy watch checks whether its replicas are still the right ones.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// See the module.
 pub struct GroupWatcher {
@@ -37,6 +39,7 @@ pub struct GroupWatcher {
     parts: VecDeque<Part>,
     /// The position that the client came with.
     from: VersionVector,
+    next_check: Monotonic,
 }
 
 struct Part {
@@ -69,6 +72,7 @@ impl Groups {
             registry: registry.clone(),
             parts: VecDeque::new(),
             from,
+            next_check: self.host().clock.now().after(CHECK_INTERVAL),
         };
         if registry.groups.is_empty() {
             let ReadAnswer { applied, value: watcher } = self.main.watch(in_main, filter).await?;
@@ -90,7 +94,7 @@ impl Groups {
                 _ => {
                     // A position is more exact than the versions of a session, and needs no quorum.
                     let from = named.or(inherited);
-                    let wanted = if from.is_some() && !wanted.linearizable { &Wanted::default() } else { wanted };
+                    let wanted = if from.is_some() && !wanted.linearizable { &wanted.only_timeout() } else { wanted };
                     let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), wanted)).await?;
                     let position = watcher.position();
                     if watcher.starts_in_store() {
@@ -204,6 +208,15 @@ impl GroupWatcher {
     fn step(&mut self, wakeups: &mut Vec<Pin<Box<OwnedNotified>>>) -> Result<Option<Arc<Revision>>, ReadError> {
         self.follow_splits();
         let mut next = Ok(None);
+        let now = self.groups.host().clock.now();
+        if now >= self.next_check {
+            self.next_check = now.after(CHECK_INTERVAL);
+            for part in &mut self.parts {
+                if matches!(&part.state, PartState::Idle(watcher) if self.groups.must_reopen(part.group, watcher)) {
+                    part.state = PartState::Failed(ReadError::GroupUnavailable(part.group));
+                }
+            }
+        }
         for _ in 0..self.parts.len() {
             let Some(Part { group, mut position, state }) = self.parts.pop_front() else { break };
             let state = match state {

@@ -149,6 +149,11 @@ fn set_target(registry: &mut Registry, group: GroupId, target: &BTreeSet<NodeId>
 fn vacate(registry: &mut Registry, node: NodeId, successor: Option<NodeId>) -> Result<GroupId, String> {
     for (group, state) in &mut registry.groups {
         if state.target.remove(&node) {
+            // If the node was to replace another one, or was the goal of a move, the group keeps the voters that it has.
+            let others = if state.size.is_some() { &state.members.voters } else { &registry.main.voters };
+            let is_free =
+                |other: &NodeId| *other != node && !state.target.contains(other) && registry.main.nodes.contains(other);
+            let successor = successor.or_else(|| others.iter().copied().find(is_free));
             state.target.extend(successor);
         }
         if state.target.is_empty() {

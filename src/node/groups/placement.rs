@@ -18,8 +18,8 @@ const STEP_PAUSE: Duration = Duration::from_millis(10);
 
 pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
     let Context { host, groups, .. } = &*context;
-    let next = || next_step(group, &groups.registry(), &groups.main().members().members, &raft.status());
-    loop {
+    for round in 0.. {
+        let next = || next_step(group, &groups.registry(), &groups.main().members().members, &raft.status(), round);
         let pause = context.next_check();
         // The registry of this node may be old.
         let step = if next().is_some() && groups.catch_up().await.is_ok() { next() } else { None };
@@ -50,6 +50,7 @@ fn next_step(
     registry: &Registry,
     cluster: &BTreeMap<NodeId, Member>,
     status: &RaftStatus,
+    round: usize,
 ) -> Option<Step> {
     let state =
         registry.groups.get(&group).filter(|_| status.leader == Some(status.node) && registry.is_born(group))?;
@@ -66,7 +67,9 @@ fn next_step(
     let join = || {
         target.difference(nodes).next().map(|node| MemberChange::Join { node: *node, member: cluster[node].clone() })
     };
-    let promote = || target.difference(voters).next().map(|node| MemberChange::Promote { node: *node });
+    // The learners take turns, so one that is down does not hold up the others.
+    let learners = Vec::from_iter(target.difference(voters));
+    let promote = || Some(MemberChange::Promote { node: *learners[round.checked_rem(learners.len())?] });
     // The leader leaves last, so it hands over only once.
     let leave = || unwanted().min_by_key(|node| **node == status.node).map(remove);
     let readdress = || {

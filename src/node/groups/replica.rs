@@ -97,6 +97,9 @@ impl Keeper {
         loop {
             let (pause, main, registry) = (self.context.next_check(), groups.main().members(), groups.registry());
             let state = registry.groups.get(&group);
+            if main.caught_up && state.is_none() {
+                groups.set_knows_seen(group);
+            }
             // A node that catches up passes through registries that are long gone.
             if main.caught_up && !main.storage_full {
                 match state.filter(|state| state.involves(config.node)) {

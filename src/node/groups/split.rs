@@ -12,14 +12,14 @@ use crate::raft::RaftRole;
 
 /// How often the voters are asked how far they are.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Once a majority is ready, the split waits this long for other voters that respond. Until they are ready too, the
-/// new group survives fewer failures.
-const STRAGGLER_WAIT: Duration = Duration::from_secs(10);
+/// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far, and at
+/// least this. Until they are ready too, the new group survives fewer failures.
+const STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
 /// Each pause between two parts of a sweep is as long as the part, and at least this.
 const SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);
 
 pub(super) async fn run(context: Arc<Context>) {
-    let (Context { host, groups, .. }, mut majority_since) = (&*context, None);
+    let (Context { host, groups, .. }, mut split_since, mut majority_since) = (&*context, None, None);
     loop {
         let (pause, status, registry) = (context.next_check(), groups.main().members(), groups.registry());
         let (leads, main) = (status.role == RaftRole::Leader && status.caught_up, status.settled_members());
@@ -27,7 +27,7 @@ pub(super) async fn run(context: Arc<Context>) {
             context.change_registry(context.request(GroupOp::Follow { main })).await;
         }
         let Some(split) = registry.split.as_ref().filter(|_| leads) else {
-            majority_since = None;
+            (split_since, majority_since) = (None, None);
             pause.await;
             continue;
         };
@@ -41,6 +41,7 @@ pub(super) async fn run(context: Arc<Context>) {
                 Some((registry.groups[&group].members.voters.clone(), Readied::Made, GroupOp::Born { group }))
             }
             (Phase::Sweeping { .. }, _) => {
+                split_since = None;
                 context.change_registry(context.request(GroupOp::Sweep)).await;
                 host.sleep(host.clock.now().since(began).max(SWEEP_PAUSE_MIN)).await;
                 continue;
@@ -50,7 +51,11 @@ pub(super) async fn run(context: Arc<Context>) {
             let answers = join_all(voters.iter().map(|voter| groups.readied(*voter, group))).await;
             let ready = answers.iter().filter(|answer| **answer >= Some(needed)).count();
             majority_since = (ready > voters.len() / 2).then(|| majority_since.unwrap_or(began));
-            let is_due = |since| ready == answers.iter().flatten().count() || began.since(since) >= STRAGGLER_WAIT;
+            let first = *split_since.get_or_insert(began);
+            let is_due = |since| {
+                ready == answers.iter().flatten().count()
+                    || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN)
+            };
             if majority_since.is_some_and(is_due) {
                 let (what, actor, request_id) = (op.to_string(), split.actor.clone(), split.request_id.clone());
                 if context.change_registry(LeaderRequest { actor, request_id, ..context.request(op) }).await {
