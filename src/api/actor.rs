@@ -158,17 +158,20 @@ impl ApiHandle {
     /// if the caller drops the future.
     pub async fn write(&self, request: LeaderRequest<impl Into<Arc<Write>>>) -> Result<Applied, WriteError> {
         let request = request.map(|write| Operation::Write(write.into()));
-        let clock = &self.shared.host.clock;
-        let began = clock.now();
+        let began = self.shared.host.clock.now();
         let done = self.send(request, self.shared.write_timeout).await;
-        // The client sends a redirected write to the leader, which measures it.
-        if !matches!(done, Err(WriteError::NotLeader { .. })) {
-            self.shared.write_times.record(clock.now().since(began));
-        }
+        self.measure_write(began, &done);
         match done? {
             Done::Written(applied) => Ok(applied),
             // The reply does not match the request.
             Done::MembersChanged(_) => Err(WriteError::OutcomeUnknown),
+        }
+    }
+
+    /// Records the duration of a write. The client sends a redirected write to the leader, which measures it.
+    pub(super) fn measure_write<T>(&self, began: Monotonic, done: &Result<T, WriteError>) {
+        if !matches!(done, Err(WriteError::NotLeader { .. })) {
+            self.shared.write_times.record(self.shared.host.clock.now().since(began));
         }
     }
 

@@ -11,7 +11,7 @@ use crate::metrics::{Metrics, Report};
 use crate::raft::{RaftRole, RaftStatus, Standing};
 
 impl ApiHandle {
-    /// Registers the metrics of this node and its Raft group.
+    /// Registers the metrics of this node and its Raft groups.
     pub fn register(&self, metrics: &Metrics) {
         let api = self.clone();
         metrics.register(move |report| {
@@ -23,10 +23,15 @@ impl ApiHandle {
         });
     }
 
+    /// The replicas on this node, with that of group 0.
+    fn all_replicas(&self) -> impl Iterator<Item = ApiHandle> {
+        self.groups().replicas().into_iter().chain([self.clone()])
+    }
+
     fn report_node(&self, report: &mut Report<'_>, status: &RaftStatus) -> fmt::Result {
         let version = [("version", &*self.shared.identity.version)];
         report.gauges("confman_build_info", "The version of this node, as a label.", [(version, 1.0)])?;
-        let ready = matches!(self.ready(), Readiness::Ready { .. });
+        let ready = matches!(self.groups().ready(), Readiness::Ready { .. });
         report.gauge("confman_ready", "1 if clients can use this node, like /health/ready.", flag(ready))?;
         report.durations(
             "confman_write_duration_seconds",
@@ -43,7 +48,7 @@ impl ApiHandle {
             "1 if this node refuses writes, because less than storage.reserveBytes are free.",
             flag(status.storage_full),
         )?;
-        let history = self.shared.backend.state.view().history_bytes();
+        let history: u64 = self.all_replicas().map(|api| api.shared.backend.state.view().history_bytes()).sum();
         report.gauge("confman_history_bytes", "Size of the old revisions.", history as f64)?;
         let watchers = self.shared.watches.watchers() + self.groups().watchers();
         report.gauge("confman_watchers", "Watches on this node.", watchers as f64)?;
@@ -109,7 +114,7 @@ impl ApiHandle {
         if status.role == RaftRole::Leader {
             alarms = self.shared.compared_alarms.lock().expect("no holder of this lock can panic").clone();
         }
-        if self.shared.backend.state.status().alarm.is_some() {
+        if self.all_replicas().any(|api| api.shared.backend.state.status().alarm.is_some()) {
             alarms.entry(AlarmKind::StateDamaged).or_insert(1);
         }
         if status.standing != Standing::Member {

@@ -44,7 +44,7 @@ pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use fresh::Freshness;
-pub use groups::{GroupView, GroupWatcher, Groups, Readied, Wanted};
+pub use groups::{GroupView, GroupWatcher, Groups, OpenState, Readied, SentState, Wanted};
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
 pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};

@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use futures_util::{StreamExt, stream};
+use bytes::Bytes;
+use futures_util::stream::BoxStream;
+use futures_util::{StreamExt, TryFutureExt, stream};
 
-use crate::api::{OpenBackup, OpenedBackup, ReadError};
+use crate::api::{OpenBackup, ReadError};
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::host::{Files, Host};
 use crate::log::{SnapshotMeta, Snapshots};
@@ -12,15 +14,19 @@ use crate::raft::GroupStorage;
 
 pub(super) fn opener(host: &Host, stores: &GroupStorage, reserve_bytes: u64) -> OpenBackup {
     let (files, apply, snapshots) = (host.files.clone(), stores.apply.clone(), stores.snapshots.clone());
-    Arc::new(move || Box::pin(open(files.clone(), apply.clone(), snapshots.clone(), reserve_bytes)))
+    Arc::new(move || {
+        let opened = open(files.clone(), apply.clone(), snapshots.clone(), reserve_bytes);
+        Box::pin(opened.map_ok(|(meta, bytes)| (meta.last, bytes)))
+    })
 }
 
-async fn open(
+/// The applied state, as the bytes of a snapshot file.
+pub(super) async fn open(
     files: Arc<dyn Files>,
     apply: ApplyHandle,
     snapshots: Snapshots,
     reserve_bytes: u64,
-) -> Result<OpenedBackup, ReadError> {
+) -> Result<(SnapshotMeta, BoxStream<'static, Result<Bytes, String>>), ReadError> {
     let (parts, view, range) = apply.snapshot_view().map_err(|error| match error {
         ApplyError::Reopening => ReadError::StoreClosed,
         error => ReadError::Failed(error.to_string()),
@@ -41,5 +47,5 @@ async fn open(
         }
         Ok(next?.map(|bytes| (bytes, (apply, parts, copy))))
     });
-    Ok((meta.last, bytes.boxed()))
+    Ok((meta, bytes.boxed()))
 }

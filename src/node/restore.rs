@@ -18,7 +18,7 @@
 //! tokens of writes that are not in the backup are therefore never used for other writes. The nodes of the old cluster
 //! and this one have different storage ids for the same node, so they refuse each other.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
@@ -66,6 +66,11 @@ pub enum RestoreError {
          a file that `confman backup` has written"
     )]
     GroupMissing(GroupId),
+    #[error(
+        "groups 0 and {0} in the file do not belong together: one of them is from before their split, or from another \
+         cluster. Use newer snapshots, or a file that `confman backup` has written"
+    )]
+    GroupUnrelated(GroupId),
 }
 
 /// Copies a backup into a data directory. When this returns, the next start will restore it. The caller has checked
@@ -90,25 +95,42 @@ pub async fn stage(files: &dyn Files, source: Arc<dyn File>) -> Result<(), Resto
     }
     file.sync().await?;
     // Verifies what was written, not what was read.
-    let mut section = Some(snapshot::read_backup(files, BEFORE_RENAME).await.map_err(damaged)?);
-    let (mut missing, summary_key) = (BTreeSet::from([GroupId::MAIN]), meta::summary_key(GroupId::MAIN));
-    while let Some((_, mut rows)) = section {
-        missing.remove(&rows.group());
-        while let Some(chunk) = rows.next_chunk().await.map_err(damaged)? {
-            if let Some(Ok(summary)) =
-                chunk.iter().find(|(key, _)| *key == summary_key).map(|(_, row)| meta::decode_summary(row))
-            {
-                missing.extend(summary.registry.groups.keys());
-            }
-        }
-        section = rows.next_section().await.map_err(damaged)?;
-    }
-    if let Some(group) = missing.first() {
-        return Err(RestoreError::GroupMissing(*group));
-    }
+    check_groups(&summaries(files, BEFORE_RENAME).await.map_err(damaged)?)?;
     files.rename(BEFORE_RENAME, STAGED).await?;
     files.sync_dir(DIR).await?;
     Ok(())
+}
+
+/// Reads a whole backup, and returns the summary of each group in it.
+async fn summaries(files: &dyn Files, path: &str) -> Result<BTreeMap<GroupId, meta::Summary>, LogError> {
+    let (mut section, mut found) = (Some(snapshot::read_backup(files, path).await?), BTreeMap::new());
+    while let Some((_, mut rows)) = section {
+        let (summary_key, summary) = (meta::summary_key(rows.group()), found.entry(rows.group()).or_default());
+        while let Some(chunk) = rows.next_chunk().await? {
+            if let Some((_, row)) = chunk.iter().find(|(key, _)| *key == summary_key) {
+                *summary = meta::decode_summary(row).unwrap_or_default();
+            }
+        }
+        section = rows.next_section().await?;
+    }
+    Ok(found)
+}
+
+/// Checks that the sections are exactly the groups that were split off their group 0. An operator can join snapshots of
+/// different ages into one file.
+fn check_groups(summaries: &BTreeMap<GroupId, meta::Summary>) -> Result<(), RestoreError> {
+    let main = summaries.get(&GroupId::MAIN).ok_or(RestoreError::GroupMissing(GroupId::MAIN))?;
+    if let Some(group) = main.registry.ids().find(|group| !summaries.contains_key(group)) {
+        return Err(RestoreError::GroupMissing(group));
+    }
+    let belongs = |group: GroupId, other: &meta::Summary| {
+        let birth = other.registry.birth(group);
+        birth.is_some() && birth == main.registry.birth(group) && other.cursor_key == main.cursor_key
+    };
+    match summaries.iter().find(|(group, other)| **group != GroupId::MAIN && !belongs(**group, other)) {
+        Some((group, _)) => Err(RestoreError::GroupUnrelated(*group)),
+        None => Ok(()),
+    }
 }
 
 fn damaged(error: LogError) -> RestoreError {

@@ -214,6 +214,17 @@ mod tests {
         )
     }
 
+    #[test]
+    fn a_log_time_follows_the_header() {
+        let frame =
+            Frame { kind: FrameKind::Group, role: FrameRole::Request, call: 7, group: GroupId(2), body: "x".into() };
+        let (bytes, mut heard) = (frame.encode_at(WallTime(0x0102)), None);
+        assert_eq!(bytes[..3], [1, 11, 0x80 | FrameRole::Request as u8]);
+        assert_eq!(bytes[HEADER_BYTES..], [2, 1, 0, 0, 0, 0, 0, 0, b'x']);
+        assert_eq!(Frame::decode_with(bytes, |time| heard = Some(time)), Ok(frame));
+        assert_eq!(heard, Some(WallTime(0x0102)));
+    }
+
     proptest! {
         #[test]
         fn decoding_reverses_encoding(frame in frames()) {

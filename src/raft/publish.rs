@@ -192,7 +192,7 @@ impl LeaderContact {
         self.0.store(now.0.as_millis() as u64 + 1, Ordering::Relaxed);
     }
 
-    fn is_recent(&self, silence_max: Duration, now: Monotonic) -> bool {
+    pub(super) fn is_recent(&self, silence_max: Duration, now: Monotonic) -> bool {
         match self.0.load(Ordering::Relaxed) {
             0 => false,
             at => (now.0.as_millis() as u64 + 1).saturating_sub(at) < silence_max.as_millis() as u64,

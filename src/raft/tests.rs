@@ -119,7 +119,7 @@ impl StoreBuilder<TestTypes, LogStore, WithoutGaps, Arc<FakeHost>> for Stores {
         let apply = ApplyHandle::start(&fake.host, group, ApplySettings::OF_TESTS).await.expect("an empty store opens");
         let snapshots = Snapshots::open(&fake.host, group).await.expect("no snapshots is fine");
         let settings = WalSettings { segment_bytes: 8 << 10, reserve_bytes: 0 };
-        let wal = Wal::open(&fake.host, group, settings.clone(), None).await.expect("an empty log opens");
+        let wal = Wal::open(&fake.host, group, settings, None).await.expect("an empty log opens");
         let other = Wal::open(&fake.host, GroupId(1), settings, None).await.expect("an empty log opens");
         let storage = GroupStorage { wal: other.clone(), apply: apply.clone(), snapshots: snapshots.clone() };
         let inner = StateMachine::new(fake.host.clone(), 0, storage);

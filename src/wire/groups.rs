@@ -101,6 +101,6 @@ pub struct SplitTransaction {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct MoveRequest {
     /// Three or five members of the cluster. They may be learners in group 0.
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [[1, 2, 3]])))]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [[1, 2, 3]], "minItems" = 3, "maxItems" = 5, "uniqueItems" = true)))]
     pub voters: Vec<u64>,
 }

@@ -67,6 +67,14 @@ fn scoped_keys_as_the_page_says() {
 }
 
 #[test]
+fn groups_as_the_page_says() {
+    let Some(tried) = Tried::pages(&["src/docs/groups.md"], true) else { return };
+    tried.says("would move 2 entries in 1 namespace\n1 transaction in the history changed both sides");
+    tried.says("created group 2 with slots 128-255");
+    tried.says("the namespaces are in groups");
+}
+
+#[test]
 fn the_first_screen_as_it_says() {
     let Some(tried) = Tried::pages(&["README.md"], true) else { return };
     tried.says("updated demo/greeting: version 2");

@@ -21,6 +21,7 @@ use crate::support::{ADMIN, Cluster, READER, wait_for};
 const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
     ("compacted", "history that was trimmed: history.rs"),
     ("cursor-expired", "history that was trimmed: history.rs"),
+    ("different-groups", "a cluster that was split: groups.rs"),
     ("not-a-member", "a node that was removed or not added: members.rs"),
     ("internal", "a damaged state: damage.rs"),
     ("outcome-unknown", "a leader that is lost in the midst of a write: no_quorum.rs"),

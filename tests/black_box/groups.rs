@@ -237,6 +237,8 @@ fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
 fn exports_and_backups_have_all_groups() {
     let (mut cluster, folder) = (Cluster::start(1, CALM), tempfile::tempdir().expect("a temporary folder"));
     let path = |name: &str| folder.path().join(name).to_str().expect("a plain path").to_owned();
+    run(&cluster, "set shop k early");
+    run(&cluster, &format!("backup {}", path("early")));
     run(&cluster, "group split pay");
     join(&mut cluster, 2, "add --learner");
     let lines = ["pay", "shop"]
@@ -266,6 +268,11 @@ fn exports_and_backups_have_all_groups() {
         String::from_utf8_lossy(&confman(&["restore", &path("half"), "--data", &data]).stderr)
             .contains("group 1 is missing")
     );
+    // Group 0 from before the split does not know group 1, and would use its number again.
+    let early = std::fs::read(path("early")).expect("the backup");
+    std::fs::write(path("mixed"), [&early, &bytes[second..]].concat()).expect("a file");
+    let refused = confman(&["restore", &path("mixed"), "--data", &path("unused")]);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("groups 0 and 1 in the file do not belong together"));
     printed(&confman(&["restore", &path("all"), "--data", &data]), 0);
     let restored = restored.run_all();
     assert_eq!(run(&restored, "export"), lines);

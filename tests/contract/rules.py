@@ -91,6 +91,7 @@ class Sent:
     def __init__(self, case, response):
         url = urllib.parse.urlsplit(response.request.url)
         self.query = dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
+        self.path = url.path
         self.headers = response.request.headers
         self.body = case.body
 
@@ -138,8 +139,19 @@ def has_expired(sent, kind):
     return kind == "invalid-request" and isinstance(sent.body, dict) and "expiresAt" in sent.body
 
 
+def is_no_such_group(sent, kind):
+    """A split takes something, by valid names and ascending ranges. A group has three or five voters, never four."""
+    if kind != "invalid-request" or not isinstance(sent.body, dict):
+        return False
+    if sent.path != "/api/v1/groups":
+        return len(sent.body.get("voters", [])) == 4
+    take, slots = sent.body.get("take", []), sent.body.get("slots")
+    return (not take and slots is None) or "" in take or (slots is not None and not slots.isdigit())
+
+
 def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
-RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired]
+RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
+         is_no_such_group]

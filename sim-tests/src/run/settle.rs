@@ -87,7 +87,7 @@ impl Course {
     }
 }
 
-fn as_the_leader_has_it(cluster: &Cluster) -> Membership {
+pub(super) fn as_the_leader_has_it(cluster: &Cluster) -> Membership {
     let leaders = cluster.observe().into_iter().filter(|(_, seen)| seen.leads);
     leaders.max_by_key(|(_, seen)| seen.term).map(|(_, seen)| seen.membership).unwrap_or_default()
 }

@@ -37,8 +37,13 @@ pub fn all(search: &mut Search<'_>, violated_ms: Option<u64>) {
 fn round(search: &mut Search<'_>) {
     search.pass("time");
     search.descend(simpler::shorter);
-    search.pass("nodes");
-    search.descend(simpler::fewer_nodes);
+    if search.best.groups.is_some() {
+        search.pass("splits and moves");
+        search.descend(simpler::fewer_group_steps);
+    } else {
+        search.pass("nodes");
+        search.descend(simpler::fewer_nodes);
+    }
     search.pass("faults");
     faults(search);
     search.pass("clients");
@@ -68,7 +73,10 @@ fn faults(search: &mut Search<'_>) {
 fn clients(search: &mut Search<'_>) {
     if matches!(search.best.workload.work, Work::Drawn(_)) {
         search.descend(simpler::fewer_drawing_clients);
-        search.list_what_was_drawn();
+        // The clients of a run with groups always draw their operations.
+        if search.best.groups.is_none() {
+            search.list_what_was_drawn();
+        }
     }
     let Work::Operations(all) = search.best.workload.work.clone() else { return };
     let with = |best: &Schedule, clients: &[u64]| {

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, FollowerWrites, History, Knobs, Operation, Schedule, What, When, Where, Who, Work,
+    Expect, Fault, FollowerWrites, GroupChange, History, Knobs, Operation, Schedule, What, When, Where, Who, Work,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -197,6 +197,19 @@ fn changed_operations(schedule: &Schedule, change: impl Fn(&Operation) -> Option
     let (first, second) = changes.split_at(changes.len() / 2);
     let parts = std::iter::once(&changes[..]).chain([first, second]).chain(changes.chunks(1));
     parts.filter(|part| !part.is_empty()).map(with).collect()
+}
+
+/// Removes one split or move. A move needs an earlier split.
+pub fn fewer_group_steps(schedule: &Schedule) -> Vec<Schedule> {
+    let Some(plan) = &schedule.groups else { return Vec::new() };
+    let without = |at: usize| {
+        let mut plan = plan.clone();
+        plan.steps.remove(at);
+        let first = plan.steps.iter().find(|step| !matches!(step.change, GroupChange::Cancel(_)));
+        let is_valid = first.is_none_or(|step| !matches!(step.change, GroupChange::Move { .. }));
+        is_valid.then(|| Schedule { groups: Some(plan), ..schedule.clone() })
+    };
+    (0..plan.steps.len()).rev().filter_map(without).collect()
 }
 
 /// Simplifies single faults: shorter, or on fewer nodes.

@@ -139,7 +139,9 @@ impl Groups {
         records.truncate(fitting(records.iter().map(AuditRecord::bytes)));
         let end = if records.len() < found { records.last().map(|last| place(&last.event)) } else { end };
         let next = end.map(|event| Position::BeforeInGroups { event, until });
-        let next_cursor = Cursor::of_next_page(&self.main.view()?, revisions.get(GroupId::MAIN), next, &query)?;
+        // The node of the next page must know the splits, even if the pages end before them.
+        let needed = registry.groups.values().map(|state| state.birth).chain(revisions.get(GroupId::MAIN)).max();
+        let next_cursor = Cursor::of_next_page(&self.main.view()?, needed, next, &query)?;
         Ok((revisions, AuditAnswer { records, next_cursor }, until))
     }
 

@@ -8,6 +8,7 @@
 //! | `gateway` | asks a replica, on whichever node |
 //! | `replica` | the questions, and how a replica answers them |
 //! | `streams` | answers that are longer than a frame |
+//! | `state` | sends the whole state of a replica |
 //! | `lists`, `audit` | reads over several groups |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
 //! | `status` | the state of the groups, for operators |
@@ -17,6 +18,7 @@ mod changes;
 mod gateway;
 mod lists;
 mod replica;
+mod state;
 mod status;
 mod streams;
 mod watcher;
@@ -41,6 +43,7 @@ use crate::keys::meta::Summary;
 use crate::model::Registry;
 use crate::watch::Hub;
 
+pub use state::{OpenState, SentState};
 pub use status::GroupView;
 pub use watcher::GroupWatcher;
 
@@ -71,6 +74,7 @@ pub(super) struct GroupTable {
 #[derive(Default)]
 struct GroupRow {
     replica: Option<ApiHandle>,
+    open_state: Option<OpenState>,
     readied: Readied,
     /// The newest version that this node may have shown without its replica. It never shows an older state.
     seen: Option<LogId>,
@@ -199,14 +203,16 @@ impl Groups {
         Ok(())
     }
 
-    pub fn add_replica(&self, replica: &ApiHandle) {
+    pub fn add_replica(&self, replica: &ApiHandle, open_state: OpenState) {
         replica.shared.parent.get_or_init(|| self.main.shared.backend.state.clone());
-        self.with_row(replica.identity().group, |row| row.replica = Some(replica.clone()));
+        self.with_row(replica.identity().group, |row| {
+            (row.replica, row.open_state) = (Some(replica.clone()), Some(open_state))
+        });
     }
 
     pub fn remove_replica(&self, group: GroupId) {
         self.note_seen(group, None);
-        self.with_row(group, |row| row.replica = None);
+        self.with_row(group, |row| (row.replica, row.open_state) = (None, None));
     }
 
     pub fn set_readied(&self, group: GroupId, readied: Readied) {

@@ -36,6 +36,8 @@ pub(super) enum GroupRequest {
     Discard(u128),
     /// [`Readied`].
     Readied,
+    /// [`FirstPiece`](super::state::FirstPiece).
+    State,
 }
 
 /// A question, and how new the state for its answer must be.
@@ -100,6 +102,7 @@ impl Groups {
                 streams.discard(stream);
                 forward::encode(&())
             }
+            GroupRequest::State => forward::encode(&self.send_state(group).await),
             GroupRequest::Readied => forward::encode(&self.rows().get(&group).map_or(Readied::No, |row| row.readied)),
         })
     }

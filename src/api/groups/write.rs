@@ -28,7 +28,10 @@ impl Groups {
             request.on_follower = OnFollower::Forward;
         }
         // After `Moved`, this node has applied the switch too.
-        Box::pin(self.write_elsewhere(self.group_for(&request.operation), request)).await
+        let began = self.host().clock.now();
+        let done = Box::pin(self.write_elsewhere(self.group_for(&request.operation), request)).await;
+        self.main.measure_write(began, &done);
+        done
     }
 
     /// A write over several groups goes to group 0. That refuses it, unless it has executed it before the split.

@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: it accepts no writes"
           runbook: src/docs/monitoring.md#no-leader
+      - alert: ConfmanGroupNoLeader
+        expr: max by (job, group) (confman_group_has_leader) == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.job }} has no leader: its namespaces accept no writes"
+          runbook: src/docs/monitoring.md#no-leader
       - alert: ConfmanLeaderChanges
         expr: max by (job) (increase(confman_raft_leader_changes_total[15m])) > 3
         labels: { severity: warning }

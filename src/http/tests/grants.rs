@@ -50,7 +50,8 @@ fn seeded() -> Rest {
 
 /// A path of a template, about this namespace.
 fn path_of(template: &str, namespace: &str) -> String {
-    let path = template.replace("{namespace}", namespace).replace("{key}", "k").replace("{node}", "1");
+    let path =
+        template.replace("{namespace}", namespace).replace("{key}", "k").replace("{node}", "1").replace("{group}", "0");
     let path = path.replace("{asset}", "start.js").replace("{name}", "ours");
     if path.contains("/diff/") { path + "?from=5:1" } else { path }
 }
@@ -158,6 +159,11 @@ fn every_endpoint_stays_within_the_grants() {
         DELETE /api/v1/cluster/members/{node}: 403 403 403 403 204
         POST /api/v1/cluster/members/{node}/replace: 403 403 403 403 201
         POST /api/v1/cluster/leader: 403 403 403 403 200
+        GET /api/v1/groups: 200 200 200 200 200
+        POST /api/v1/groups: 403 403 403 403 200
+        GET /api/v1/groups/{group}: 400 400 400 400 400
+        DELETE /api/v1/groups/{group}: 403 403 403 403 400
+        POST /api/v1/groups/{group}/move: 403 403 403 403 400
         GET /metrics: 200 200 200 200 200
         GET /health: 200 200 200 200 200
         GET /health/ready: 200 200 200 200 200

@@ -15,6 +15,7 @@ fn path_of(template: &str) -> String {
         .replace("{namespace}", "a")
         .replace("{key}", "k")
         .replace("{node}", "1")
+        .replace("{group}", "0")
         .replace("{name}", "ci")
         .replace("{asset}", "start.js")
 }
@@ -81,6 +82,11 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         DELETE /api/v1/cluster/members/1 [401, 401, 403, 204]
         POST /api/v1/cluster/members/1/replace [401, 401, 403, 201]
         POST /api/v1/cluster/leader [401, 401, 403, 200]
+        GET /api/v1/groups [401, 401, 200, 200]
+        POST /api/v1/groups [401, 401, 403, 200]
+        GET /api/v1/groups/0 [401, 401, 400, 400]
+        DELETE /api/v1/groups/0 [401, 401, 403, 400]
+        POST /api/v1/groups/0/move [401, 401, 403, 400]
         GET /metrics [401, 401, 200, 200]
         GET /health [200, 200, 200, 200]
         GET /health/ready [200, 200, 200, 200]
@@ -130,6 +136,9 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/cluster/members/{node} GET, HEAD, PUT, DELETE
         /api/v1/cluster/members/{node}/replace POST
         /api/v1/cluster/leader POST
+        /api/v1/groups GET, HEAD, POST
+        /api/v1/groups/{group} GET, HEAD, DELETE
+        /api/v1/groups/{group}/move POST
         /metrics GET, HEAD
         /health GET, HEAD
         /health/ready GET, HEAD

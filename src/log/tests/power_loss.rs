@@ -95,7 +95,7 @@ impl Run {
             }
             lowest
         });
-        let wal = match Wal::open(&host.host, GROUP, self.settings.clone(), proof.flatten()).await {
+        let wal = match Wal::open(&host.host, GROUP, self.settings, proof.flatten()).await {
             Ok(wal) => wal,
             Err(error) => panic!("{context}: refused to start: {error}"),
         };
@@ -247,7 +247,7 @@ async fn run(seed: u64) -> usize {
         if run.rng.random_bool(0.15) {
             // The power can also fail while the log is opened and repaired.
             host.files.cut_power_after(run.rng.random_range(1..12));
-            let opening = Wal::open(&host.host, GROUP, run.settings.clone(), None);
+            let opening = Wal::open(&host.host, GROUP, run.settings, None);
             if let Ok(Err(error)) = tokio::time::timeout(Duration::from_secs(1), opening).await
                 && !matches!(error, LogError::Io { .. })
             {

@@ -5,10 +5,12 @@
 //! |---|---|
 //! | `replica` | on each node: creates, runs and deletes its replica of a group |
 //! | `record` | the file that says which of these a node has done |
+//! | `fetch` | gives the state of a group to a voter that was away during the split |
 //! | `scope` | ends all tasks of a replica |
 //! | `split` | on the leader of group 0: advances a split |
 //! | `placement` | on the leader of each other group: changes its members |
 
+mod fetch;
 mod placement;
 mod record;
 mod replica;

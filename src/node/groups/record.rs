@@ -104,3 +104,33 @@ async fn files_of(files: &dyn Files, dir: &str, group: GroupId) -> io::Result<Ve
 async fn remove(files: &dyn Files, path: &str) -> io::Result<()> {
     files.remove(path).await.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::fake;
+
+    #[tokio::test]
+    async fn a_record_keeps_its_bytes_and_damage_is_detected() {
+        let (host, group, votes_from) = (fake::host(), GroupId(1), LogId::new(2, 3));
+        let files = &*host.host.files;
+        assert_eq!(ReplicaRecord::read(files, group).await.unwrap(), None);
+        for (record, bytes) in [
+            (ReplicaRecord::Unmade, &[1, 0][..]),
+            (ReplicaRecord::Running { votes_from }, &[1, 1, 2, 3]),
+            (ReplicaRecord::Removed { vote: "v".into(), votes_from }, &[1, 2, 1, b'v', 2, 3]),
+        ] {
+            record.write(files, group).await.unwrap();
+            assert_eq!(ReplicaRecord::read(files, group).await.unwrap(), Some(record));
+            let file = files.open("groups/1").await.unwrap();
+            assert_eq!(file.read_at(0, bytes.len()).await.unwrap(), bytes);
+            file.write_at(1, vec![9].into()).await.unwrap();
+            assert!(matches!(ReplicaRecord::read(files, group).await, Err(LogError::Damaged { .. })));
+        }
+        // Without its record, a replica would be made again.
+        files.remove("groups/1").await.unwrap();
+        files.create_dir(LOG_DIR).await.unwrap();
+        files.create(&format!("{LOG_DIR}/1-0")).await.unwrap();
+        assert!(matches!(ReplicaRecord::read(files, group).await, Err(LogError::Damaged { .. })));
+    }
+}

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::AsyncRuntime;
 
-use super::{Context, Replica, ReplicaRecord, Scope, placement, record};
+use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
 use crate::api::{Formats, HistoryLimits, Readied};
 use crate::audit::AuditHandle;
 use crate::base::{GroupId, LogId, Term};
@@ -104,6 +104,9 @@ impl Keeper {
             if main.caught_up && !main.storage_full {
                 match state.filter(|state| state.involves(config.node)) {
                     Some(state) if registry.is_born(group) => {
+                        if removed.is_none() && state.members.voters.contains(&config.node) {
+                            return self.fetch::<R>(state).await;
+                        }
                         return self.join::<R>(state.birth, removed).await.map(Some);
                     }
                     _ if removed.is_some() => {}
@@ -119,7 +122,7 @@ impl Keeper {
 
     /// Makes the group from this node's rows of group 0.
     async fn derive<R: AsyncRuntime>(&self) -> Result<Option<Opened>, StartError> {
-        let (Context { host, groups, config, main, .. }, group) = (&*self.context, self.group);
+        let (Context { groups, config, main, .. }, group) = (&*self.context, self.group);
         tracing::info!("copying the rows of a new group");
         self.write(ReplicaRecord::Unmade).await?;
         let (scope, storage) = self.open::<R>().await?;
@@ -133,13 +136,50 @@ impl Keeper {
             }
             Err(error) => {
                 prepared(false);
-                tracing::warn!(%error, "the copy for a new group has ended: it begins again if it is still needed");
-                storage.apply.stop().await;
-                scope.close().await;
-                host.sleep(RETRY_PAUSE).await;
+                self.give_up(scope, storage, &error.to_string()).await;
                 Ok(None)
             }
         }
+    }
+
+    /// Makes the replica of a first voter from that of another node, because group 0 no longer has the rows.
+    async fn fetch<R: AsyncRuntime>(&self, state: &GroupState) -> Result<Option<Opened>, StartError> {
+        let Context { host, groups, config, .. } = &*self.context;
+        let mut is_refused = false;
+        for node in state.members.nodes.iter().filter(|node| **node != config.node) {
+            let Some(sent) = groups.fetch_state(*node, self.group).await else { continue };
+            let Ok(sent) = sent else {
+                is_refused = true;
+                continue;
+            };
+            self.write(ReplicaRecord::Unmade).await?;
+            let (scope, storage) = self.open::<R>().await?;
+            return match fetch::receive(&scope.host, &storage, config.storage.reserve_bytes, sent).await {
+                Ok(last) => {
+                    self.write(ReplicaRecord::Running { votes_from: state.birth }).await?;
+                    tracing::info!(from = node.0, %last, "fetched the state of a group");
+                    Ok(Some(Opened { scope, storage, votes_from: state.birth, is_newborn: false }))
+                }
+                Err(error) => {
+                    self.give_up(scope, storage, &error.to_string()).await;
+                    Ok(None)
+                }
+            };
+        }
+        if is_refused {
+            // Those nodes may lack the disk space for a copy. A leader needs none to send its snapshot.
+            return self.join::<R>(state.birth, None).await.map(Some);
+        }
+        host.sleep(RETRY_PAUSE).await;
+        Ok(None)
+    }
+
+    /// Closes an unfinished copy, and pauses before the next attempt.
+    async fn give_up(&self, scope: Scope, storage: GroupStorage, error: &str) {
+        tracing::warn!(error, "the copy for a new group has ended: it begins again if it is still needed");
+        storage.apply.stop().await;
+        scope.close().await;
+        self.context.host.sleep(RETRY_PAUSE).await;
     }
 
     /// Makes an empty replica, which gets a snapshot from the group's leader.
@@ -175,10 +215,13 @@ impl Keeper {
 
     /// Runs the replica until the group has moved away.
     async fn serve<R: AsyncRuntime>(&self, opened: Opened) -> Result<(), StartError> {
-        let (Context { groups, replicas, .. }, group) = (&*self.context, self.group);
+        let (Context { groups, replicas, config, .. }, group) = (&*self.context, self.group);
         let replica = Arc::new(self.start::<R>(&opened).await?);
         replicas.lock().insert(group, replica.clone());
-        groups.add_replica(&replica.api);
+        groups.add_replica(
+            &replica.api,
+            fetch::sender(&opened.scope.host, &opened.storage, config.storage.reserve_bytes),
+        );
         let Opened { scope, storage: GroupStorage { wal, apply, .. }, votes_from, is_newborn } = opened;
         if wal.synced() >= Some(votes_from) {
             groups.set_readied(group, Readied::Made);

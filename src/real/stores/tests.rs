@@ -62,7 +62,7 @@ async fn commits_wait_for_a_slow_table_and_then_continue() {
     let stores = stores_in(temp.path());
     let store = stores.open("main").await.unwrap();
     let (resume, paused) = std::sync::mpsc::channel::<()>();
-    stores.jobs.submit(move || _ = paused.recv());
+    stores.lane("main").submit(move || _ = paused.recv());
     let (committed, commits) = std::sync::mpsc::channel();
     // Each commit fills a table.
     std::thread::spawn(move || (0..3).try_for_each(|_| committed.send(store.commit(put("k", vec![0; 100_000])))));

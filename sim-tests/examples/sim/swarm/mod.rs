@@ -14,6 +14,7 @@ use progress::{Progress, line, span};
 use seeds::{Plan, first_of, today};
 use serde::Serialize;
 use sim_tests::coverage::sites;
+use sim_tests::schedule::GROUP_SEEDS;
 use sim_tests::schedule::{Schedule, generate};
 use tally::Tally;
 
@@ -50,6 +51,9 @@ pub struct Arguments {
     /// Use seeds that start with the current date (UTC), so that each day has new ones.
     #[arg(long)]
     fresh: bool,
+    /// Use seeds with splits and moves of Raft groups: add 10^15 to each seed
+    #[arg(long)]
+    groups: bool,
     /// Start no more seeds after this time: 90s, 10m, 8h
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     time_budget: Option<Duration>,
@@ -96,6 +100,8 @@ impl Arguments {
         } else {
             self.from
         };
+        let from =
+            if self.groups && !GROUP_SEEDS.contains(&from) { from.saturating_add(GROUP_SEEDS.start) } else { from };
         if let Some(folder) = &self.failures
             && let Err(error) = std::fs::create_dir_all(folder)
         {

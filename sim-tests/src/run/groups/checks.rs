@@ -17,6 +17,7 @@ use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{CAUSES, CHAINS, Cut, KEPT, ONE_GROUP, SETTLES};
 use crate::laws::{restored, served};
 use crate::run::operator::Operator;
+use crate::run::settle::as_the_leader_has_it;
 use crate::run::{Course, Stopped};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::NAMESPACES;
@@ -37,6 +38,11 @@ impl Course {
                 return Err(Stopped::Violation);
             }
             sleep(PAUSE).await;
+            // A removal waits until its node has left all groups, so it can end after the members seemed settled.
+            let now = as_the_leader_has_it(&users.cluster);
+            if now.committed && !now.joint && now.members().is_subset(&users.cluster.members().into_iter().collect()) {
+                users.cluster.set_members(now.members());
+            }
         }
         self.judge_rows(&users.cluster)
     }
