@@ -161,9 +161,9 @@ fn every_endpoint_stays_within_the_grants() {
         POST /api/v1/cluster/leader: 403 403 403 403 200
         GET /api/v1/groups: 200 200 200 200 200
         POST /api/v1/groups: 403 403 403 403 200
-        GET /api/v1/groups/{group}: 400 400 400 400 400
-        DELETE /api/v1/groups/{group}: 403 403 403 403 400
-        POST /api/v1/groups/{group}/move: 403 403 403 403 400
+        GET /api/v1/groups/{group}: 200 200 200 200 200
+        DELETE /api/v1/groups/{group}: 403 403 403 403 409
+        POST /api/v1/groups/{group}/move: 403 403 403 403 409
         GET /metrics: 200 200 200 200 200
         GET /health: 200 200 200 200 200
         GET /health/ready: 200 200 200 200 200
