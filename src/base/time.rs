@@ -17,6 +17,11 @@ impl Monotonic {
         Monotonic(self.0.saturating_add(by))
     }
 
+    /// The first later time that is a multiple of `interval`. Timers that use it share their wake-ups.
+    pub fn next_multiple(self, interval: Duration) -> Monotonic {
+        self.after(interval - Duration::from_nanos((self.0.as_nanos() % interval.as_nanos()) as u64))
+    }
+
     /// The time since `earlier`. Zero if `earlier` is later than this.
     pub fn since(self, earlier: Monotonic) -> Duration {
         self.0.saturating_sub(earlier.0)

@@ -186,7 +186,10 @@ impl Node {
             traces: startup.traces(),
         };
         // They share a task: a cluster of one group runs nothing for the others.
-        host.spawn("key-expiry", join(api.clone().expire_api_keys(), groups::run::<R>(context)).map(drop));
+        host.spawn(
+            "key-expiry",
+            join(api.clone().expire_api_keys(), groups::run::<R>(context, raft.clone())).map(drop),
+        );
         let forming = bootstrap::form_cluster(
             host.clone(),
             (config.node, storage),

@@ -11,13 +11,15 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 use super::members::{ChangeError, ChangeRequest, Changed, MemberChange};
 use super::membership_change::{MembershipChange, Waiter};
+use super::publish::LeaderContact;
 use super::read_index::{ReadIndexError, ReadIndexHandle};
-use super::stamp;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftRole, RaftStatus, Standing};
 use super::types::{Reply, Types};
+use super::{heartbeats, stamp};
 use crate::apply::ApplyHandle;
 use crate::base::{Level, LogId, LogIndex, Monotonic, NodeId};
+use crate::config::RaftConfig;
 use crate::host::Host;
 use crate::log::{Replication, Steps, Wal};
 use crate::model::{Applied, Command, GroupOp, Op, Write};
@@ -71,6 +73,7 @@ pub(super) enum Msg {
     FinishChange,
     TransferLeadership,
     Campaign,
+    ShareHeartbeats,
     Stop {
         stopped: oneshot::Sender<()>,
     },
@@ -169,6 +172,11 @@ impl RaftHandle {
         self.inbox.send(Msg::Campaign).await.ok();
     }
 
+    /// From now on, uses timers that cost less if a node has several groups. To be called once.
+    pub async fn share_heartbeats(&self) {
+        self.inbox.send(Msg::ShareHeartbeats).await.ok();
+    }
+
     /// Ends consensus for this group. When this returns, the node neither votes nor accepts entries in it.
     pub async fn stop(&self) {
         let (stopped, done) = oneshot::channel();
@@ -215,9 +223,10 @@ pub(super) struct Actor<R: AsyncRuntime> {
     pub(super) apply: ApplyHandle,
     pub(super) node: NodeId,
     pub(super) peers: PeerHandle,
-    pub(super) election_timeout_max: Duration,
+    pub(super) config: RaftConfig,
+    pub(super) leader_contact: Arc<LeaderContact>,
     pub(super) change: Option<RunningChange>,
-    /// The removal of the node that the running change waits for.
+    /// Begins when the running change has ended: for example the removal of the node that it waits for.
     pub(super) next_change: Option<(ChangeRequest, Waiter)>,
     pub(super) change_ended: mpsc::Sender<()>,
 }
@@ -260,6 +269,7 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::Message(Msg::TransferLeadership) => self.transfer_leadership().await,
                 Next::Message(Msg::Change { request, waiter }) => self.change_members(request, waiter),
                 Next::Message(Msg::Campaign) => drop(self.raft.trigger().elect(true).await),
+                Next::Message(Msg::ShareHeartbeats) => self.share_heartbeats(),
                 Next::Message(Msg::Stop { stopped }) => {
                     self.raft.shutdown().await.ok();
                     return stopped.send(()).unwrap_or_default();
@@ -277,6 +287,12 @@ impl<R: AsyncRuntime> Actor<R> {
         }
     }
 
+    fn share_heartbeats(&self) {
+        let Actor { host, raft, config, status, leader_contact, .. } = self;
+        let run = heartbeats::run(host.clone(), raft.clone(), config.clone(), status.clone(), leader_contact.clone());
+        host.spawn("raft-heartbeats", run);
+    }
+
     fn change_members(&mut self, request: ChangeRequest, mut waiter: Waiter) {
         let Some(running) = &self.change else { return self.begin_change(request, waiter) };
         // Removing the node that a change waits for cancels that change.
@@ -284,7 +300,9 @@ impl<R: AsyncRuntime> Actor<R> {
             MemberChange::Remove { node } => running.learner == Some(node),
             _ => false,
         };
-        if cancels && self.next_change.is_none() {
+        // A change that has responded may not have reported its end yet.
+        let has_ended = running.cancel.is_closed();
+        if (cancels || has_ended) && self.next_change.is_none() {
             running.cancel.send_replace(true);
             self.next_change = Some((request, waiter));
             return;
@@ -332,7 +350,7 @@ impl<R: AsyncRuntime> Actor<R> {
             peers: self.peers.clone(),
             node: self.node,
             status: self.status.clone(),
-            election_timeout_max: self.election_timeout_max,
+            election_timeout_max: self.config.election_timeout_max,
             cancelled,
         }
     }

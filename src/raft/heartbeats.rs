@@ -1,11 +1,10 @@
-//! The timers of groups other than group 0.
+//! The timers of Raft in a cluster with several groups.
 //!
 //! The tick of openraft wakes each replica five times per heartbeat, at a phase of its own. That would be most of the
 //! cost of an idle group. A tick only sends heartbeats and starts elections. So it runs only while an election may come,
 //! and the leaders on a node send their heartbeats at the same instants, which lets them share writes to the network.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use openraft::AsyncRuntime;
 use tokio::sync::watch;
@@ -13,7 +12,6 @@ use tokio::sync::watch;
 use super::publish::LeaderContact;
 use super::state_machine::StateMachine;
 use super::{RaftRole, RaftStatus, Types};
-use crate::base::Monotonic;
 use crate::config::RaftConfig;
 use crate::host::Host;
 
@@ -33,11 +31,6 @@ pub(super) async fn run<R: AsyncRuntime>(
         if role == RaftRole::Stopped || (role == RaftRole::Leader && raft.trigger().heartbeat().await.is_err()) {
             return;
         }
-        host.clock.sleep_until(next_multiple(host.clock.now(), config.heartbeat)).await;
+        host.clock.sleep_until(host.clock.now().next_multiple(config.heartbeat)).await;
     }
-}
-
-fn next_multiple(now: Monotonic, interval: Duration) -> Monotonic {
-    let passed = Duration::from_nanos((now.0.as_nanos() % interval.as_nanos()) as u64);
-    now.after(interval - passed)
 }

@@ -70,6 +70,8 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             Err(ChangeError::NotLeader) => tracing::info!("membership: {what} is left to the next leader"),
             Err(why) => tracing::warn!("membership: {what} failed: {why}"),
         }
+        // This tells the actor that the change is over, before the requester can ask for the next one.
+        drop(self);
         waiter.respond(outcome);
     }
 

@@ -14,7 +14,7 @@
 //! | `actor` | the Raft actor: checks, stamps and proposes commands, and runs one membership change at a time |
 //! | `start` | starts openraft, the actor and their background tasks |
 //! | `birth` | fills the storage of a new group from group 0 |
-//! | `heartbeats` | the timers of the other groups, which cost little while they are idle |
+//! | `heartbeats` | timers that cost little in idle groups |
 //! | `stamp` | timestamps for proposals |
 //! | `members`, `membership_change` | changes of the membership and of the leader: their types, and their execution |
 //! | `catch_up`, `vacate` | their waits: for a new member's log, and until an old member has left all other groups |

@@ -10,7 +10,7 @@ use super::actor::{Actor, Msg};
 use super::network::Network;
 use super::read_index::{ReadIndexHandle, ReadIndexSettings};
 use super::state_machine::StateMachine;
-use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, Types, heartbeats, log_store, publish, stamp, stuck_disk};
+use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, Types, log_store, publish, stamp, stuck_disk};
 use crate::apply::{ApplyHandle, DiskSpace};
 use crate::base::{GroupId, LogId, NodeId};
 use crate::config::{RaftConfig, StorageConfig};
@@ -110,10 +110,6 @@ pub async fn start<R: AsyncRuntime>(
         publish: publish.clone(),
     };
     host.spawn("raft-status", publisher.run());
-    if settings.group != GroupId::MAIN {
-        let (config, contact) = (settings.raft.clone(), leader_contact.clone());
-        host.spawn("raft-heartbeats", heartbeats::run(host.clone(), raft.clone(), config, status.clone(), contact));
-    }
     host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
 
     let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX);
@@ -127,7 +123,8 @@ pub async fn start<R: AsyncRuntime>(
         apply: storage.apply,
         node: settings.node,
         peers,
-        election_timeout_max: settings.raft.election_timeout_max,
+        config: settings.raft.clone(),
+        leader_contact: leader_contact.clone(),
         change: None,
         next_change: None,
         change_ended,

@@ -57,12 +57,12 @@ fn cluster() -> Cluster {
 fn cluster_in_first_term() -> Option<Cluster> {
     let mut cluster = Cluster::prepare(3, "");
     cluster.prepare_another(NEWCOMER);
-    // These nodes start an election only after seconds without a leader.
-    for id in [2, 3, NEWCOMER] {
+    // The first election waits until the logs are created. The other nodes start one only long after node 1.
+    for (id, min, max) in [(1, 1, 2), (2, 8, 10), (3, 8, 10), (NEWCOMER, 8, 10)] {
         let config = &cluster.node(id).config;
         let text = fs::read_to_string(config).expect("a configuration file");
-        let patient = "\n[raft]\nelectionTimeoutMin = \"8s\"\nelectionTimeoutMax = \"10s\"\n";
-        fs::write(config, text + patient).expect("a configuration file");
+        let patient = format!("\n[raft]\nelectionTimeoutMin = \"{min}s\"\nelectionTimeoutMax = \"{max}s\"\n");
+        fs::write(config, text + &patient).expect("a configuration file");
     }
     for id in [1, 2, 3] {
         cluster.node(id).run();

@@ -79,12 +79,13 @@ impl Replicas {
 }
 
 /// Starts the tasks for each group in the registry. Does nothing before the first split.
-pub(super) async fn run<R: AsyncRuntime>(context: Context) {
+pub(super) async fn run<R: AsyncRuntime>(context: Context, main: RaftHandle) {
     let (context, mut started) = (Arc::new(context), GroupId::MAIN);
     let first_split = context.groups.registry_changed();
     if context.groups.registry().is_unused() {
         first_split.await;
     }
+    main.share_heartbeats().await;
     let span = |group| scope::span(context.config.node, group);
     context.host.spawn("splits", split::run(context.clone()).instrument(span(GroupId::MAIN)));
     loop {
@@ -99,11 +100,11 @@ pub(super) async fn run<R: AsyncRuntime>(context: Context) {
 }
 
 impl Context {
-    /// Completes at the first change of the registry after this call, or after [`CHECK_INTERVAL`].
+    /// Completes at the first change of the registry after this call, or within [`CHECK_INTERVAL`].
     fn next_check(&self) -> impl Future<Output = ()> + Send {
         let changed = self.groups.registry_changed();
         async {
-            self.host.until(self.host.clock.now().after(CHECK_INTERVAL), changed).await;
+            self.host.until(self.host.clock.now().next_multiple(CHECK_INTERVAL), changed).await;
         }
     }
 

@@ -274,6 +274,7 @@ impl Keeper {
         };
         let (raft, server) =
             raft::start::<R>(host, settings, storage.clone(), peers.clone()).await.map_err(StartError::Raft)?;
+        raft.share_heartbeats().await;
         let audit = AuditHandle::start(host, group, storage.apply.views());
         let api = start_api(host, config, &storage, &raft, &audit, peers);
         if let (Some(traces), Some(config)) = (traces, &config.monitoring.traces) {

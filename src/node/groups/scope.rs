@@ -4,13 +4,20 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use futures_util::future::{AbortHandle, Abortable};
 use tokio::sync::{RwLock, oneshot};
 use tracing::Instrument;
 
-use crate::base::{GroupId, NodeId};
-use crate::host::{BoxFuture, File, Files, Host, Lifeline, Spawn, TaskHandle};
+use crate::base::{GroupId, Monotonic, NodeId, WallTime};
+use crate::host::{BoxFuture, Clock, File, Files, Host, Lifeline, Spawn, TaskHandle};
+
+/// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the node
+/// at times of their own.
+const EXACT_SLEEP_MAX: Duration = Duration::from_millis(100);
+/// The default interval of heartbeats.
+const TIMER_STEP: Duration = Duration::from_millis(50);
 
 /// The span for the log lines of a replica.
 pub(super) fn span(node: NodeId, group: GroupId) -> tracing::Span {
@@ -57,7 +64,13 @@ impl Scope {
         let (is_muted, tasks, is_closed) = Default::default();
         let inner = Arc::new(Inner { outer: outer.clone(), span: span(node, group), is_muted, tasks, is_closed });
         Scope {
-            host: Host { spawn: inner.clone(), files: inner.clone(), lifeline: inner.clone(), ..outer.clone() },
+            host: Host {
+                clock: inner.clone(),
+                spawn: inner.clone(),
+                files: inner.clone(),
+                lifeline: inner.clone(),
+                ..outer.clone()
+            },
             inner,
         }
     }
@@ -92,6 +105,22 @@ impl Spawn for Inner {
             task.await.ok();
             drop(registration);
         })
+    }
+}
+
+impl Clock for Inner {
+    fn now(&self) -> Monotonic {
+        self.outer.clock.now()
+    }
+
+    fn wall(&self) -> WallTime {
+        self.outer.clock.wall()
+    }
+
+    fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()> {
+        // A multiple of the step stays as it is.
+        let rounded = Monotonic(at.0.saturating_sub(Duration::from_nanos(1))).next_multiple(TIMER_STEP);
+        self.outer.clock.sleep_until(if at.since(self.now()) > EXACT_SLEEP_MAX { rounded } else { at })
     }
 }
 

@@ -29,14 +29,21 @@
 < GET /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 406 408 409 410 412 413 422 429 431 500 503
 < HEAD /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 406 408 409 410 412 413 422 429 431 500 503
 < DELETE /api/v1/config/{namespace}/{key} (admin): 204 307 400 401 403 404 408 412 422 429 431 500 503 504 507
-< GET /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 429 431 500 503
-< HEAD /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 429 431 500 503
+< GET /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
+< HEAD /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
 < PUT /api/v1/config/{namespace}/{key} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < GET /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < HEAD /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < POST /api/v1/config/{namespace}/{key}/rollback (admin): 200 201 204 307 400 401 403 404 406 408 409 410 412 413 415 422 429 431 500 501 503 504 507
-< GET /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
-< HEAD /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
+< GET /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 422 429 431 500 503
+< HEAD /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 422 429 431 500 503
+< GET /api/v1/groups (reader): 200 400 401 403 406 408 429 431 500 503
+< HEAD /api/v1/groups (reader): 200 400 401 403 406 408 429 431 500 503
+< POST /api/v1/groups (admin): 200 201 202 307 400 401 403 406 408 409 413 415 429 431 500 501 503 504 507
+< DELETE /api/v1/groups/{group} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
+< GET /api/v1/groups/{group} (reader): 200 400 401 403 404 406 408 429 431 500 503
+< HEAD /api/v1/groups/{group} (reader): 200 400 401 403 404 406 408 429 431 500 503
+< POST /api/v1/groups/{group}/move (admin): 200 202 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
 < GET /api/v1/keys (admin): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/keys (admin): 200 307 400 401 403 406 408 409 429 431 500 503
 < POST /api/v1/keys (admin): 201 307 400 401 403 406 408 409 413 415 429 431 500 501 503 504 507
@@ -55,7 +62,7 @@
 < DELETE /api/v1/quotas/{namespace} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
 < GET /api/v1/quotas/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/quotas/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
-< PUT /api/v1/quotas/{namespace} (admin): 200 307 400 401 403 406 408 409 413 415 429 431 500 501 503 504 507
+< PUT /api/v1/quotas/{namespace} (admin): 200 307 400 401 403 406 408 409 413 415 422 429 431 500 501 503 504 507
 < POST /api/v1/txn (admin): 200 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < GET /api/v1/watch (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
 < HEAD /api/v1/watch (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
