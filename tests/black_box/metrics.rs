@@ -95,13 +95,17 @@ fn the_metrics_show_what_happened() {
         assert!(value(text, &sample) > Some(0.0), "{text}");
     }
 
-    printed(&confman(&["group", "split", "other", "--address", cluster.url(leader), "--key", ADMIN]), 0);
+    let run = |words: &[&str]| {
+        let output = confman(&[words, &["--address", cluster.url(leader), "--key", ADMIN]].concat());
+        assert!(output.status.success(), "{output:?}");
+    };
+    run(&["group", "split", "other"]);
     let writes = || -> f64 {
         (1..=3).filter_map(|node| value(&scrape(&cluster, node), "confman_write_duration_seconds_count")).sum()
     };
     // The nodes also write to the registry now and then.
     let before = writes();
-    (0..20).for_each(|_| drop(cluster.set("other", "hidden-key", "hidden-value")));
+    (0..20).for_each(|_| run(&["set", "other", "hidden-key", "hidden-value"]));
     assert!(writes() >= before + 20.0, "the writes of all groups are measured");
     let text = &wait_for("a leader of group 1", || {
         Some(scrape(&cluster, leader)).filter(|text| value(text, "confman_group_has_leader{group=\"1\"}") == Some(1.0))

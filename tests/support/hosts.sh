@@ -45,7 +45,9 @@ start() { # name
     fi
     mkdir -p "$HOST/var/lib/confman"
     # In a process group of its own, and with nothing of ours: neither the pipes nor the variables.
-    env -i PATH="$PATH" setsid sh -c "exec $(command_of "$file" ExecStart)" < /dev/null >> "$HOST/log" 2>&1 &
+    # All hosts share one disk, and share it with other tests. A slow sync must not cause an election.
+    env -i PATH="$PATH" CONFMAN_RAFT_ELECTION_TIMEOUT_MIN=500ms CONFMAN_RAFT_ELECTION_TIMEOUT_MAX=1s \
+        setsid sh -c "exec $(command_of "$file" ExecStart)" < /dev/null >> "$HOST/log" 2>&1 &
     echo $! > "$HOST/$1.pid"
 }
 
