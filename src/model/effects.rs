@@ -18,7 +18,7 @@ pub struct Effects {
     pub events: Vec<AuditEvent>,
     pub log_time: WallTime,
     pub steady_time: SteadyTime,
-    /// The new value of [`View::receipts_from`].
+    /// The new value of [`View::receipts_from`](super::View::receipts_from).
     pub receipts_from: Option<SteadyTime>,
     /// The log entry that determined the outcome: this one, or an earlier one if the request is a repeat.
     pub revision: LogId,

@@ -16,7 +16,7 @@ const SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
 const TIME_STEP: Duration = Duration::from_millis(1);
 
 impl Groups {
-    /// Like [`ApiHandle::write`], in any group. The outcome is never [`Outcome::Moved`].
+    /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never [`Outcome::Moved`].
     pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         let mut request = request.map(Arc::new);
         if self.group_for(&request.operation) == GroupId::MAIN {
