@@ -61,7 +61,9 @@ impl Course {
         }
         self.serves(cluster, &BTreeSet::new(), 2_000).await?;
         self.in_time(SETTLES, "the upgrade", steps::finish_upgrade(&users)).await?;
-        self.in_time(SETTLES, "the operator", operator).await?.map_err(harness)?;
+        // The faults can postpone all steps, and with one entry per append a learner needs long to catch up.
+        let limit = served::WITHIN * plan.steps.len().clamp(2, 8) as u32;
+        self.within(limit, SETTLES, "the operator", operator).await?.map_err(harness)?;
         self.settles(&users).await?;
         users.seen().is_over = true;
         for writer in writers {
@@ -95,7 +97,17 @@ impl Course {
 
     /// Waits for work that must end once the faults have.
     async fn in_time<T>(&self, law: &'static str, what: &str, work: impl Future<Output = T>) -> Result<T, Stopped> {
-        let (mut work, deadline) = (std::pin::pin!(work), elapsed() + served::WITHIN * 2);
+        self.within(served::WITHIN * 2, law, what, work).await
+    }
+
+    async fn within<T>(
+        &self,
+        limit: Duration,
+        law: &'static str,
+        what: &str,
+        work: impl Future<Output = T>,
+    ) -> Result<T, Stopped> {
+        let (mut work, deadline) = (std::pin::pin!(work), elapsed() + limit);
         while elapsed() < deadline {
             self.stop_if_violated()?;
             if let Some(done) = within(Duration::from_millis(200), &mut work).await {
