@@ -73,7 +73,7 @@ fn the_command_can_use_the_terminal() {
     let cluster = Cluster::start(1, "");
     cluster.set("app", "a", "1");
     let run = "$CONFMAN run --namespace app --watch --";
-    let reads = "sh -c 'while read line; do echo \"$A got $line\"; done'";
+    let reads = "sh -c 'echo \"$A reads\"; while read line; do echo \"$A got $line\"; done'";
 
     // Ctrl-Z stops confman and the command, and `fg` continues them. Ctrl-C reaches the command and the waiting shell.
     let mut screen = Screen::start(&cluster, &format!("set -m; {run} {reads}; echo \"now $?\"; fg; echo \"end $?\""));
@@ -86,6 +86,8 @@ fn the_command_can_use_the_terminal() {
     // After a restart, the command can still use the terminal.
     cluster.set("app", "a", "2");
     screen.wait_for("restarting the command");
+    // Until then, the old command may still take a key.
+    screen.wait_for("2 reads");
     screen.press("z\n");
     screen.wait_for("2 got z");
     screen.press("\x03");
