@@ -3,6 +3,9 @@
 //! The tick of openraft wakes each replica five times per heartbeat, at a phase of its own. That would be most of the
 //! cost of an idle group. A tick only sends heartbeats and starts elections. So it runs only while an election may come,
 //! and the leaders on a node send their heartbeats at the same instants, which lets them share writes to the network.
+//!
+//! While its log does not grow, a leader omits every second heartbeat. Both election timeouts are at least twice the
+//! heartbeat, and a follower waits for their sum. So an election still takes two missed heartbeats.
 
 use std::sync::Arc;
 
@@ -23,14 +26,57 @@ pub(super) async fn run<R: AsyncRuntime>(
     status: watch::Receiver<RaftStatus>,
     leader_contact: Arc<LeaderContact>,
 ) {
+    let mut last_log = None;
     loop {
-        let (role, now) = (status.borrow().role, host.clock.now());
+        let (RaftStatus { role, last_log: newest, .. }, now) = (status.borrow().clone(), host.clock.now());
+        let is_idle = std::mem::replace(&mut last_log, newest) == newest;
         // An election also waits for the lease of the leader, which is longer than the pause of this loop.
         let is_led = role == RaftRole::Leader || leader_contact.is_recent(config.election_timeout_min, now);
         raft.runtime_config().tick(!is_led);
         if role == RaftRole::Stopped || (role == RaftRole::Leader && raft.trigger().heartbeat().await.is_err()) {
             return;
         }
-        host.clock.sleep_until(host.clock.now().next_multiple(config.heartbeat)).await;
+        let interval = if is_idle { config.heartbeat * 2 } else { config.heartbeat };
+        host.clock.sleep_until(host.clock.now().next_multiple(interval)).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::{Instant, sleep};
+
+    use super::super::test_cluster::TestCluster;
+    use crate::peer::FrameKind;
+
+    async fn start() -> TestCluster {
+        let cluster = TestCluster::start(3, Duration::from_millis(1)).await;
+        for node in &cluster.nodes {
+            node.raft.share_heartbeats().await;
+        }
+        sleep(Duration::from_secs(1)).await;
+        cluster
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_leader_keeps_its_term_with_half_of_the_heartbeats() {
+        let cluster = start().await;
+        let (term, before) = (cluster.leader().await.raft.status().term, cluster.net.requests(FrameKind::Append));
+        sleep(Duration::from_secs(3)).await;
+        let heartbeats = cluster.net.requests(FrameKind::Append) - before;
+        assert!((58..=62).contains(&heartbeats), "{heartbeats} heartbeats to two followers");
+        assert!(cluster.nodes.iter().all(|node| node.raft.status().term == term));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_leader_is_replaced_within_the_election_timeouts() {
+        let cluster = start().await;
+        let (old, began) = (cluster.leader().await.id, Instant::now());
+        cluster.net.cut_off(old);
+        while cluster.leader().await.id == old {
+            assert!(began.elapsed() < Duration::from_millis(1_300), "no leader after the lease and a timeout");
+            sleep(Duration::from_millis(10)).await;
+        }
     }
 }
