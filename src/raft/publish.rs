@@ -21,6 +21,8 @@ use crate::log::{Snapshots, Wal};
 
 /// The pause between requesting a snapshot and checking the size of the log again.
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(200);
+/// A replica is stranded if it has found no leader within this many times `silence_max` after its start.
+const STRANDED_AFTER: u32 = 5;
 
 /// Converts openraft's metrics to [`RaftStatus`], logs changes of the role, follows log time, requests snapshots, and
 /// stops the node if consensus has stopped.
@@ -47,6 +49,7 @@ impl<R: AsyncRuntime> Publisher<R> {
         let mut members_at = None;
         let mut led_at = None;
         let mut asked_at = None;
+        let mut stranded_at = Some(self.host.clock.now().after(self.silence_max * STRANDED_AFTER));
         // Silence does not change the metrics, so it is also checked at intervals.
         let mut next_check = self.host.sleep(self.silence_max / 2);
         loop {
@@ -66,7 +69,9 @@ impl<R: AsyncRuntime> Publisher<R> {
             );
             stamp::lock(&self.stamper).observe(self.apply.status().log_time, self.host.clock.now(), was_caught_up);
             self.publish_metrics(&seen, caught_up, &mut members_at, &mut led_at);
-            self.ask_for_snapshot(&seen, &mut asked_at).await;
+            stranded_at = stranded_at.filter(|_| led_at.is_none());
+            let is_stranded = stranded_at.is_some_and(|at| at <= self.host.clock.now());
+            self.ask_for_snapshot(&seen, is_stranded, &mut asked_at).await;
             match select(pin!(metrics.changed()), &mut next_check).await {
                 Either::Left((Ok(()), _)) => {}
                 Either::Left((Err(_), _)) => return,
@@ -149,7 +154,12 @@ impl<R: AsyncRuntime> Publisher<R> {
     }
 
     /// Requests a snapshot if one is due.
-    async fn ask_for_snapshot(&self, seen: &RaftMetrics<Types<R>>, asked_at: &mut Option<(Option<LogId>, Monotonic)>) {
+    async fn ask_for_snapshot(
+        &self,
+        seen: &RaftMetrics<Types<R>>,
+        is_stranded: bool,
+        asked_at: &mut Option<(Option<LogId>, Monotonic)>,
+    ) {
         let last = self.snapshots.current();
         let last_id = last.as_ref().map(|file| file.meta().last);
         let Some(applied) = seen.last_applied.as_ref().map(log_id_of) else { return };
@@ -158,7 +168,9 @@ impl<R: AsyncRuntime> Publisher<R> {
         }
         let entries = applied.index.0 - last_id.map_or(0, |id| id.index.0);
         let log = LogSinceSnapshot { entries, bytes: self.wal.bytes_after(last_id.map(|id| id.index)) };
-        if !log.needs_snapshot(self.snapshot_log_bytes, last.map_or(0, |file| file.bytes())) {
+        // If the majority is lost, the operator restores these snapshots. They must all be from after the last split.
+        let is_for_recovery = is_stranded && !self.apply.view().registry().is_unused();
+        if !is_for_recovery && !log.needs_snapshot(self.snapshot_log_bytes, last.map_or(0, |file| file.bytes())) {
             return;
         }
         let now = self.host.clock.now();

@@ -280,6 +280,39 @@ fn exports_and_backups_have_all_groups() {
 }
 
 #[test]
+fn one_data_directory_restores_all_groups() {
+    let (mut cluster, folder) = (Cluster::start(3, ""), tempfile::tempdir().expect("a temporary folder"));
+    put(&cluster, 1, "pay/k", "before the split");
+    run(&cluster, "group split pay");
+    let written = ["shop/k", "pay/k"].map(|name| put(&cluster, 1, name, "last").header("x-confman-version").to_owned());
+    let exported = run(&cluster, "export");
+    for name in ["shop/k", "pay/k"] {
+        get(&cluster, 3, &format!("config/{name}"));
+    }
+    cluster.node(3).stop();
+    [1, 2].into_iter().for_each(|id| cluster.node(id).kill());
+
+    cluster.node(3).run();
+    let snapshots = cluster.node(3).data.join("snapshot");
+    let sections = [0, 1].map(|group| {
+        let index = |name: &str| name.rsplit([':', '-']).next()?.parse::<u64>().ok();
+        let is_new = |name: &str| {
+            name.starts_with(&format!("{group}-"))
+                && name.strip_suffix(".snap").and_then(index) >= index(&written[group])
+        };
+        wait_for("a snapshot with the last write", || {
+            let mut files = std::fs::read_dir(&snapshots).ok()?.flatten();
+            std::fs::read(files.find(|file| is_new(&file.file_name().to_string_lossy()))?.path()).ok()
+        })
+    });
+    let (backup, mut restored) = (folder.path().join("all.backup"), Cluster::prepare(1, CALM));
+    std::fs::write(&backup, sections.concat()).expect("a file");
+    let data = restored.node(1).data.to_str().expect("a plain path").to_owned();
+    printed(&confman(&["restore", backup.to_str().expect("a plain path"), "--data", &data]), 0);
+    assert_eq!(run(&restored.run_all(), "export"), exported);
+}
+
+#[test]
 fn the_released_commands_work_on_a_split_cluster() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let Some(old) = crate::released::released_binary(folder.path()) else { return };
