@@ -1,16 +1,22 @@
-//! A watcher that often continues on another node, from the position that its client reports.
+//! A watcher that often continues on another node, from the position that its client reports. A patient one instead
+//! keeps its requests open, also across splits.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use confman::base::LogId;
 use confman::client::{Consistency, Error};
+use futures_util::future::{Either, select};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::Users;
 use crate::laws::groups::{Followed, SEAM};
-use crate::runtime::{elapsed, sleep, within};
+use crate::runtime::{elapsed, sleep};
 use crate::seed::stream;
+
+/// How long a patient watcher waits for missing writes at the end. Longer than a long poll of the client.
+const LAST_WAIT: Duration = Duration::from_secs(40);
 
 pub struct Follower {
     users: Users,
@@ -32,9 +38,10 @@ impl Follower {
 
     /// Watches until the writers end.
     pub async fn run(mut self) -> Follower {
+        let is_patient = self.rng.random_bool(0.3);
         while !self.users.seen().is_over {
-            let most = self.rng.random_range(1..40);
-            self.listen(most, Duration::from_secs(2)).await;
+            let most = if is_patient { usize::MAX } else { self.rng.random_range(1..40) };
+            self.listen(most, (!is_patient).then_some(Duration::from_secs(2))).await;
             // Sometimes it misses a whole split.
             let pause_ms = if self.rng.random_bool(0.2) { 2_000 } else { 20 };
             sleep(Duration::from_millis(self.rng.random_range(1..pause_ms))).await;
@@ -48,15 +55,34 @@ impl Follower {
         self.earlier.iter().try_for_each(|followed| ledger.check_watch(followed))?;
         let mut checked = ledger.check_watch(&self.current);
         while checked.is_err() && elapsed() < deadline {
-            self.listen(usize::MAX, Duration::from_millis(300)).await;
+            self.listen(usize::MAX, Some(Duration::from_millis(300))).await;
             sleep(Duration::from_millis(1)).await;
             checked = ledger.check_watch(&self.current);
         }
         checked
     }
 
+    /// Ends after `silence_max`. Without that, when the writers have ended and nothing is missing.
+    async fn silence(&self, silence_max: Option<Duration>) {
+        if let Some(silence_max) = silence_max {
+            return sleep(silence_max).await;
+        }
+        let mut waited = Duration::ZERO;
+        loop {
+            let pause = Duration::from_millis(300);
+            sleep(pause).await;
+            let seen = self.users.seen();
+            if seen.is_over {
+                waited += pause;
+                if waited >= LAST_WAIT || seen.ledger.check_watch(&self.current).is_ok() {
+                    return;
+                }
+            }
+        }
+    }
+
     /// Receives messages through one client.
-    async fn listen(&mut self, most: usize, silence_max: Duration) {
+    async fn listen(&mut self, most: usize, silence_max: Option<Duration>) {
         let client = self.users.client(self.number, Consistency::Session, &mut self.rng);
         let listened: Result<(), Error> = async {
             let mut watch = client.watch(self.current.namespace, "", self.position.as_deref()).await?;
@@ -67,7 +93,10 @@ impl Follower {
             }
             self.position = Some(watch.position().to_owned());
             for _ in 0..most {
-                let message = within(silence_max, watch.next()).await.transpose()?;
+                let message = match select(pin!(watch.next()), pin!(self.silence(silence_max))).await {
+                    Either::Left((message, _)) => Some(message?),
+                    Either::Right(_) => None,
+                };
                 self.position = Some(watch.position().to_owned());
                 let Some(message) = message else { break };
                 self.current.messages.push(message);
