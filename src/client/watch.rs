@@ -101,7 +101,8 @@ impl Watch {
         if !wait.is_zero() && next == self.next {
             self.client.prefer_next_node();
         }
-        (self.ready, self.next) = (ready, next);
+        // The positions within the page derive from the one that was sent, which may name more groups.
+        (self.ready, self.position) = (ready, std::mem::replace(&mut self.next, next));
         Ok(())
     }
 }

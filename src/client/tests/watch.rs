@@ -56,6 +56,15 @@ async fn each_revision_is_returned_once_and_the_next_poll_starts_after_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_position_after_a_split_names_the_new_group() {
+    let (client, net, _host) = client(&[""]);
+    let (born, later) = ("5:3,1099511627776:3", "5:6,1099511627782:9");
+    net.state().bodies = [page(&[], born), page(&["5:4 a", "5:6 a"], later)].into();
+    let mut watch = client.watch(None, "", Some("5:1")).await.expect("a watch");
+    assert_eq!(next(&mut watch, 2).await, ["5:4 a @5:4,1099511627776:3", &format!("5:6 a @{later}")]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn without_a_revision_it_starts_now() {
     let (client, net, _host) = client(&[""]);
     net.state().bodies = [page(&["5:2 before"], "5:4"), page(&["5:5 a"], "5:5")].into();
