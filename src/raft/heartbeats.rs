@@ -4,8 +4,7 @@
 //! cost of an idle group. A tick only sends heartbeats and starts elections. So it runs only while an election may come,
 //! and the leaders on a node send their heartbeats at the same instants, which lets them share writes to the network.
 //!
-//! While its log does not grow, a leader omits every second heartbeat. Both election timeouts are at least twice the
-//! heartbeat, and a follower waits for their sum. So an election still takes two missed heartbeats.
+//! While its log does not grow, a leader omits every second heartbeat, if its lease still covers two of the others.
 
 use std::sync::Arc;
 
@@ -26,6 +25,7 @@ pub(super) async fn run<R: AsyncRuntime>(
     status: watch::Receiver<RaftStatus>,
     leader_contact: Arc<LeaderContact>,
 ) {
+    let may_omit = config.heartbeat * 4 <= config.election_timeout_max;
     let mut last_log = None;
     loop {
         let (RaftStatus { role, last_log: newest, .. }, now) = (status.borrow().clone(), host.clock.now());
@@ -36,7 +36,7 @@ pub(super) async fn run<R: AsyncRuntime>(
         if role == RaftRole::Stopped || (role == RaftRole::Leader && raft.trigger().heartbeat().await.is_err()) {
             return;
         }
-        let interval = if is_idle { config.heartbeat * 2 } else { config.heartbeat };
+        let interval = if is_idle && may_omit { config.heartbeat * 2 } else { config.heartbeat };
         host.clock.sleep_until(host.clock.now().next_multiple(interval)).await;
     }
 }
