@@ -381,6 +381,10 @@ impl<R: AsyncRuntime> Actor<R> {
             return None;
         }
         let state = self.apply.view();
+        // A new group gets a copy of the secrets, so a split waits for them too.
+        if matches!(&write.op, Op::Group(op) if matches!(**op, GroupOp::Prepare(_))) && state.cursor_key().is_none() {
+            return Some(ProposeError::NotLeader);
+        }
         if write.level() <= state.level() {
             None
         } else if state.cursor_key().is_none() {
