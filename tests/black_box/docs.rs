@@ -9,13 +9,13 @@ use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
 
 use crate::support::node::signal;
-use crate::support::{binary, free_port, skip, within};
+use crate::support::{binary, skip, within};
 
 /// How long a whole page may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -224,12 +224,14 @@ impl Folder {
 
     /// Runs `confman dev` in the folder, as after `make dev`. Returns the URLs of its nodes.
     fn run_dev(&mut self) -> Vec<String> {
-        let binary = binary();
+        // A cluster takes its ports from a block of 200, and binds them only after it has chosen them.
+        static NEXT_PORT: AtomicU16 = AtomicU16::new(28_000);
+        let (binary, port) = (binary(), NEXT_PORT.fetch_add(200, Ordering::Relaxed));
         let built = self.path().join("repository/target/release");
         fs::create_dir_all(&built).expect("a folder");
         symlink(&binary, built.join("confman")).expect("a link");
         let mut dev = self.command(binary.to_str().expect("a path in UTF-8"));
-        dev.args(["dev", "--json", "--port", &free_port().to_string()]).stdout(Stdio::piped());
+        dev.args(["dev", "--json", "--port", &port.to_string()]).stdout(Stdio::piped());
         let dev = self.dev.insert(dev.spawn().expect("the binary starts"));
         let mut line = String::new();
         BufReader::new(dev.stdout.as_mut().expect("a pipe")).read_line(&mut line).expect("a line");

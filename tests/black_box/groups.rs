@@ -281,13 +281,17 @@ fn exports_and_backups_have_all_groups() {
 
 #[test]
 fn one_data_directory_restores_all_groups() {
-    let (mut cluster, folder) = (Cluster::start(3, ""), tempfile::tempdir().expect("a temporary folder"));
+    let (mut cluster, folder) = (Cluster::start(3, CALM), tempfile::tempdir().expect("a temporary folder"));
     put(&cluster, 1, "pay/k", "before the split");
     run(&cluster, "group split pay");
     let written = ["shop/k", "pay/k"].map(|name| put(&cluster, 1, name, "last").header("x-confman-version").to_owned());
     let exported = run(&cluster, "export");
+    wait_for("node 3 to have group 1", || {
+        let group = get(&cluster, 3, "groups/1").json();
+        (group["leader"].is_number() && group["down"] == json!([])).then_some(())
+    });
     for name in ["shop/k", "pay/k"] {
-        get(&cluster, 3, &format!("config/{name}"));
+        get(&cluster, 3, &format!("config/{name}")).expect(200);
     }
     cluster.node(3).stop();
     [1, 2].into_iter().for_each(|id| cluster.node(id).kill());

@@ -146,9 +146,11 @@ fn with_watch_background_processes_of_a_script_are_stopped() {
     let cluster = Cluster::start(1, "");
     cluster.set("app", "mode", "1");
     // The service takes longer to stop than the script. The second time, the script exits on its own.
-    let service = r#"sh -c 'trap "sleep 0.3; echo bye $MODE; exit" TERM; echo $MODE; while :; do sleep 0.05; done' &"#;
-    let script = format!("{service} [ $MODE = 1 ] && wait; sleep 0.5; exit 5");
+    let service = r#"trap "sleep 0.3; echo bye $MODE; exit" TERM; echo $MODE; : >$MODE; while :; do sleep 0.05; done"#;
+    let script = format!("sh -c '{service}' & [ $MODE = 1 ] && wait; until [ -e 2 ]; do sleep 0.05; done; exit 5");
+    let folder = tempfile::tempdir().expect("a temporary folder");
     let mut command = started(&cluster, &["--watch"], &["sh", "-c", &script]);
+    command.current_dir(&folder);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it runs");
     let mut output = BufReader::new(child.stdout.take().expect("its output")).lines().map(|line| line.expect("a line"));
     assert_eq!(output.next().as_deref(), Some("1"));

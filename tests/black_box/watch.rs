@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use self::stream::{Message, Stream};
+use crate::metrics::{scrape, value};
 use crate::support::raw::Raw;
 use crate::support::{ADMIN, Cluster, PATIENCE, READER, number_of, wait_for, within};
 
@@ -168,8 +169,7 @@ fn a_node_that_ends_does_not_wait_for_its_watchers() {
     let mut poll = Raw::connect(cluster.url(1));
     poll.send(format!("GET /api/v1/watch?wait=5m HTTP/1.1\r\nHost: x\r\nX-API-Key: {READER}\r\n\r\n"))
         .expect("it is taken");
-    // Give the poll time to start waiting.
-    thread::sleep(Duration::from_millis(300));
+    wait_for("the poll to wait", || (value(&scrape(&cluster, 1), "confman_watchers") == Some(21.0)).then_some(()));
     let begun = Instant::now();
     assert!(cluster.node(1).stop().success());
     assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
@@ -181,14 +181,16 @@ fn a_node_that_ends_does_not_wait_for_its_watchers() {
 }
 
 /// The node must close the connections of clients that are gone, long before their watches would end. The test counts
-/// the open files of the node.
+/// the sockets of the node.
 #[test]
 fn who_is_gone_leaves_its_place_at_once() {
     let cluster = Cluster::start(1, "[requests]\nreadTimeout = \"2s\"");
     let wait = "GET /api/v1/watch?wait=5m HTTP/1.1\r\nHost: x\r\nX-API-Key: ";
     let connections = || {
         let pid = cluster.nodes[0].pid();
-        std::fs::read_dir(format!("/proc/{pid}/fd")).map_or(0, Iterator::count)
+        let files = std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
+        let targets = files.filter_map(|file| std::fs::read_link(file.path()).ok());
+        targets.filter(|target| target.to_string_lossy().starts_with("socket:")).count()
     };
     if connections() == 0 {
         return crate::support::skip("places of clients that are gone: this system does not show a process's files");
