@@ -94,6 +94,13 @@ impl Groups {
                 _ => {
                     // A position is more exact than the versions of a session, and needs no quorum.
                     let from = named.or(inherited);
+                    if from.is_none() && filter.namespace.is_some() {
+                        // A position from a history that a restore has ended must not pass for the present.
+                        for version in watch.from.iter() {
+                            let wanted = Wanted { versions: [version].into_iter().collect(), ..wanted.only_timeout() };
+                            self.head(version.group(), &wanted).await?;
+                        }
+                    }
                     let wanted = if from.is_some() && !wanted.linearizable { &wanted.only_timeout() } else { wanted };
                     let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), wanted)).await?;
                     let position = watcher.position();
