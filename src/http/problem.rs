@@ -252,8 +252,8 @@ impl From<ReadError> for Problem {
             ReadError::GroupUnavailable(group) => Problem::new(
                 Slug::NoLeader,
                 format!(
-                    "nothing was read: no node of group {group} responds. Try again after the time in Retry-After. If \
-                     this persists, see GET /api/v1/groups"
+                    "nothing was read: group {group} has no leader, or does not respond. Try again after the time in \
+                     Retry-After. If this persists, see GET /api/v1/groups"
                 ),
             )
             .retry_later(),

@@ -86,6 +86,16 @@ impl Routes {
         below.map(|(_, group)| *group).chain([self.group_of(top)]).collect()
     }
 
+    /// The groups that can have a namespace whose path begins with this text.
+    pub fn groups_with_prefix(&self, text: &str) -> BTreeSet<GroupId> {
+        let longer = self.prefixes.iter().filter(|(prefix, _)| prefix.as_str().starts_with(text));
+        let others = match text.rsplit_once('/').and_then(|(parent, _)| Namespace::parse(parent).ok()) {
+            Some(parent) => vec![self.group_of(&parent)],
+            None => self.slots.values().copied().chain([GroupId::MAIN]).collect(),
+        };
+        longer.map(|(_, group)| *group).chain(others).collect()
+    }
+
     /// The groups whose namespaces an operation reads or changes.
     pub fn groups_of(&self, op: &Op) -> BTreeSet<GroupId> {
         match op {
@@ -149,6 +159,9 @@ mod tests {
             ["abc/x/y", "abc/x/y/z", "abc/x/yz", "abc/x", "abc/xy", "abc", "a"].map(|it| routes.group_of(&name(it)).0);
         assert_eq!(found, [1, 1, 2, 2, 3, 3, 0]);
         assert_eq!(routes.groups_under(&name("abc/x")), [GroupId(1), GroupId(2)].into());
+        let with_prefix = |text| Vec::from_iter(routes.groups_with_prefix(text).into_iter().map(|group| group.0));
+        let found = ["", "ab", "b", "abc/", "abc/z", "abc/x/z", "abc/x/y/"].map(with_prefix);
+        assert_eq!(found, [&[0, 1, 2, 3][..], &[0, 1, 2, 3], &[0, 3], &[1, 2, 3], &[3], &[2], &[1]]);
         assert_eq!(routes.of(GroupId::MAIN).slots.to_string(), "0-185,187-255");
         for taken in [prefix("abc/x/z"), prefix("abc/other"), slots("100-200")] {
             assert!(routes.with(&taken, GroupId(4)).unwrap_err().ends_with("only group 0 can be split"));

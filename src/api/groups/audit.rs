@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use super::lists::fitting;
@@ -126,8 +125,7 @@ impl Groups {
             Question::Audit(AuditQuery { namespace, grants, until, before, limit: page.limit }),
             wanted.only_timeout(),
         );
-        let shares: Vec<AuditShare> =
-            try_join_all(groups.iter().map(|group| self.ask(*group, &any, question.clone()))).await?;
+        let shares: Vec<AuditShare> = self.ask_all(&groups, &any, &question).await?;
         let revisions = VersionVector::from_iter(shares.iter().map(|share| share.revision));
         let end = shares.iter().filter_map(|share| share.end).max();
         let mut records = Vec::from_iter(shares.into_iter().flat_map(|share| share.records));

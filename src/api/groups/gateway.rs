@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::TryStreamExt;
 use futures_util::future::{Either, select, try_join_all};
+use futures_util::{TryFutureExt, TryStreamExt};
 use serde::de::DeserializeOwned;
 
 use super::replica::{GroupRequest, Inquiry, Question, Reply};
@@ -70,6 +70,22 @@ impl Groups {
         question: Question,
     ) -> Result<T, ReadError> {
         self.decode(self.open(group, wanted, question).await?).await.ok_or(ReadError::GroupUnavailable(group))
+    }
+
+    /// Asks several groups about a time that the cluster has chosen. A group reaches that time if it has a leader.
+    pub(super) async fn ask_all<T: DeserializeOwned + Send + 'static>(
+        &self,
+        groups: &[GroupId],
+        wanted: &Wanted,
+        question: &Question,
+    ) -> Result<Vec<T>, ReadError> {
+        let ask = |group| {
+            self.ask(group, wanted, question.clone()).map_err(move |error| match error {
+                ReadError::BehindTime { .. } => ReadError::GroupUnavailable(group),
+                other => other,
+            })
+        };
+        try_join_all(groups.iter().copied().map(ask)).await
     }
 
     async fn open(&self, group: GroupId, wanted: &Wanted, question: Question) -> Result<ByteStream, ReadError> {

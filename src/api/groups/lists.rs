@@ -3,6 +3,7 @@
 //! A list shows each group at the same log time. A change has a later log time than its causes, in whichever group, so
 //! the list never has a change without its causes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
@@ -43,6 +44,17 @@ impl ApiHandle {
 }
 
 impl Groups {
+    /// Group 0, and the groups that can have a readable namespace with this prefix. A list needs no others.
+    fn listed_groups(&self, prefix: &str, grants: &Grants) -> Vec<GroupId> {
+        let registry = self.registry();
+        let matching = registry.routes.groups_with_prefix(prefix);
+        let readable = BTreeSet::from_iter(grants.iter().flat_map(|grant| match &grant.prefix {
+            Some(top) => registry.routes.groups_under(top),
+            None => registry.ids().collect(),
+        }));
+        registry.ids().filter(|it| *it == GroupId::MAIN || (matching.contains(it) && readable.contains(it))).collect()
+    }
+
     /// The log time of the last change in any of these groups.
     pub(super) async fn last_change(&self, groups: &[GroupId], wanted: &Wanted) -> Result<WallTime, ReadError> {
         let times = try_join_all(groups.iter().map(|group| self.ask::<WallTime>(*group, wanted, Question::LastChange)));
@@ -57,11 +69,7 @@ impl Groups {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
-        let (query, registry) = (Query::Namespaces { prefix }.encode(), self.registry());
-        let parent = prefix.rsplit_once('/').and_then(|(parent, _)| Namespace::parse(parent).ok());
-        let under = parent.map(|parent| registry.routes.groups_under(&parent));
-        let may_match = |group: &GroupId| *group == GroupId::MAIN || under.as_ref().is_none_or(|it| it.contains(group));
-        let groups = Vec::from_iter(registry.ids().filter(may_match));
+        let (query, groups) = (Query::Namespaces { prefix }.encode(), self.listed_groups(prefix, &grants));
         let (at, after) = match self.main.open_cursor(page.cursor, &query)? {
             None => (Moment::Time(self.last_change(&groups, wanted).await?), None),
             // From before the first split.
@@ -76,10 +84,8 @@ impl Groups {
         };
         let question =
             Question::Namespaces(NamespaceQuery { prefix: prefix.to_owned(), grants, after, limit: page.limit, at });
-        let any = wanted.only_timeout();
-        let shares =
-            try_join_all(groups.iter().map(|group| self.ask::<(LogId, NamespacePage)>(*group, &any, question.clone())));
-        let shares = shares.await.map_err(|error| match error {
+        let shares = self.ask_all::<(LogId, NamespacePage)>(&groups, &wanted.only_timeout(), &question).await;
+        let shares = shares.map_err(|error| match error {
             ReadError::Compacted { current, .. } if page.cursor.is_some() => ReadError::CursorExpired { current },
             // History was removed during this request.
             ReadError::Compacted { .. } => ReadError::Overloaded,
@@ -101,10 +107,8 @@ impl Groups {
         grants: Arc<Grants>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<QuotaState>), ReadError> {
-        let registry = self.registry();
-        let shares =
-            try_join_all(registry.ids().map(|group| self.ask(group, wanted, Question::Quotas(grants.clone()))));
-        let shares: Vec<(Option<LogId>, Vec<QuotaState>)> = shares.await?;
+        let shares: Vec<(Option<LogId>, Vec<QuotaState>)> =
+            self.ask_all(&self.listed_groups("", &grants), wanted, &Question::Quotas(grants)).await?;
         let revisions = shares.iter().filter_map(|(applied, _)| *applied).collect();
         let mut quotas = Vec::from_iter(shares.into_iter().flat_map(|(_, quotas)| quotas));
         quotas.sort_by(|one, other| one.prefix.cmp(&other.prefix));
