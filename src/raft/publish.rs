@@ -21,7 +21,7 @@ use crate::log::{Snapshots, Wal};
 
 /// The pause between requesting a snapshot and checking the size of the log again.
 const SNAPSHOT_PAUSE: Duration = Duration::from_millis(200);
-/// A replica is stranded if it has found no leader within this many times `silence_max` after its start.
+/// In multiples of `silence_max`. See [`RaftStatus::is_stranded`].
 const STRANDED_AFTER: u32 = 5;
 
 /// Converts openraft's metrics to [`RaftStatus`], logs changes of the role, follows log time, requests snapshots, and
@@ -70,7 +70,9 @@ impl<R: AsyncRuntime> Publisher<R> {
             stamp::lock(&self.stamper).observe(self.apply.status().log_time, self.host.clock.now(), was_caught_up);
             self.publish_metrics(&seen, caught_up, &mut members_at, &mut led_at);
             stranded_at = stranded_at.filter(|_| led_at.is_none());
-            let is_stranded = stranded_at.is_some_and(|at| at <= self.host.clock.now());
+            let is_stranded =
+                stranded_at.is_some_and(|at| at <= self.host.clock.now()) && !self.apply.view().registry().is_unused();
+            self.publish.send_if_modified(|it| std::mem::replace(&mut it.is_stranded, is_stranded) != is_stranded);
             self.ask_for_snapshot(&seen, is_stranded, &mut asked_at).await;
             match select(pin!(metrics.changed()), &mut next_check).await {
                 Either::Left((Ok(()), _)) => {}
@@ -169,8 +171,7 @@ impl<R: AsyncRuntime> Publisher<R> {
         let entries = applied.index.0 - last_id.map_or(0, |id| id.index.0);
         let log = LogSinceSnapshot { entries, bytes: self.wal.bytes_after(last_id.map(|id| id.index)) };
         // If the majority is lost, the operator restores these snapshots. They must all be from after the last split.
-        let is_for_recovery = is_stranded && !self.apply.view().registry().is_unused();
-        if !is_for_recovery && !log.needs_snapshot(self.snapshot_log_bytes, last.map_or(0, |file| file.bytes())) {
+        if !is_stranded && !log.needs_snapshot(self.snapshot_log_bytes, last.map_or(0, |file| file.bytes())) {
             return;
         }
         let now = self.host.clock.now();

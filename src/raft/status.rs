@@ -71,6 +71,9 @@ pub struct RaftStatus {
     pub standing: Standing,
     /// Whether this node has applied, since it was started, everything that a leader had committed.
     pub caught_up: bool,
+    /// Whether this replica has found no leader since its start, for the time of several elections. Always false in a
+    /// cluster with one group.
+    pub is_stranded: bool,
     /// Free bytes on the disk of the data directory, and whether that is too little to accept writes.
     pub disk_free: u64,
     pub storage_full: bool,

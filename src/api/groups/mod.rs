@@ -268,11 +268,16 @@ impl Groups {
     }
 
     /// Like [`ApiHandle::ready`]. After its start, a node must also have caught up in each group in which it votes:
-    /// otherwise a rolling restart could stop a second voter too early.
+    /// otherwise a rolling restart could stop a second voter too early. A group without a majority does not count.
     pub fn ready(&self) -> Readiness {
         let (readiness, has_caught_up) = (self.main.ready(), &self.table().has_caught_up);
         if matches!(readiness, Readiness::Ready { .. }) && !has_caught_up.load(Ordering::Relaxed) {
-            if self.registry().ids().any(|group| self.is_staying_voter(group) && self.readable(group).is_none()) {
+            let is_stranded = |group| {
+                let replica = self.rows().get(&group).and_then(|row| row.replica.clone());
+                replica.is_some_and(|replica| replica.shared.backend.status.borrow().is_stranded)
+            };
+            let lags = |group| self.is_staying_voter(group) && self.readable(group).is_none() && !is_stranded(group);
+            if self.registry().ids().any(lags) {
                 return Readiness::NotCaughtUp;
             }
             has_caught_up.store(true, Ordering::Relaxed);
