@@ -14,6 +14,8 @@ use crate::wire::{AddMemberRequest, MemberChanged, ReplaceMemberRequest};
 
 /// A change may have to wait for a node to catch up. Nodes respond within 20 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// For the look at the groups after a removal. The removed node may be the only one that the client knows.
+const GROUPS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often the state of a node that is catching up is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -147,6 +149,10 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
                 removal.confirm("remove", yes)?;
                 client.remove_member(node, force).await?;
                 removal.note();
+                // The node is removed, even if this request fails.
+                if let Ok(Ok(groups)) = tokio::time::timeout(GROUPS_TIMEOUT, client.groups()).await {
+                    super::group::too_small(&groups).for_each(|warning| eprintln!("{warning}"));
+                }
                 Ok(())
             })?;
             let text = format!("removed node {node}. It can be stopped\n");

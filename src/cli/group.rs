@@ -14,6 +14,8 @@ use crate::wire::{Group, Slug, SplitPreview};
 /// A dry run reads all changes in the history.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// More than an election takes.
+const LEADERLESS_POLLS: u32 = 4;
 const HEADING: &[&str] = &["GROUP", "STATE", "LEADER", "VOTERS", "DOWN", "ROUTES"];
 
 #[derive(clap::Args)]
@@ -149,13 +151,17 @@ fn failure(group: u32, error: Error) -> Failure {
 
 /// Waits until a change that has begun is done, and prints each new state.
 async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> bool) -> Result<Group, Failure> {
-    let mut told = String::new();
+    let (mut told, mut leaderless_polls) = (String::new(), 0);
     while !is_done(&group) {
         if told != group.state {
             let hint =
                 if told.is_empty() { ". You can stop this command: the cluster completes the change" } else { "" };
             eprintln!("group {} is {}{hint}", group.group, group.state);
             told.clone_from(&group.state);
+        }
+        leaderless_polls = if group.leader.is_none() && group.state != "preparing" { leaderless_polls + 1 } else { 0 };
+        if leaderless_polls == LEADERLESS_POLLS {
+            eprintln!("{}. The change waits for a majority. If that is lost, restore a backup", failures(&group));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         match client.group(group.group).await {
@@ -173,17 +179,24 @@ async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> boo
 /// A warning for each group that lacks its leader or a voter.
 pub(super) fn warnings(groups: &[Group]) -> impl Iterator<Item = String> {
     let running = groups.iter().filter(|group| group.state != "preparing");
-    running.filter(|group| group.leader.is_none() || !group.down.is_empty()).map(
-        |Group { group, leader, voters, down, .. }| {
-            let leader = if leader.is_none() { "no leader, and " } else { "" };
-            format!(
-                "warning: group {group} has {leader}{} of {} voters down: {}",
-                down.len(),
-                voters.len(),
-                nodes(down)
-            )
-        },
-    )
+    let failing = running.filter(|group| group.leader.is_none() || !group.down.is_empty());
+    failing.map(|group| format!("warning: {}", failures(group))).chain(too_small(groups))
+}
+
+fn failures(Group { group, leader, voters, down, .. }: &Group) -> String {
+    let leader = if leader.is_none() { "no leader, and " } else { "" };
+    format!("group {group} has {leader}{} of {} voters down: {}", down.len(), voters.len(), nodes(down))
+}
+
+/// A warning for each group that survives no failure, and will keep fewer voters than group 0.
+pub(super) fn too_small(groups: &[Group]) -> impl Iterator<Item = String> {
+    let enough = groups.first().map_or(0, |main| main.voters.len().min(3));
+    groups.iter().filter_map(move |Group { group, voters, target, .. }| {
+        let count = target.as_ref().unwrap_or(voters).len();
+        let voters = output::count(count, "voter", "voters");
+        (count < enough)
+            .then(|| format!("warning: group {group} has only {voters}: add some with `confman group move`"))
+    })
 }
 
 fn row(group: Group) -> Vec<Cell> {

@@ -1,6 +1,7 @@
 //! A node leaves all other groups before it leaves group 0. Afterwards no node accepts its calls, so a group that still
 //! counted on it could lose its quorum.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +36,33 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         }))
     }
 
+    /// Refuses to vacate a node if one of its groups has no quorum. That group would lose the node much later, after the
+    /// request has failed. Of the nodes in `asked`, those in `responding` have just responded.
+    async fn check_groups(
+        &self,
+        node: NodeId,
+        asked: &BTreeSet<NodeId>,
+        responding: &BTreeSet<NodeId>,
+    ) -> Result<(), ChangeError> {
+        let registry = self.apply.view().registry().clone();
+        let mut responding = responding.clone();
+        for (group, state) in registry.groups.iter().filter(|(_, state)| state.involves(node)) {
+            let voters = &state.members.voters;
+            let has_quorum = |responding: &BTreeSet<NodeId>| (voters & responding).len() > voters.len() / 2;
+            if !has_quorum(&responding) {
+                responding.extend(self.responding(&(voters - asked)).await?);
+            }
+            if !has_quorum(&responding) {
+                let down = Vec::from_iter(voters.difference(&responding).map(NodeId::to_string)).join(", ");
+                return conflict(format!(
+                    "node {node} cannot leave group {group}, which has no quorum. These voters do not respond: {down}. \
+                     Start them and try again, or restore a backup if they are lost"
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Has the leaders of the other groups remove or replace a node, and waits for them. A forced change waits briefly,
     /// unless a group needs the node.
     pub(super) async fn vacate(
@@ -59,6 +87,9 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             return Ok(());
         }
         let responding = self.check_quorum(&base, &target, force).await?;
+        if !force {
+            self.check_groups(node, &(&base.target_voters(None, None) | &target), &responding).await?;
+        }
         if node == self.node {
             return self.delegate_to_one_of(&remaining & &responding).await.map(drop);
         }
