@@ -154,6 +154,9 @@ fn what_was_valid_before_a_split_stays_valid_also_on_a_gateway() {
     let after = stream(&cluster, 4, page.header("x-confman-version"), 2);
     assert_eq!(stream(&cluster, 2, &after[0].0, 1)[0].1, after[1].1, "a stream resumes at any id");
 
+    let from_elsewhere = get(&cluster, 2, "watch?namespace=pay&wait=0s&from=1:99999");
+    assert_eq!(from_elsewhere.slug(), "version-unknown");
+
     let future = format!("{new}@99999999999999");
     let refused =
         ask(&cluster, 4, "PUT config/pay/url", &[("X-Confman-Session", &future)], Some(json!({ "value": "" })));
@@ -231,6 +234,38 @@ fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
     run(&cluster, "cluster remove 4");
     wait_voters(&cluster, 2, json!([[1, 2, 5], [1, 2, 5], [1, 5]]));
     assert_eq!(get(&cluster, 1, "config/shop/url").value().as_deref(), Some("kept"));
+    assert!(run(&cluster, "status").contains("warning: group 2 has only 2 voters"));
+}
+
+#[test]
+fn a_group_without_a_majority_fails_only_what_needs_it() {
+    let mut cluster = Cluster::start(1, &format!("{CALM}[requests]\nreadTimeout = \"2s\"\n"));
+    put(&cluster, 1, "shop/url", "up");
+    run(&cluster, "group split pay");
+    [2, 3].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
+    run(&cluster, "group move 1 1 2 3");
+    let key = json!({ "name": "app", "grants": [{ "role": "reader", "prefix": "shop" }] });
+    let key = ask(&cluster, 1, "POST keys", &[], Some(key)).expect(201).json()["secret"].clone();
+    let read = |cluster: &Cluster, path: &str, key: &str| {
+        cluster.http.get(&format!("{}/api/v1/{path}", cluster.url(1)), Some(key)).expect("an answer")
+    };
+    [2, 3].into_iter().for_each(|id| cluster.node(id).kill());
+    put(&cluster, 1, "shop/url", "still up");
+
+    let refused = read(&cluster, "namespaces", ADMIN).expect(503);
+    assert!(refused.slug() == "no-leader" && refused.body.contains("group 1 has no leader"), "{}", refused.body);
+    let refused = run_with(&binary(), &cluster, "cluster remove 2");
+    assert_eq!(refused.status.code(), Some(3));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("node 2 cannot leave group 1, which has no quorum"));
+    assert_eq!(get(&cluster, 1, "groups/1").json()["state"], "active");
+
+    cluster.node(1).kill();
+    cluster.node(1).run();
+    cluster.wait_ready();
+    let key = key.as_str().expect("a secret");
+    for (path, key) in [("namespaces?prefix=sh", ADMIN), ("namespaces", key), ("quotas", key)] {
+        read(&cluster, path, key).expect(200);
+    }
 }
 
 #[test]
