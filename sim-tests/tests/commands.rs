@@ -1,19 +1,14 @@
 //! Runs the commands of `sim`, and checks their exit codes, output and files.
 #![cfg(madsim)]
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+mod program;
 
+use std::path::{Path, PathBuf};
+
+use program::{sim, text};
 use serde_json::Value;
 use sim_tests::schedule::{Expect, Fault, Schedule, What, When, Who, generate};
 use tempfile::TempDir;
-
-fn sim(arguments: &[&str]) -> Output {
-    // Cargo builds examples with the tests, and puts them into a folder next to that of the tests.
-    let test = std::env::current_exe().expect("a test is a program");
-    let program = test.parent().and_then(Path::parent).expect("it is in target/.../deps").join("examples/sim");
-    Command::new(program).args(arguments).output().expect("the program was built with this test")
-}
 
 /// Runs the command. Its output must contain these texts.
 #[track_caller]
@@ -44,10 +39,6 @@ fn file(folder: &TempDir, name: &str, schedule: &Schedule) -> String {
     let path = folder.path().join(name);
     std::fs::write(&path, schedule.print()).unwrap();
     text(&path)
-}
-
-fn text(path: &Path) -> String {
-    path.to_str().expect("temporary folders have plain names").to_owned()
 }
 
 /// The schedule in a file, with the commit of `short()`. The file must contain a commit.

@@ -2,19 +2,17 @@
 //! not depend on the others.
 #![cfg(madsim)]
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+mod program;
 
+use std::collections::BTreeMap;
+
+use program::{sim, text};
 use serde_json::Value;
-use sim_tests::laws::AfterViolation;
-use sim_tests::nodes::RealNodes;
-use sim_tests::run::{Report, Verdict, run};
 use sim_tests::schedule::{
     At, Damaged, Drawn, Expect, Fault, Knobs, Mix, Operation, Point, Schedule, StoreLoss, What, When, Where, Who,
-    Whose, Work, Workload, atlas, generate,
+    Whose, Work, Workload, generate,
 };
-use sim_tests::trace::Trace;
+use tempfile::TempDir;
 
 /// The recorded events of a run.
 struct Events(Vec<Value>);
@@ -45,11 +43,11 @@ impl Events {
         took.fold(0.0, f64::max)
     }
 
-    /// The time from the end of a node's process to its next start, in seconds.
-    fn downtime(&self, node: u64) -> f64 {
-        let stop = self.of_node(node, "stop").first().map_or(f64::MAX, |event| seconds(event));
-        let boots = self.of_node(node, "boot");
-        boots.iter().map(|event| seconds(event)).find(|at| *at > stop).map_or(0.0, |at| at - stop)
+    /// When a node's first process ended and when its next one started, in seconds.
+    fn outage(&self, node: u64) -> (f64, f64) {
+        let down = seconds(self.of_node(node, "stop").first().expect("the node stops"));
+        let up = self.of_node(node, "boot").into_iter().map(seconds).find(|at| *at > down);
+        (down, up.expect("the node starts again"))
     }
 
     /// How often a node started until the end of the faults. The later checks restart nodes too.
@@ -71,23 +69,22 @@ fn seconds(event: &Value) -> f64 {
     event["t"].as_f64().unwrap_or(0.0)
 }
 
-/// Runs a schedule on its own thread, because a run leaves state in its thread.
-fn run_it(schedule: Schedule) -> (Report, Events) {
-    static COUNT: AtomicU64 = AtomicU64::new(0);
-    atlas::check(&schedule).unwrap();
-    let name = format!("confman-faults-{}-{}.tmp", std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-    let path = std::env::temp_dir().join(name);
-    let to = path.clone();
-    let running = std::thread::spawn(move || {
-        let trace = Trace::to_file(&to, 0..u64::MAX).unwrap();
-        let report = run(schedule, Arc::new(RealNodes), trace.clone(), AfterViolation::Stop, true);
-        trace.finish().unwrap();
-        report
-    });
-    let report = running.join().expect("a run reports, it does not panic");
-    let text = std::fs::read_to_string(&path).unwrap();
-    std::fs::remove_file(&path).unwrap();
-    (report, Events(text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()))
+/// Runs a schedule, in which all laws must hold. Returns the operations of the clients, and the events.
+///
+/// Each run has its own process: limits and some libraries have state per process, so runs would change each other.
+#[track_caller]
+fn holds(schedule: &Schedule) -> (Vec<Operation>, Events) {
+    let folder = TempDir::new().unwrap();
+    let [given, listed, trace] = ["given", "listed", "trace"].map(|name| text(&folder.path().join(name)));
+    std::fs::write(&given, schedule.print()).unwrap();
+    let ran = sim(&["run", "--schedule", &given, "--trace", &trace, "--save-schedule", &listed, "--listed"]);
+    let printed = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
+    assert!(ran.status.success(), "{:?}: {printed}", schedule.faults);
+    let Work::Operations(operations) = Schedule::read(listed.as_ref()).unwrap().workload.work else {
+        panic!("--listed saves the operations");
+    };
+    let trace = std::fs::read_to_string(&trace).unwrap();
+    (operations, Events(trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()))
 }
 
 /// Three nodes, three busy clients, small logs and snapshots.
@@ -138,8 +135,7 @@ fn does(faults: Vec<Fault>, shows: impl FnOnce(&Events) -> bool) {
     // Without tenants, because their writes would cause more snapshots and syncs.
     let mut schedule = calm(faults.clone());
     schedule.workload.watchers = 0;
-    let (report, events) = run_it(schedule);
-    assert_eq!(report.verdict, Verdict::Holds, "{faults:?}");
+    let (_, events) = holds(&schedule);
     assert_eq!(events.of("fault").count(), faults.len(), "{faults:?}");
     assert!(shows(&events), "{faults:?} did not show");
 }
@@ -198,7 +194,10 @@ fn messages_are_lost_late_doubled_and_out_of_order() {
 
 #[test]
 fn processes_end_stand_still_and_come_back() {
-    does(vec![fault(one(), 2_000, What::Crash)], |events| (1.9..2.5).contains(&events.downtime(1)));
+    does(vec![fault(one(), 2_000, What::Crash)], |events| {
+        let (down, up) = events.outage(1);
+        (1.9..2.5).contains(&(up - down))
+    });
     does(vec![fault(one(), 2_000, What::PowerLoss)], |events| {
         events.of("power-loss").next().is_some_and(|event| event["nodes"][0] == "n1")
     });
@@ -227,13 +226,12 @@ fn processes_end_stand_still_and_come_back() {
 #[test]
 fn an_outage_lasts_until_the_others_have_made_snapshots() {
     does(vec![fault(one(), 10, What::Outage { snapshots: 2 })], |events| {
-        let down = events.of_node(1, "stop").first().map_or(0.0, |event| seconds(event));
-        let up = down + events.downtime(1);
+        let (down, up) = events.outage(1);
         let made = events.of("rename").filter(|event| {
             let published = event["detail"].as_str().is_some_and(|detail| detail.ends_with(".snap"));
             published && event["node"] != 1 && (down..up).contains(&seconds(event))
         });
-        events.downtime(1) > 0.05 && made.count() >= 2
+        up - down > 0.05 && made.count() >= 2
     });
 }
 
@@ -264,8 +262,7 @@ fn damage_is_found_by_the_next_start_and_the_others_serve() {
         // If the log were purged immediately, the damage would disappear with it.
         let knobs = Knobs { log_entries_kept: 10_000, snapshot_log_bytes: 4 << 20, ..calm.knobs.clone() };
         let schedule = Schedule { expect: Expect::DetectAndStop { node: 1 }, knobs, ..calm };
-        let (report, events) = run_it(schedule);
-        assert_eq!(report.verdict, Verdict::Holds);
+        let (_, events) = holds(&schedule);
         assert_eq!(events.of("damage").count(), 1);
         assert!(events.says("fatal", "is damaged at offset"));
     }
@@ -274,11 +271,10 @@ fn damage_is_found_by_the_next_start_and_the_others_serve() {
 #[test]
 fn what_goes_on_for_good_goes_on_until_the_others_have_served_without() {
     let dead = Fault { for_ms: None, ..fault(one(), 0, What::Crash) };
-    let (report, events) = run_it(calm(vec![dead]));
-    assert_eq!(report.verdict, Verdict::Holds);
+    let (_, events) = holds(&calm(vec![dead]));
     let heal_all = events.of("phase").find(|phase| phase["detail"] == "heal all").map_or(0.0, seconds);
-    let down = events.of_node(1, "stop").first().map_or(0.0, |event| seconds(event));
-    assert!(down + events.downtime(1) >= heal_all, "it is not started before");
+    let (down, up) = events.outage(1);
+    assert!(up >= heal_all, "node 1 started at {up}, before {heal_all}");
     let served = events.of("told").filter(|told| {
         let probe = told["op"].as_str().is_some_and(|op| op.starts_with('p'));
         probe && told["outcome"] == "set" && seconds(told) > down && seconds(told) <= heal_all
@@ -308,7 +304,7 @@ fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
     let whole = Schedule { disturbed_ms: 6_000, ..generate(seed.expect("many seeds have so many faults")) };
     let mut less = whole.clone();
     less.faults.retain(|fault| fault.id % 2 == 0);
-    let (whole, less) = (by_id(&run_it(whole).0.operations), by_id(&run_it(less).0.operations));
+    let (whole, less) = (by_id(&holds(&whole).0), by_id(&holds(&less).0));
     let mut common = 0;
     for (id, operation) in &whole {
         if let Some(same) = less.get(id) {
@@ -322,13 +318,11 @@ fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
 #[test]
 fn a_drawn_run_repeats_as_a_list_and_goes_on_without_some_of_it() {
     let drawn = calm(vec![fault(Who::Leader, 500, What::Crash)]);
-    let (report, _) = run_it(drawn.clone());
-    assert!(report.operations.len() > 50);
-    let listed = Schedule::parse(&drawn.listed(report.operations.clone()).print()).unwrap();
-    let (again, _) = run_it(listed.clone());
-    assert_eq!(again.verdict, Verdict::Holds);
-    assert_eq!(by_id(&again.operations), by_id(&report.operations));
-    let few: Vec<Operation> = report.operations.into_iter().filter(|operation| operation.client == 2).take(9).collect();
-    let (fewer, _) = run_it(drawn.listed(few.clone()));
-    assert_eq!(by_id(&fewer.operations), by_id(&few));
+    let (operations, _) = holds(&drawn);
+    assert!(operations.len() > 50);
+    let (again, _) = holds(&drawn.listed(operations.clone()));
+    assert_eq!(by_id(&again), by_id(&operations));
+    let few: Vec<Operation> = operations.into_iter().filter(|operation| operation.client == 2).take(9).collect();
+    let (fewer, _) = holds(&drawn.listed(few.clone()));
+    assert_eq!(by_id(&fewer), by_id(&few));
 }

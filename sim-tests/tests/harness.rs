@@ -16,6 +16,8 @@ use sim_tests::trace::Trace;
 /// the features that a fake node does not have.
 fn alone(seed: u64) -> Schedule {
     let mut schedule = Schedule { nodes: 1, spares: 0, expect: Expect::Holds, ..generate(seed) };
+    // Limits apply to the whole process, so they would change the runs of other tests.
+    schedule.knobs.limits.clear();
     // Fake nodes have only one version, so remove the upgrades.
     schedule.knobs.upgrade_after_ms = None;
     schedule.faults.retain(|fault| !matches!(fault.what, What::Upgrade | What::PutBack));
