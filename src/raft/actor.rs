@@ -456,3 +456,19 @@ async fn initialize<R: AsyncRuntime>(
         Err(e) => Err(e.to_string()),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::test_cluster::TestCluster;
+    use super::*;
+    use crate::model::{Slots, Take};
+
+    #[tokio::test(start_paused = true)]
+    async fn a_split_is_retried_until_a_new_cluster_has_its_secrets() {
+        let cluster = TestCluster::start(1, Duration::from_millis(1)).await;
+        let leader = cluster.leader().await;
+        leader.propose(Op::RaiseLevel { level: Level::NEWEST, by: "0.2.0".to_owned() }).await.unwrap();
+        let split = GroupOp::Prepare(Take { prefixes: [].into(), slots: Slots::parse("7").unwrap() });
+        assert_eq!(leader.propose(Op::Group(split.into())).await.unwrap_err(), ProposeError::NotLeader);
+    }
+}

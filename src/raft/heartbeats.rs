@@ -47,11 +47,15 @@ mod tests {
 
     use tokio::time::{Instant, sleep};
 
-    use super::super::test_cluster::TestCluster;
+    use super::super::test_cluster::{TestCluster, raft_settings};
+    use crate::base::NodeId;
+    use crate::config::RaftConfig;
     use crate::peer::FrameKind;
 
-    async fn start() -> TestCluster {
-        let cluster = TestCluster::start(3, Duration::from_millis(1)).await;
+    /// The election timeouts are 300 to 600 ms.
+    async fn start(heartbeat_ms: u64) -> TestCluster {
+        let config = RaftConfig { heartbeat: Duration::from_millis(heartbeat_ms), ..raft_settings(NodeId(1)).raft };
+        let cluster = TestCluster::start_with(3, Duration::from_millis(1), config).await;
         for node in &cluster.nodes {
             node.raft.share_heartbeats().await;
         }
@@ -60,18 +64,20 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_idle_leader_keeps_its_term_with_half_of_the_heartbeats() {
-        let cluster = start().await;
-        let (term, before) = (cluster.leader().await.raft.status().term, cluster.net.requests(FrameKind::Append));
-        sleep(Duration::from_secs(3)).await;
-        let heartbeats = cluster.net.requests(FrameKind::Append) - before;
-        assert!((58..=62).contains(&heartbeats), "{heartbeats} heartbeats to two followers");
-        assert!(cluster.nodes.iter().all(|node| node.raft.status().term == term));
+    async fn an_idle_leader_omits_half_of_the_heartbeats_if_its_lease_covers_four() {
+        for (heartbeat_ms, expected) in [(50, 60), (150, 20), (200, 30)] {
+            let cluster = start(heartbeat_ms).await;
+            let (term, before) = (cluster.leader().await.raft.status().term, cluster.net.requests(FrameKind::Append));
+            sleep(Duration::from_secs(3)).await;
+            let heartbeats = cluster.net.requests(FrameKind::Append) - before;
+            assert!(heartbeats.abs_diff(expected) <= 2, "{heartbeats} heartbeats to two followers, not {expected}");
+            assert!(cluster.nodes.iter().all(|node| node.raft.status().term == term));
+        }
     }
 
     #[tokio::test(start_paused = true)]
     async fn an_idle_leader_is_replaced_within_the_election_timeouts() {
-        let cluster = start().await;
+        let cluster = start(50).await;
         let (old, began) = (cluster.leader().await.id, Instant::now());
         cluster.net.cut_off(old);
         while cluster.leader().await.id == old {

@@ -11,14 +11,14 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::GroupStorage;
-use super::{Member, RaftHandle, RaftServer, RaftSettings, answer_probe};
+use super::{Member, ProposeError, RaftHandle, RaftServer, RaftSettings, answer_probe};
 use crate::apply::{ApplyHandle, ApplySettings};
 use crate::base::{GroupId, Level, LogId, Monotonic, NodeId, RequestId, StorageId, WallTime};
 use crate::config::{RaftConfig, Secret, StorageConfig};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{BoxFuture, Host, Link, LinkReceiver, LinkSender, PeerNet};
 use crate::log::{Snapshots, Wal, WalSettings};
-use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
+use crate::model::{Applied, Command, Content, Key, Namespace, Op, ValueType};
 use crate::peer::{Frame, FrameKind, FrameRole, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal};
 
 const GROUP: GroupId = GroupId::MAIN;
@@ -37,19 +37,25 @@ pub struct TestNode {
 pub struct TestCluster {
     pub nodes: Vec<TestNode>,
     pub net: Net,
+    config: RaftConfig,
 }
 
 impl TestCluster {
     /// Starts nodes that have formed a cluster and elected a leader. Every frame takes `delay`.
     pub async fn start(size: u64, delay: Duration) -> TestCluster {
+        TestCluster::start_with(size, delay, raft_settings(NodeId(1)).raft).await
+    }
+
+    /// Like [`TestCluster::start`], with other settings of Raft.
+    pub async fn start_with(size: u64, delay: Duration, config: RaftConfig) -> TestCluster {
         let net = Net::new(delay);
         let mut nodes = Vec::new();
         for id in 1..=size {
-            nodes.push(start_node(NodeId(id), &net).await);
+            nodes.push(start_node(NodeId(id), &net, &config).await);
         }
         let members = (1..=size).map(|id| (NodeId(id), member(NodeId(id)))).collect();
         nodes[0].raft.initialize(members).await.unwrap();
-        let cluster = TestCluster { nodes, net };
+        let cluster = TestCluster { nodes, net, config };
         cluster.leader().await;
         for node in &cluster.nodes {
             let mut status = node.raft.subscribe();
@@ -60,7 +66,7 @@ impl TestCluster {
 
     /// Starts another node, which is not a member.
     pub async fn start_spare(&mut self, id: u64) {
-        let node = start_node(NodeId(id), &self.net).await;
+        let node = start_node(NodeId(id), &self.net, &self.config).await;
         self.nodes.push(node);
     }
 
@@ -97,9 +103,14 @@ impl TestNode {
             key: Key::parse("k").unwrap(),
             content: Content::new(value, ValueType::String),
         };
+        self.propose(op).await.unwrap().revision
+    }
+
+    /// Proposes an operation, with this node as the leader.
+    pub async fn propose(&self, op: Op) -> Result<Applied, ProposeError> {
         let request_id = RequestId::parse("r").unwrap();
         let command = Command { stamp: WallTime(0), actor: "ann".into(), request_id, write: op.into() };
-        self.raft.propose(command, self.deadline(5_000)).await.unwrap().revision
+        self.raft.propose(command, self.deadline(5_000)).await
     }
 }
 
@@ -140,7 +151,7 @@ pub(super) fn raft_settings(node: NodeId) -> RaftSettings {
     }
 }
 
-async fn start_node(id: NodeId, net: &Net) -> TestNode {
+async fn start_node(id: NodeId, net: &Net, config: &RaftConfig) -> TestNode {
     let mut fake = fake::host().seeded(id.0);
     fake.host = Host { peers: Arc::new(net.join(id)), ..fake.host };
     let host = &fake.host;
@@ -153,7 +164,8 @@ async fn start_node(id: NodeId, net: &Net) -> TestNode {
     let secret = Some(Secret("a secret of tests".into()));
     let peers = PeerHandle::start(host, identity, secret, Arc::new(Everyone), service.clone());
     let storage = GroupStorage { wal, apply: apply.clone(), snapshots };
-    let (raft, server) = super::start::<TokioRuntime>(host, raft_settings(id), storage, peers).await.unwrap();
+    let settings = RaftSettings { raft: config.clone(), ..raft_settings(id) };
+    let (raft, server) = super::start::<TokioRuntime>(host, settings, storage, peers).await.unwrap();
     assert!(service.server.set(server.clone()).is_ok());
     TestNode { id, fake, raft, apply, server }
 }
