@@ -203,6 +203,11 @@ impl SnapshotRows {
             if next.group > self.group {
                 return Ok(Some((meta, next)));
             }
+            return Err(self.damaged(format!(
+                "a snapshot of group {} follows one of group {}: a backup has one of each group, in the order of their \
+                 numbers",
+                next.group, self.group
+            )));
         }
         Err(self.damaged("there are bytes after the trailer"))
     }
