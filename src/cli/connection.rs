@@ -59,7 +59,8 @@ pub(super) struct ConnectionOptions {
     /// Use a profile of `confman login` [env: CONFMAN_PROFILE].
     #[arg(long, value_name = "NAME", conflicts_with_all = ["address", "dev"])]
     profile: Option<String>,
-    /// Timeout, like 500ms or 1m [env: CONFMAN_TIMEOUT] [default: 10s; 30s for backups and cluster changes].
+    /// Timeout, like 500ms or 1m [env: CONFMAN_TIMEOUT] [default: 10s; 30s for backups and cluster changes; 60s to begin
+    /// a split or a move].
     #[arg(long, value_name = "DURATION")]
     timeout: Option<String>,
     /// Output format [env: CONFMAN_OUTPUT] [default: text].
