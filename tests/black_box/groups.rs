@@ -5,20 +5,23 @@ mod load;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::members::CALM;
 use crate::support::http::Answer;
-use crate::support::{ADMIN, Cluster, PATIENCE, binary, confman, printed, wait_for};
+use crate::support::{ADMIN, CALM, Cluster, PATIENCE, binary, confman, printed, wait_for, within};
 
-/// Runs a command of a program against all running nodes. Its words are separated by spaces.
-fn run_with(program: &Path, cluster: &Cluster, words: &str) -> Output {
+/// A command of a program against all running nodes. Its words are separated by spaces.
+fn command(program: &Path, cluster: &Cluster, words: &str) -> Command {
     let urls = Vec::from_iter(cluster.running().into_iter().map(|id| cluster.url(id))).join(",");
     let mut command = Command::new(program);
     command.args(words.split(' ')).args(["--address", &urls, "--timeout", "60s"]).env("CONFMAN_KEY", ADMIN);
-    command.output().expect("the program starts")
+    command
+}
+
+fn run_with(program: &Path, cluster: &Cluster, words: &str) -> Output {
+    command(program, cluster, words).output().expect("the program starts")
 }
 
 fn run(cluster: &Cluster, words: &str) -> String {
@@ -231,7 +234,8 @@ fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
     join(&mut cluster, 5, "replace 3");
     wait_voters(&cluster, 2, json!([[1, 2, 4, 5], [1, 2, 4, 5], [2, 4, 5]]));
     run(&cluster, "group move 2 1 4 5");
-    run(&cluster, "cluster remove 4");
+    let removed = printed(&run_with(&binary(), &cluster, "cluster remove 4"), 0);
+    assert!(removed.contains("warning: group 2 has only 2 voters"), "{removed}");
     wait_voters(&cluster, 2, json!([[1, 2, 5], [1, 2, 5], [1, 5]]));
     assert_eq!(get(&cluster, 1, "config/shop/url").value().as_deref(), Some("kept"));
     assert!(run(&cluster, "status").contains("warning: group 2 has only 2 voters"));
@@ -266,6 +270,19 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
     for (path, key) in [("namespaces?prefix=sh", ADMIN), ("namespaces", key), ("quotas", key)] {
         read(&cluster, path, key).expect(200);
     }
+
+    [4, 5].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
+    let mut moving =
+        command(&binary(), &cluster, "group move 1 1 4 5").stderr(Stdio::piped()).spawn().expect("it starts");
+    let mut notes = BufReader::new(moving.stderr.take().expect("a pipe")).lines().map_while(Result::ok);
+    // Reads in a thread, because the command prints nothing more while it waits.
+    let noted = std::thread::spawn(move || notes.find(|note| note.contains("waits for a majority")));
+    within(PATIENCE, || noted.is_finished().then_some(()));
+    moving.kill().and_then(|()| moving.wait()).expect("it ends");
+    let note = noted.join().expect("no panic").expect("a note about the majority");
+    assert!(note.starts_with("group 1 has no leader, and 2 of 3 voters down: 2,3"), "{note}");
+    cluster.node(2).run();
+    wait_voters(&cluster, 1, json!([[1], [1, 4, 5]]));
 }
 
 #[test]
@@ -308,6 +325,15 @@ fn exports_and_backups_have_all_groups() {
     std::fs::write(path("mixed"), [&early, &bytes[second..]].concat()).expect("a file");
     let refused = confman(&["restore", &path("mixed"), "--data", &path("unused")]);
     assert!(String::from_utf8_lossy(&refused.stderr).contains("groups 0 and 1 in the file do not belong together"));
+    let (main, other) = bytes.split_at(second);
+    for (sections, expected) in [
+        ([other, main].concat(), "group 0 follows one of group 1"),
+        ([main, other, other].concat(), "group 1 follows one of group 1"),
+    ] {
+        std::fs::write(path("unordered"), sections).expect("a file");
+        let refused = printed(&confman(&["restore", &path("unordered"), "--data", &path("unused")]), 1);
+        assert!(refused.contains(expected) && refused.contains("in the order of their numbers"), "{refused}");
+    }
     printed(&confman(&["restore", &path("all"), "--data", &data]), 0);
     let restored = restored.run_all();
     assert_eq!(run(&restored, "export"), lines);
@@ -378,7 +404,7 @@ fn the_released_commands_work_on_a_split_cluster() {
     assert_eq!(old_run("export"), run(&cluster, "export"));
     let mut watch = Command::new(&old);
     watch.args(["watch", "pay", "--from", &first, "--address", cluster.url(1)]).env("CONFMAN_KEY", ADMIN);
-    let mut watch = watch.stdout(std::process::Stdio::piped()).spawn().expect("it starts");
+    let mut watch = watch.stdout(Stdio::piped()).spawn().expect("it starts");
     let lines =
         Vec::from_iter(BufReader::new(watch.stdout.take().expect("a pipe")).lines().map_while(Result::ok).take(2));
     watch.kill().and_then(|()| watch.wait()).expect("it ends");

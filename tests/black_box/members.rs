@@ -6,10 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, Cluster, READER, wait_for, within};
-
-/// Settings for a busy machine. Leaders change only when a test requests it, and not because a process had to wait.
-pub const CALM: &str = "[raft]\nheartbeat = \"100ms\"\nelectionTimeoutMin = \"500ms\"\nelectionTimeoutMax = \"1s\"\n";
+use crate::support::{ADMIN, CALM, Cluster, READER, wait_for, within};
 
 /// Sends a request to one node, which forwards it to the leader.
 pub fn ask(cluster: &Cluster, by: u64, method: &str, path: &str, body: Option<&Value>) -> Answer {

@@ -12,10 +12,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::members::{CALM, ask};
+use super::members::ask;
 use crate::support::http::{Answer, Http};
 use crate::support::node::Node;
-use crate::support::{ADMIN, Cluster, READER, binary, confman, printed, skip, wait_for};
+use crate::support::{ADMIN, CALM, Cluster, READER, binary, confman, printed, skip, wait_for};
 
 /// The folder of the release. `None` if it is missing.
 fn release() -> Option<PathBuf> {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use super::members::{CALM, ask, newcomer, wait_voters};
+use super::members::{ask, newcomer, wait_voters};
 use crate::support::http::{Failed, Http};
-use crate::support::{ADMIN, Cluster, entry_url, wait_for};
+use crate::support::{ADMIN, CALM, Cluster, entry_url, wait_for};
 
 const WRITERS: usize = 4;
 /// How long a client retries one write before the write counts as failed.

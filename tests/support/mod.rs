@@ -28,6 +28,9 @@ pub use self::skip::skip;
 /// How long a healthy cluster may take to become ready on a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
+/// Settings for a busy machine. Leaders change only when a test requests it, and not because a process had to wait.
+pub const CALM: &str = "[raft]\nheartbeat = \"100ms\"\nelectionTimeoutMin = \"500ms\"\nelectionTimeoutMax = \"1s\"\n";
+
 /// A cluster of `confman serve` processes.
 pub struct Cluster {
     pub nodes: Vec<Node>,

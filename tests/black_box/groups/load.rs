@@ -12,8 +12,7 @@ use confman::wire::ValueType;
 use serde_json::json;
 
 use super::{ask, get, join, run};
-use crate::members::CALM;
-use crate::support::{ADMIN, Cluster, number_of, wait_for, within};
+use crate::support::{ADMIN, CALM, Cluster, number_of, wait_for, within};
 
 /// One is taken by prefix, one by its slot (202), and one stays (62).
 const NAMESPACES: [&str; 3] = ["teams/payments", "a", "b"];
