@@ -7,11 +7,20 @@ use super::OpenError;
 /// The lock file. The process that holds its lock owns the directory. No other part of the node may use this file.
 pub(super) const LOCK_FILE: &str = "LOCK";
 
+/// A locked file. The operating system also releases the lock after a crash.
+pub(super) struct Locked(pub File);
+
+impl Drop for Locked {
+    fn drop(&mut self) {
+        // Closing is not enough: a child process has a copy of the descriptor until it executes its program.
+        drop(self.0.unlock());
+    }
+}
+
 /// The data directory of a node. It is locked against other processes while this exists.
 pub(super) struct DataDir {
     path: PathBuf,
-    /// The operating system releases the lock when the file is closed, also after a crash.
-    _lock: File,
+    _lock: Locked,
 }
 
 impl DataDir {
@@ -32,7 +41,7 @@ impl DataDir {
         }
         // The PID is for error messages. Writing it also proves that the directory is writable.
         lock.set_len(0).and_then(|()| writeln!(lock, "{}", std::process::id())).map_err(failed)?;
-        Ok(DataDir { path, _lock: lock })
+        Ok(DataDir { path, _lock: Locked(lock) })
     }
 
     pub fn path(&self) -> &Path {
@@ -110,6 +119,7 @@ mod tests {
         assert!(text.contains(&first.path().display().to_string()), "{text}");
         let owner = format!("another confman process (PID {})", std::process::id());
         assert!(text.contains(&owner), "{text}");
+        let _copy_in_a_child = first._lock.0.try_clone().unwrap();
         drop(first);
         DataDir::open(&path).unwrap();
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::OpenError;
-use super::data_dir::{LOCK_FILE, owner, plain_path};
+use super::data_dir::{LOCK_FILE, Locked, owner, plain_path};
 use super::files::{free_bytes, list_files, read_exactly};
 use crate::host::{self, BoxFuture, Files};
 
@@ -28,7 +28,7 @@ pub fn read_only_data_dir(dir: &Path) -> Result<Arc<dyn Files>, OpenError> {
         Err(error) => return Err(not_usable(error)),
     };
     match lock.as_ref().map(File::try_lock) {
-        None | Some(Ok(())) => Ok(Arc::new(ReadOnlyFiles { folder: dir.to_owned(), _lock: lock })),
+        None | Some(Ok(())) => Ok(Arc::new(ReadOnlyFiles { folder: dir.to_owned(), _lock: lock.map(Locked) })),
         Some(Err(TryLockError::WouldBlock)) => Err(OpenError::DataDirLocked { dir: dir.to_owned(), owner: owner(dir) }),
         Some(Err(TryLockError::Error(error))) => Err(not_usable(error)),
     }
@@ -36,7 +36,7 @@ pub fn read_only_data_dir(dir: &Path) -> Result<Arc<dyn Files>, OpenError> {
 
 struct ReadOnlyFiles {
     folder: PathBuf,
-    _lock: Option<File>,
+    _lock: Option<Locked>,
 }
 
 impl ReadOnlyFiles {
