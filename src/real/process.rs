@@ -71,7 +71,8 @@ mod tests {
             "{usage:?}"
         );
         let began = std::time::Instant::now();
-        while began.elapsed() < Duration::from_millis(50) {}
-        assert!(read().expect("as before").cpu_s > usage.cpu_s, "{usage:?}");
+        while read().expect("as before").cpu_s <= usage.cpu_s {
+            assert!(began.elapsed() < Duration::from_secs(30), "the processor time does not grow: {usage:?}");
+        }
     }
 }
