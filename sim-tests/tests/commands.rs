@@ -144,7 +144,7 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     };
     let from = Schedule { faults: (1..=3).map(cut).collect(), ..without_leader() };
     let (schedule, out) = (file(&folder, "mute.json", &from), text(&folder.path().join("small.json")));
-    let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "10m", "--schedulers", "0"];
+    let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "30s", "--schedulers", "0"];
     expect(&run, 0, &["VIOLATED: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
     let small = kept(Path::new(&out));
     assert!(small.faults.is_empty() && small.nodes == 2, "{small:?}");

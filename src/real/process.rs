@@ -71,8 +71,7 @@ mod tests {
             "{usage:?}"
         );
         let began = std::time::Instant::now();
-        while read().expect("as before").cpu_s <= usage.cpu_s {
-            assert!(began.elapsed() < Duration::from_secs(30), "the processor time does not grow: {usage:?}");
-        }
+        while began.elapsed() < Duration::from_millis(50) {}
+        assert!(read().expect("as before").cpu_s > usage.cpu_s, "{usage:?}");
     }
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::node::{pause, signal};
 use crate::support::raw::Raw;
-use crate::support::{ADMIN, CALM, Cluster, READER, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, READER, entry_url, wait_for};
 
 /// The leader is paused for longer than all timeouts, while requests wait in its sockets. It continues after another
 /// leader was elected.
@@ -88,7 +88,7 @@ fn without_a_quorum_a_linearizable_read_is_refused_in_time() {
 /// A thousand readers wait on a follower for one version, without polling.
 #[test]
 fn a_thousand_readers_wait_for_one_version() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let version = cluster.set("app", "key", "first").header("x-confman-version").to_owned();
     let (term, index) = version.split_once(':').expect("two numbers");
     let follower = cluster.follower();

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::support::{ADMIN, CALM, Cluster, READER, confman, entry_url, printed, skip, wait_for};
+use crate::support::{ADMIN, Cluster, READER, confman, entry_url, printed, skip, wait_for};
 
 /// The Accept header of Prometheus 2.42.
 const ACCEPT: (&str, &str) = (
@@ -57,7 +57,7 @@ fn promtool(arguments: &[&str], input: &str) -> bool {
 
 #[test]
 fn the_metrics_show_what_happened() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let leader = cluster.wait_ready();
     cluster.set("hidden-namespace", "hidden-key", "hidden-value");
     let url = entry_url(cluster.url(leader), "hidden-namespace", "hidden-key");

@@ -2,13 +2,13 @@
 
 use serde_json::Value;
 
-use crate::support::{ADMIN, CALM, Cluster, READER, entry_url};
+use crate::support::{ADMIN, Cluster, READER, entry_url};
 
 const BODY: &str = r#"{"description":"money","owner":"pay@example.org"}"#;
 
 #[test]
 fn namespaces_are_the_same_on_all_nodes_and_the_chain_is_whole() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let (leader, follower) = (cluster.wait_ready(), cluster.follower());
     let at = |id: u64, path: &str| format!("{}/api/v1{path}", cluster.url(id));
 

@@ -11,7 +11,7 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 
 use crate::support::browser::read_request;
-use crate::support::{CALM, Cluster, confman, entry_url, printed, wait_for};
+use crate::support::{Cluster, confman, entry_url, printed, wait_for};
 
 struct Provider {
     issuer: String,
@@ -63,7 +63,7 @@ followerWrites = "forward"
 fn a_token_works_on_all_nodes() {
     let provider = Provider::start();
     let settings = format!("[auth.oidc]\nissuer = {:?}\naudience = \"confman\"\n\n{SETTINGS}", provider.issuer);
-    let cluster = Cluster::start(3, &format!("{CALM}{settings}"));
+    let cluster = Cluster::start(3, &settings);
     let leader = cluster.wait_ready();
     let token = provider.token("payments", 600);
     let put = |node: u64, namespace: &str| {

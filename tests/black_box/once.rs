@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, CALM, Cluster, wait_for};
+use crate::support::{ADMIN, Cluster, wait_for};
 
 /// Sends a write to one node after the other, until one returns the outcome.
 fn until_told(
@@ -76,7 +76,7 @@ fn what_came_of_a_request_is_told_again_after_a_failover_and_by_nodes_that_start
 
 #[test]
 fn a_transaction_as_large_as_a_body_may_be_goes_through_a_follower() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let value = "x".repeat(1 << 20);
     let ops: Vec<_> =
         (0..7).map(|n| json!({ "set": { "namespace": "large", "key": format!("k{n}"), "value": value } })).collect();

@@ -1,11 +1,11 @@
 //! Reads and writes in a healthy cluster.
 
 use crate::support::http::Answer;
-use crate::support::{ADMIN, CALM, Cluster, READER, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, READER, entry_url, wait_for};
 
 #[test]
 fn a_write_to_the_leader_is_read_from_each_node() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let leader = cluster.wait_ready();
     let url = entry_url(cluster.url(leader), "payments", "db/url");
     let made = cluster.http.put(&url, Some(ADMIN), r#"{"value":"postgres://a"}"#).expect("an answer").expect(201);
@@ -34,7 +34,7 @@ fn a_write_to_the_leader_is_read_from_each_node() {
 
 #[test]
 fn a_follower_redirects_what_can_follow_and_forwards_what_cannot() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     let (leader, follower) = (cluster.wait_ready(), cluster.follower());
     let url = entry_url(cluster.url(follower), "app", "colour");
 
@@ -58,7 +58,7 @@ fn a_follower_redirects_what_can_follow_and_forwards_what_cannot() {
 #[test]
 fn by_setting_a_follower_forwards_or_redirects_everything() {
     for (setting, status) in [("forward", 201), ("redirect", 307)] {
-        let cluster = Cluster::start(3, &format!("{CALM}[requests]\nfollowerWrites = \"{setting}\"\n"));
+        let cluster = Cluster::start(3, &format!("[requests]\nfollowerWrites = \"{setting}\"\n"));
         let url = entry_url(cluster.url(cluster.follower()), "app", "colour");
         cluster.http.put(&url, Some(ADMIN), r#"{"value":"red"}"#).expect("an answer").expect(status);
         let bearer = format!("Bearer {ADMIN}");

@@ -10,7 +10,7 @@ use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message;
 
-use crate::support::{ADMIN, CALM, Cluster, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, entry_url, wait_for};
 
 /// A collector: accepts OTLP over HTTP, and keeps all spans with the node that sent them.
 #[derive(Clone, Default)]
@@ -71,7 +71,7 @@ impl Collector {
 #[test]
 fn the_trace_of_a_forwarded_write_shows_each_step() {
     let collector = Collector::default();
-    let cluster = Cluster::start(3, &format!("{CALM}[tracing]\nendpoint = \"{}\"\n", collector.start()));
+    let cluster = Cluster::start(3, &format!("[tracing]\nendpoint = \"{}\"\n", collector.start()));
     cluster.set("hidden-namespace", "hidden-key", "hidden-value");
     let follower = cluster.follower();
     let leader = cluster.wait_ready();
