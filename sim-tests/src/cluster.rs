@@ -101,6 +101,9 @@ pub struct Observation {
     /// The format level that the cluster uses, and the newest one that the version of the node reads.
     pub level: Level,
     pub reads: Level,
+    /// Whether the node reports that it is ready, and whether it has the secrets of the cluster.
+    pub ready: bool,
+    pub has_secrets: bool,
 }
 
 /// The members of the cluster, as a node knows them.

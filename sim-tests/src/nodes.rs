@@ -84,6 +84,8 @@ impl SimNode for RealNode {
             outside: raft.standing != Standing::Member,
             level: self.node.apply.view().level(),
             reads: self.reads,
+            ready: matches!(self.node.api.ready(), confman::api::Readiness::Ready { .. }),
+            has_secrets: self.node.apply.view().cursor_key().is_some(),
         }
     }
 

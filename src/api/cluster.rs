@@ -175,7 +175,7 @@ pub enum Readiness {
     Ready {
         leader_url: String,
     },
-    /// The node has not caught up since it started.
+    /// The node has not caught up since it started, or its cluster is new and not initialized yet.
     NotCaughtUp,
     /// The node's state is damaged.
     Damaged,
@@ -214,9 +214,15 @@ impl ApiHandle {
         match status.leader_member() {
             _ if self.shared.backend.state.status().alarm.is_some() => Readiness::Damaged,
             _ if !status.caught_up => Readiness::NotCaughtUp,
+            Some(_) if !self.is_initialized() => Readiness::NotCaughtUp,
             Some((_, member)) => Readiness::Ready { leader_url: member.url.clone() },
             None => Readiness::NoLeader,
         }
+    }
+
+    /// Whether this node has the secrets of the cluster. A new cluster creates them once its format level is settled.
+    pub fn is_initialized(&self) -> bool {
+        self.shared.backend.state.view().cursor_key().is_some()
     }
 
     /// Sets the digest of all API keys that this node knows. Members with different digests raise an alarm.

@@ -25,7 +25,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getReady",
         summary: "Check whether this node can be sent requests",
-        description: "It can once it has caught up after its start, and knows a leader.",
+        description: "It can once it has caught up after its start, and knows a leader. A new cluster first settles its \
+                      format level and creates its secrets.",
         answers: &[answer(200, "It can.", &[json::<Ready>()])],
         problems: &[Slug::NoLeader, Slug::VersionNotReached, Slug::NotAMember],
         ..local("GET", READY, Access::Open, |s, c| Box::pin(ready(s, c)))
@@ -45,7 +46,11 @@ pub(super) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem
         }
         Readiness::Damaged => Err(ReadError::Damaged("the state is damaged".to_owned()).into()),
         Readiness::NotCaughtUp => {
-            let detail = "this node has just started and is still catching up: use another node";
+            let detail = if state.api().is_initialized() {
+                "this node has just started and is still catching up: use another node"
+            } else {
+                "this node is still catching up, or the cluster is new and needs a response from each member: try again"
+            };
             Err(Problem::new(Slug::VersionNotReached, detail).retry_later())
         }
         Readiness::NotAMember { detail } => Err(Problem::new(Slug::NotAMember, detail).retry_later()),

@@ -3,9 +3,9 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::api::{ApiHandle, Waits};
+use crate::api::{ApiHandle, Upgrade, Waits};
 use crate::apply::ApplyHandle;
-use crate::base::{NodeId, RequestId, StorageId, WallTime};
+use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};
 use crate::config::MemberConfig;
 use crate::host::Host;
 use crate::log::Wal;
@@ -22,8 +22,8 @@ const SECRETS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// After this many rounds without a response from every node, the log names the missing ones.
 const ROUNDS_PER_WARNING: u32 = 50;
-/// How long the first leader waits for all members to report which formats they can read.
-const LEVEL_WAIT_MAX: Duration = Duration::from_secs(3);
+/// How often the log names the members whose format level the first leader does not know.
+const LEVEL_WARNING_INTERVAL: Duration = Duration::from_secs(5);
 const SECRETS_DEADLINE: Duration = Duration::from_secs(5);
 /// The pause after a refused proposal.
 const SECRETS_PAUSE: Duration = Duration::from_millis(20);
@@ -88,26 +88,32 @@ pub(super) async fn form_cluster(
 }
 
 /// Gives a new cluster the newest formats that all members can read, and then its secrets. The first leader that finds
-/// no secrets does this. Only the first command of each kind has an effect, so two leaders can both try.
-pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle, api: ApiHandle) {
+/// no secrets does this. Only the first command of each kind has an effect, so two leaders can both try. Nodes are
+/// ready once they have the secrets.
+pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle, api: ApiHandle, peers: PeerHandle) {
     let mut rng = host.entropy.fork("cursor-key");
     let mut status = raft.subscribe();
-    let mut give_up = None;
+    let mut next_warning = None;
     loop {
         if apply.view().cursor_key().is_some() {
             return;
         }
         if status.borrow_and_update().role == RaftRole::Leader {
-            let give_up = *give_up.get_or_insert(host.clock.now().after(LEVEL_WAIT_MAX));
             let upgrade = api.upgrade().await;
-            let write = match upgrade.waits {
-                Some(Waits::Still(_)) => upgrade.finish().into(),
-                // All members were reachable a moment ago.
-                Some(Waits::For(_)) if host.clock.now() < give_up => {
+            let write = match next_step(&upgrade, |node| peers.common_level(node)) {
+                Step::RaiseLevel => upgrade.finish().into(),
+                Step::CreateSecrets => Op::Bootstrap { cursor_key: CursorKey(rng.random()) }.into(),
+                Step::WaitFor(nodes) => {
+                    let now = host.clock.now();
+                    let due = next_warning.get_or_insert(now.after(LEVEL_WARNING_INTERVAL));
+                    if now >= *due {
+                        *due = now.after(LEVEL_WARNING_INTERVAL);
+                        let waiting_for = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
+                        tracing::warn!(waiting_for, "the new cluster is not ready until these members respond once");
+                    }
                     host.sleep(SECRETS_PAUSE).await;
                     continue;
                 }
-                Some(Waits::For(_)) | None => Op::Bootstrap { cursor_key: CursorKey(rng.random()) }.into(),
             };
             let command = Command {
                 stamp: WallTime(0),
@@ -130,6 +136,33 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
             return;
         }
     }
+}
+
+/// What the leader of a cluster without secrets does next.
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    RaiseLevel,
+    /// The level is settled.
+    CreateSecrets,
+    /// The formats that these members read are unknown. A guess would either lock them out, or leave the cluster at the
+    /// first level for `upgrade.finishAfter`.
+    WaitFor(Vec<NodeId>),
+}
+
+/// A member that does not respond counts with the level of its last handshake, `last_seen`. The node that has formed
+/// the cluster had a handshake with each member, so as a leader it never waits.
+fn next_step(upgrade: &Upgrade, last_seen: impl Fn(NodeId) -> Option<Level>) -> Step {
+    let missing = match &upgrade.waits {
+        None => return Step::CreateSecrets,
+        Some(Waits::Still(_)) => return Step::RaiseLevel,
+        Some(Waits::For(missing)) => missing.iter().map(|(node, _)| *node),
+    };
+    if missing.clone().filter_map(&last_seen).any(|level| level < upgrade.newest) {
+        return Step::CreateSecrets;
+    }
+    let unknown = Vec::from_iter(missing.clone().filter(|node| last_seen(*node).is_none()));
+    // The list is empty while the membership is unknown.
+    if unknown.is_empty() && missing.len() > 0 { Step::RaiseLevel } else { Step::WaitFor(unknown) }
 }
 
 /// The storage id of an empty member, or `None` if the member has data.
@@ -167,5 +200,25 @@ pub(super) async fn check_membership(
                 tracing::debug!(peer = node.0, %why, "cannot ask another node about the membership");
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_silent_member_counts_with_the_level_of_its_last_handshake() {
+        // Node 1 runs this version, node 2 the first one, and node 3 has never connected.
+        let last_seen = |node: NodeId| [Some(Level::NEWEST), Some(Level::FIRST), None][node.0 as usize - 1];
+        let step = |waits| next_step(&Upgrade { level: Level::FIRST, newest: Level::NEWEST, waits }, last_seen);
+        let silent = |nodes: &[u64]| Some(Waits::For(nodes.iter().map(|id| (NodeId(*id), String::new())).collect()));
+        assert_eq!(step(None), Step::CreateSecrets);
+        assert_eq!(step(Some(Waits::Still(Duration::from_secs(86_400)))), Step::RaiseLevel);
+        assert_eq!(step(silent(&[1])), Step::RaiseLevel);
+        assert_eq!(step(silent(&[1, 2])), Step::CreateSecrets);
+        assert_eq!(step(silent(&[2, 3])), Step::CreateSecrets);
+        assert_eq!(step(silent(&[1, 3])), Step::WaitFor(vec![NodeId(3)]));
+        assert_eq!(step(silent(&[])), Step::WaitFor(Vec::new()));
     }
 }

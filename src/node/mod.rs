@@ -216,7 +216,8 @@ impl Node {
         host.spawn("addresses", updater.run());
         let formats = api::Formats { newest: config.storage.newest, finish_after: config.upgrade.finish_after };
         api.publish_formats(formats);
-        let initializing = bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone());
+        let initializing =
+            bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
         host.spawn("initialization", initializing);
         let upgrades = upgrade::finish(host.clone(), api.clone(), raft.clone(), formats.finish_after);
         host.spawn("upgrades", upgrades);

@@ -5,14 +5,14 @@ use bytes::Bytes;
 use rand::Rng as _;
 
 use super::frame::{BODY_BYTES_MAX, FrameKind};
-use super::handshake::{Credentials, Nonce};
+use super::handshake::{Credentials, Nonce, Remote};
 use super::incoming::{self, Sessions};
 use super::outgoing::Outgoing;
 use super::refusals::LastRefusals;
 use super::{
     Frame, FrameError, Identity, Lane, PeerError, PeerGuard, PeerRefusal, PeerService, PeerTarget, Refusal, RefusalCode,
 };
-use crate::base::{GroupId, HeardTime, Monotonic, NodeId};
+use crate::base::{GroupId, HeardTime, Level, Monotonic, NodeId};
 use crate::config::Secret;
 use crate::host::{Host, Rng, TaskHandle};
 use crate::metrics::{Durations, Metrics};
@@ -32,6 +32,8 @@ pub(super) struct Context {
     pub sessions: Sessions,
     pub heard: HeardTime,
     links: Mutex<BTreeMap<(NodeId, Lane), Weak<Outgoing>>>,
+    /// The protocol version of the last handshake with each node.
+    levels: Mutex<BTreeMap<NodeId, Level>>,
     round_trips: Arc<RoundTrips>,
     rng: Mutex<Rng>,
 }
@@ -64,6 +66,11 @@ impl Context {
         let mut nonce = Nonce::default();
         self.with_rng(|rng| rng.fill_bytes(&mut nonce));
         nonce
+    }
+
+    /// Records the result of a handshake, whichever node began it.
+    pub fn handshake_done(&self, remote: Remote) {
+        self.levels.lock().unwrap_or_else(PoisonError::into_inner).insert(remote.node, Level(remote.version));
     }
 
     /// The peer has connected, so it is running: pending backoffs end. Otherwise a restarted node could not be reached
@@ -113,6 +120,7 @@ impl PeerHandle {
             sessions: Sessions::default(),
             heard: HeardTime::default(),
             links: Mutex::default(),
+            levels: Mutex::default(),
             round_trips: Arc::default(),
             rng: Mutex::new(host.entropy.fork("peer")),
         });
@@ -171,6 +179,12 @@ impl PeerHandle {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .retain(|node, _| members.contains(node));
+    }
+
+    /// The newest format level that this node and `node` both supported in their last handshake. `None` if they have
+    /// had none since this node started.
+    pub fn common_level(&self, node: NodeId) -> Option<Level> {
+        self.0.context.levels.lock().unwrap_or_else(PoisonError::into_inner).get(&node).copied()
     }
 
     /// The log time that frames carry. Each frame that arrives raises it.

@@ -124,6 +124,7 @@ async fn authenticate(context: &Arc<Context>, mut link: Link) {
         Some(Ok(remote)) => {
             context.refusals.clear(remote.node, Caller::Them);
             tracing::debug!(peer = %remote.node, lane = ?remote.lane, remote = %link.remote, "a peer has connected");
+            context.handshake_done(remote);
             context.peer_connected(remote.node);
             context.sessions.start(context, remote, link);
         }

@@ -200,7 +200,8 @@ impl Actor {
             match initiator.on_frame(&bytes, guard) {
                 Step::Ignore => {}
                 Step::Send(bytes) => link.sender.send(vec![bytes]).await.map_err(|e| failed(e.to_string()))?,
-                Step::Open { send, .. } => {
+                Step::Open { remote, send } => {
+                    self.context.handshake_done(remote);
                     if let Some(bytes) = send {
                         link.sender.send(vec![bytes]).await.map_err(|e| failed(e.to_string()))?;
                     }

@@ -42,6 +42,7 @@ pub mod quotas;
 mod reached;
 pub mod read_index;
 pub mod reads;
+pub mod ready;
 pub mod recovery;
 pub mod reference;
 pub mod reports;
@@ -68,7 +69,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman::base::{GroupId, Level, LogId};
 use tokio::sync::oneshot;
 
 use crate::clients::Record;
@@ -113,6 +114,7 @@ struct Inner {
     upgrade: upgrade::NotTooEarly,
     votes: votes::OneVotePerTerm,
     durable: durable::DurableState,
+    first_level: Level,
     replicas: groups::Replicas,
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
     /// The first violation of each law, in the order of detection.
@@ -144,6 +146,7 @@ impl Laws {
             inner.members.observe(process.node, seen).map_err(|what| (members::NAME, what)),
             inner.state.observe(process.node, seen).map_err(|what| (state::NAME, what)),
             inner.upgrade.observe(process.node, running, seen).map_err(|what| (upgrade::EARLY, what)),
+            ready::check(process.node, seen, inner.first_level).map_err(|what| (ready::NAME, what)),
             inner.durable.observe(process.node, seen),
         ];
         for checked in checked {

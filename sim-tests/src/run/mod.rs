@@ -19,6 +19,7 @@ mod returns;
 mod secrets;
 mod settle;
 mod single_writer;
+mod start;
 mod tenants;
 mod trials;
 mod upgrade;
@@ -150,10 +151,13 @@ impl Course {
         self.laws.first_members(cluster.members().into_iter().collect());
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
+        } else {
+            self.laws.first_level(confman::base::Level::NEWEST);
         }
 
         self.phase("start");
         cluster.start_all();
+        self.silences_a_new_member(&cluster).await?;
         let nobody = BTreeSet::new();
         self.serves(&cluster, &nobody, 0).await?;
 

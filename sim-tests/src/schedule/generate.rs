@@ -14,6 +14,8 @@ use crate::seed::stream;
 
 /// One in this many seeds damages a disk, and expects that the node detects it.
 const DAMAGE_ONE_IN: u32 = 12;
+/// In one of this many seeds, a member is silent while the cluster is initialized.
+const SILENT_AT_START_EVERY: u64 = 17;
 
 /// Generates the schedule of a seed. Each part has its own random stream, so that changing one does not affect the
 /// others.
@@ -66,6 +68,7 @@ pub fn generate(seed: u64) -> Schedule {
             history: history(&mut stream(seed, "schedule/history")),
             limits: limits::draw(&mut stream(seed, "schedule/limits")),
             upgrade_after_ms,
+            silent_at_start: silent_at_start(seed, nodes),
             ..knobs(&mut stream(seed, "schedule/knobs"), outage)
         },
         workload: Workload {
@@ -120,9 +123,15 @@ fn knobs(rng: &mut StdRng, outage: bool) -> Knobs {
         ),
         history: History::default(),
         upgrade_after_ms: None,
+        silent_at_start: None,
         memory_bytes: rng.random_bool(0.08).then_some(3_000),
         limits: BTreeMap::new(),
     }
+}
+
+fn silent_at_start(seed: u64, nodes: u64) -> Option<(u64, u64)> {
+    let mut rng = stream(seed, "schedule/start");
+    (seed % SILENT_AT_START_EVERY == 15).then(|| (rng.random_range(1..=nodes), rng.random_range(500..6_000)))
 }
 
 /// In most runs, so little that some of the history is removed.

@@ -109,6 +109,9 @@ pub struct Knobs {
     /// have run the new version for this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade_after_ms: Option<u64>,
+    /// A member that is cut off from the others as soon as the cluster is formed, and for how many milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub silent_at_start: Option<(u64, u64)>,
     /// `storage.memoryBytes`, if it is lower than the usual megabyte.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,

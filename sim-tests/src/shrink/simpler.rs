@@ -257,6 +257,7 @@ fn usual_knobs() -> Knobs {
         follower_writes: FollowerWrites::Auto,
         history: History::default(),
         upgrade_after_ms: None,
+        silent_at_start: None,
         memory_bytes: None,
         limits: BTreeMap::new(),
     }
@@ -265,8 +266,9 @@ fn usual_knobs() -> Knobs {
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
     let usual = usual_knobs();
-    let steps: [&dyn Fn(&mut Schedule); 16] = [
+    let steps: [&dyn Fn(&mut Schedule); 17] = [
         &|schedule| schedule.knobs.memory_bytes = None,
+        &|to| to.knobs.silent_at_start = None,
         &|to| (to.knobs.heartbeat_ms, to.knobs.election_timeout_ms) = (usual.heartbeat_ms, usual.election_timeout_ms),
         &|to| to.knobs.append_entries_max = usual.append_entries_max,
         &|to| to.knobs.log_entries_kept = usual.log_entries_kept,

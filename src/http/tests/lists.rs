@@ -78,6 +78,7 @@ fn all_pages_of_a_cursor_show_one_revision() {
 
     // Another node, which has not applied these writes yet.
     let behind = Rest::node(2);
+    behind.node.state.take_cursor_key();
     assert_eq!(behind.get(&format!("/api/v1/config/n?cursor={cursor}")).slug().as_deref(), Some("invalid-cursor"));
     let (state, clock) = (behind.node.state.clone(), behind.node.host.clone());
     let set = |key: &str| Op::Set {

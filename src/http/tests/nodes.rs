@@ -29,6 +29,15 @@ fn readiness_needs_a_leader_and_a_recovered_node() {
 }
 
 #[test]
+fn a_node_of_a_new_cluster_is_not_ready_without_the_secrets() {
+    let rest = Rest::node(2);
+    rest.node.state.take_cursor_key();
+    let seen = rest.get("/health/ready");
+    assert_eq!(seen.slug().as_deref(), Some("version-not-reached"));
+    assert!(seen.whole().contains("the cluster is new"), "{}", seen.whole());
+}
+
+#[test]
 fn nothing_is_read_before_recovery_is_done() {
     let rest = Rest::node(2);
     rest.node.consensus.change(|status| status.caught_up = false);
