@@ -4,25 +4,19 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
-use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
+use super::ports::Ports;
 use crate::cli::authority::{Authority, Holder};
 use crate::cli::configuration::read_config;
 use crate::cli::{Failure, secrets};
 use crate::config::NodeConfig;
 use crate::real::{ClientTls, TlsOptions};
 
-/// The distance between the HTTP port and the peer port of a node.
-const PEER_PORT_OFFSET: u16 = 100;
-/// How long to wait for ports that stopping nodes still use.
-const PORT_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The files of a local cluster. Holds the lock of the folder.
+/// The files of a local cluster. Holds the lock of the folder, and its ports.
 pub(super) struct Cluster {
     pub nodes: Vec<DevNode>,
     pub admin_key: String,
@@ -30,6 +24,7 @@ pub(super) struct Cluster {
     pub folder: PathBuf,
     /// The file with the certificate authority, if the cluster uses TLS.
     pub authority: Option<PathBuf>,
+    _ports: Ports,
     _lock: File,
 }
 
@@ -64,6 +59,8 @@ struct DevFile {
 }
 
 const FORMAT: u32 = 1;
+/// An empty file, which exists until the cluster is ready for the first time.
+const NEW_FILE: &str = "dev.new";
 
 /// The names for which the certificate of the nodes is valid.
 const HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -76,8 +73,9 @@ impl Cluster {
         fs::create_dir_all(folder).map_err(|error| cannot("create", folder, &error))?;
         let folder = folder.canonicalize().map_err(|error| cannot("find", folder, &error))?;
         let lock = lock(&folder)?;
+        let mut ports = Ports::default();
         if !folder.join("dev.json").exists() {
-            create(&folder, count.unwrap_or(3), port, tls)?;
+            create(&folder, &ports.choose(count.unwrap_or(3), port)?, tls)?;
         }
         let dev = read_dev_file(&folder)?;
         if let Some(count) = count.filter(|count| *count != dev.nodes) {
@@ -92,9 +90,9 @@ impl Cluster {
             return Err(Failure::invalid(what).advise("Omit --tls, or choose another folder with --data"));
         }
         let nodes = (1..=dev.nodes).map(|id| read_node(&folder, id)).collect::<Result<Vec<_>, _>>()?;
-        wait_for_ports(&nodes)?;
+        ports.reserve_for(&nodes)?;
         let DevFile { admin_key, reader_key, .. } = dev;
-        Ok(Cluster { nodes, admin_key, reader_key, folder, authority, _lock: lock })
+        Ok(Cluster { nodes, admin_key, reader_key, folder, authority, _ports: ports, _lock: lock })
     }
 
     /// The TLS settings for requests to the nodes.
@@ -102,6 +100,16 @@ impl Cluster {
         let Some(authority) = self.authority.clone() else { return Ok(None) };
         let tls = ClientTls::new(&TlsOptions { authority: Some(authority), ..TlsOptions::default() });
         tls.map(Some).map_err(|error| Failure::invalid(error.to_string()))
+    }
+
+    /// How many nodes must run. A new cluster forms only with all of its members.
+    pub fn nodes_needed(&self) -> usize {
+        if self.folder.join(NEW_FILE).exists() { self.nodes.len() } else { self.nodes.len() / 2 + 1 }
+    }
+
+    pub fn mark_formed(&self) {
+        // It does not exist after the first time.
+        let _ = fs::remove_file(self.folder.join(NEW_FILE));
     }
 
     pub fn node(&self, id: u64) -> Option<&DevNode> {
@@ -168,13 +176,14 @@ fn lock(folder: &Path) -> Result<File, Failure> {
     }
 }
 
-/// Creates the files of a new cluster.
-fn create(folder: &Path, count: u64, port: u16, tls: bool) -> Result<(), Failure> {
+/// Creates the files of a new cluster. `ports` has the HTTP port and the peer port of each node.
+fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure> {
     if let Some(data) = (1..=5).map(|id| folder.join(format!("node-{id}/data"))).find(|data| data.exists()) {
         let what = format!("{} contains the data of a node, but {} has no dev.json", data.display(), folder.display());
         return Err(Failure::invalid(what).advise(USE_ANOTHER_FOLDER));
     }
-    let ports = free_ports(count, port)?;
+    let count = ports.len() as u64;
+    write_private(&folder.join(NEW_FILE), "")?;
     let (admin_key, reader_key) = (secrets::api_key()?, secrets::api_key()?);
     let secret = secrets::cluster_secret()?;
     // A unique name, so that nodes of different local clusters refuse each other.
@@ -182,9 +191,9 @@ fn create(folder: &Path, count: u64, port: u16, tls: bool) -> Result<(), Failure
     if tls {
         Authority::open(&folder.join("tls"))?;
     }
-    let members: String = (1..=count).zip(&ports).map(|(id, ports)| member_text(id, *ports, tls)).collect();
+    let members: String = (1..=count).zip(ports).map(|(id, ports)| member_text(id, *ports, tls)).collect();
     let tls = if tls { TLS_SECTIONS } else { "" };
-    for (id, (http, peer)) in (1..=count).zip(&ports) {
+    for (id, (http, peer)) in (1..=count).zip(ports) {
         let node_folder = folder.join(format!("node-{id}"));
         fs::create_dir_all(&node_folder).map_err(|error| cannot("create", &node_folder, &error))?;
         let config = node_folder.join("node.toml");
@@ -233,19 +242,6 @@ fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
     written.map_err(|error| cannot("write", path, &error))
 }
 
-/// Finds a free HTTP port and a free peer port for each node.
-fn free_ports(count: u64, from: u16) -> Result<Vec<(u16, u16)>, Failure> {
-    let free = |port: &u16| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok();
-    let http = (from..from + PEER_PORT_OFFSET).filter(free);
-    let peer = (from + PEER_PORT_OFFSET..from + 2 * PEER_PORT_OFFSET).filter(free);
-    let ports: Vec<_> = http.zip(peer).take(count as usize).collect();
-    if ports.len() as u64 == count {
-        return Ok(ports);
-    }
-    let what = format!("not enough free ports between {from} and {}", from + 2 * PEER_PORT_OFFSET);
-    Err(Failure::invalid(what).advise("Choose another first port with --port"))
-}
-
 fn read_node(folder: &Path, id: u64) -> Result<DevNode, Failure> {
     let node_folder = folder.join(format!("node-{id}"));
     let config = node_folder.join("node.toml");
@@ -261,30 +257,10 @@ fn read_node(folder: &Path, id: u64) -> Result<DevNode, Failure> {
     })
 }
 
-/// Waits until the ports are free: nodes of the previous run may still be stopping.
-fn wait_for_ports(nodes: &[DevNode]) -> Result<(), Failure> {
-    let started_at = Instant::now();
-    let listens = |node: &DevNode| [node.http_listen.clone(), node.peer_listen.clone()];
-    for (node, listen) in nodes.iter().flat_map(|node| listens(node).map(|listen| (node, listen))) {
-        while let Err(error) = TcpListener::bind(&listen) {
-            if started_at.elapsed() > PORT_TIMEOUT {
-                let what = format!("node {} cannot listen on {listen}: {error}", node.id);
-                return Err(Failure::invalid(what).advise(format!(
-                    "If the cluster is already running, or node {0} was started manually, stop it first. Otherwise \
-                     change the port in {1} (and in [[members]] of the other nodes), or choose another folder with \
-                     --data",
-                    node.id,
-                    node.config.display()
-                )));
-            }
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
+    use std::net::TcpListener;
+
     use super::*;
 
     /// Each test uses its own range of ports, below the ephemeral ports.
@@ -314,6 +290,16 @@ mod tests {
         let _taken = TcpListener::bind("127.0.0.1:18601").expect("a free port");
         let error = open(folder.path(), None, 18_600).map(|_| ()).expect_err("the port is taken");
         assert!(error.contains("node 1 cannot listen on 127.0.0.1:18601"), "{error}");
+    }
+
+    #[test]
+    fn clusters_that_start_together_get_different_ports() {
+        let folders = [(); 2].map(|()| tempfile::tempdir().expect("a temporary folder"));
+        // No node runs, so all TCP ports are still free when the second cluster chooses.
+        let clusters = folders.each_ref().map(|folder| open(folder.path(), Some(3), 18_200).expect("a new cluster"));
+        let nodes = clusters.iter().flat_map(|cluster| &cluster.nodes);
+        let addresses = std::collections::BTreeSet::from_iter(nodes.flat_map(|it| [&it.http_listen, &it.peer_listen]));
+        assert_eq!(addresses.len(), 12, "{addresses:?}");
     }
 
     #[test]

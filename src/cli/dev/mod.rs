@@ -6,13 +6,15 @@
 //! | file | contents |
 //! |---|---|
 //! | here | start, watch and stop the cluster |
-//! | `folder.rs` | the `--data` folder: ports, keys, configuration files |
+//! | `folder.rs` | the `--data` folder: keys, configuration files |
+//! | `ports.rs` | chooses and reserves ports |
 //! | `children.rs` | the child processes |
 //! | `probe.rs` | health checks over HTTP |
 //! | `screen.rs` | the output |
 
 mod children;
 mod folder;
+mod ports;
 mod probe;
 mod screen;
 
@@ -71,6 +73,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut dev = Dev { children: Children::start(&cluster)?, probe, cluster: &cluster, screen, leader: None };
     let started = dev.start(&stops);
     if let Ok(true) = started {
+        cluster.mark_formed();
         dev.screen.ready(&cluster, &dev.children, dev.leader, started_at.elapsed());
         dev.watch(&stops);
     }
@@ -98,7 +101,7 @@ impl Dev<'_> {
         loop {
             self.report_stopped_nodes();
             let running = self.children.running();
-            if running.len() * 2 <= self.cluster.nodes.len() {
+            if running.len() < self.cluster.nodes_needed() {
                 let node = self.cluster.nodes.iter().find(|node| !running.contains(&node.id));
                 let log = node.map(|node| format!("See the log: {}", node.log.display())).unwrap_or_default();
                 return Err(Failure::failed("too few nodes are running to form a cluster").advise(log));
