@@ -28,6 +28,7 @@ const LEADERS_MAX: usize = 1024;
 /// The pause after the first unsuccessful round. It doubles after each further round.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+const NO_CONNECTION_IN_TIME: &str = "no connection in time";
 /// A write is not repeated after this time, whatever its timeout is: nodes forget idempotency keys after 24 hours of
 /// their time, and would then execute the write again.
 const WRITE_RETRY_MAX: Duration = Duration::from_secs(12 * 60 * 60);
@@ -140,6 +141,7 @@ impl Client {
         let clock = &self.inner.host.clock;
         let mut operation = self.operation(call)?;
         let mut pause = PAUSE_MIN;
+        let mut earlier_reasons = None;
         loop {
             let (mut reasons, mut not_before) = (Vec::new(), Duration::ZERO);
             for base in self.nodes_in_order(call) {
@@ -164,8 +166,12 @@ impl Client {
             pause = (pause * 2).min(PAUSE_MAX);
             let next_round = clock.now().after(wait);
             if next_round >= operation.deadline {
-                return Err(operation.timed_out(reasons));
+                // If the deadline has interrupted a connect, the round before it says more, like an invalid certificate.
+                let is_cut_short = clock.now() >= operation.deadline
+                    && reasons.last().is_some_and(|why| why.ends_with(NO_CONNECTION_IN_TIME));
+                return Err(operation.timed_out(earlier_reasons.filter(|_| is_cut_short).unwrap_or(reasons)));
             }
+            earlier_reasons = Some(reasons);
             clock.sleep_until(next_round).await;
         }
     }
@@ -292,7 +298,7 @@ impl Client {
         match until(clock, connect_deadline, connecting).await {
             Some(Ok(connection)) => or_timeout(self.send_over(base, connection, request, operation).await),
             Some(Err(why)) => Err(SendError::NotSent(why)),
-            None => Err(SendError::NotSent("no connection in time".to_owned())),
+            None => Err(SendError::NotSent(NO_CONNECTION_IN_TIME.to_owned())),
         }
     }
 

@@ -337,6 +337,8 @@ async fn a_read_is_retried_until_the_deadline() {
     )
     .await;
     check(&["silent silent silent silent silent silent"], Read, expect!["connect a, connect a, connect a, connect a, connect a: unavailable: http://a:1: no connection in time [may have happened: false], 10 s"]).await;
+    // The deadline interrupts the last connect, which must not hide the reason before it.
+    check(&["silent silent silent silent refuse silent"], Read, expect!["connect a, connect a, connect a, connect a, connect a, connect a: unavailable: http://a:1: connection refused [may have happened: false], 10 s"]).await;
 }
 
 #[tokio::test(start_paused = true)]
