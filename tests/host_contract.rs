@@ -6,15 +6,18 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use confman::host::{Batch, Direction, Host, KeyRange, Lifeline, Store, Work, contract};
 use confman::real::{FATAL_EXIT_CODE, OpenError, ProcessLifeline, RealHost};
-use tokio::time::sleep;
+use tokio::runtime::Handle;
+use tokio::task::block_in_place;
 
 #[path = "support/certificates.rs"]
 mod certificates;
+#[path = "host_contract/clock.rs"]
+mod clock;
 #[path = "host_contract/http.rs"]
 mod http;
 #[path = "support/skip.rs"]
@@ -23,11 +26,13 @@ mod skip;
 mod small_disk;
 #[path = "host_contract/tls.rs"]
 mod tls;
+#[path = "support/wait.rs"]
+mod wait;
 
 use skip::skip;
 use small_disk::SmallDisk;
 
-const LONG: Duration = Duration::from_secs(20);
+const LONG: Duration = Duration::from_secs(60);
 
 async fn open(dir: &Path) -> (Host, SocketAddr) {
     let lifeline = ProcessLifeline::with_hook(|reason| panic!("fatal: {reason}"));
@@ -35,16 +40,19 @@ async fn open(dir: &Path) -> (Host, SocketAddr) {
 }
 
 /// A thread of the host closes the stores. This may take a moment after the last handle is dropped.
-async fn open_once_closed(dir: &Path) -> (Host, SocketAddr) {
+fn open_once_closed(dir: &Path) -> (Host, SocketAddr) {
     let lifeline = Arc::new(ProcessLifeline::with_hook(|reason| panic!("fatal: {reason}")));
-    let start = Instant::now();
-    loop {
+    wait_for("the stores to be closed", async || {
         match RealHost::open_with(dir, "127.0.0.1:0", None, lifeline.clone()).await {
-            Ok(host) => return host,
-            Err(OpenError::DataDirLocked { .. }) if start.elapsed() < LONG => sleep(Duration::from_millis(5)).await,
-            Err(error) => panic!("{error}"),
+            Err(error @ OpenError::DataDirLocked { .. }) => Err(error.to_string()),
+            opened => Ok(opened.unwrap()),
         }
-    }
+    })
+}
+
+/// [`wait::wait_up_to`] in a runtime with several threads.
+fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Result<T, String>) -> T {
+    block_in_place(|| wait::wait_up_to(LONG, what, || Handle::current().block_on(look())))
 }
 
 fn put(key: &'static str, value: &'static str) -> Batch {
@@ -75,7 +83,7 @@ async fn links_keep_the_contract() {
     contract::links(&near, &far, &address.to_string(), &free.to_string()).await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_written_is_there_after_the_host_is_gone() {
     let temp = tempfile::tempdir().unwrap();
     let (host, _) = open(temp.path()).await;
@@ -85,14 +93,14 @@ async fn what_was_written_is_there_after_the_host_is_gone() {
     store.commit(put("k", "v")).unwrap();
     assert_eq!(host.files.list("").await.unwrap(), ["kept"], "the lock file is not shown");
     drop((host, file, store));
-    let (host, _) = open_once_closed(temp.path()).await;
+    let (host, _) = open_once_closed(temp.path());
     let file = host.files.open("kept").await.unwrap();
     assert_eq!(file.read_at(0, 9).await.unwrap(), "bytes");
     let store = host.stores.open("main").await.unwrap();
     assert_eq!(store.view().get(b"k").unwrap().unwrap(), "v");
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_second_host_on_one_directory_is_refused() {
     let temp = tempfile::tempdir().unwrap();
     let (host, _) = open(temp.path()).await;
@@ -105,7 +113,7 @@ async fn a_second_host_on_one_directory_is_refused() {
     let Err(error) = RealHost::open(temp.path(), "127.0.0.1:0", None).await else { panic!("a file is still open") };
     assert!(matches!(error, OpenError::DataDirLocked { .. }), "{error}");
     drop(file);
-    open_once_closed(temp.path()).await;
+    open_once_closed(temp.path());
 }
 
 #[tokio::test]
@@ -117,7 +125,7 @@ async fn a_taken_peer_port_is_named_with_its_setting() {
     assert!(text.contains(&address.to_string()) && text.contains("peer.listen"), "{text}");
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_rest_of_a_store_is_never_taken_for_a_store() {
     let temp = tempfile::tempdir().unwrap();
     let (host, _) = open(temp.path()).await;
@@ -127,9 +135,9 @@ async fn the_rest_of_a_store_is_never_taken_for_a_store() {
     drop(host);
     // The state after a crash in the middle of a removal.
     let half = temp.path().join("stores/half");
-    drop(open_once_closed(temp.path()).await);
+    drop(open_once_closed(temp.path()));
     fs::remove_file(half.join("STORE")).unwrap();
-    let (host, _) = open_once_closed(temp.path()).await;
+    let (host, _) = open_once_closed(temp.path());
     assert_eq!(host.stores.list().await.unwrap(), ["whole"]);
     assert!(!half.exists(), "what is left is removed at the start");
     let fresh = host.stores.open("half").await.unwrap();
@@ -163,7 +171,7 @@ async fn a_store_that_is_removed_while_it_is_read_goes_with_its_last_reader() {
     assert_eq!(host.stores.open("old").await.unwrap().view().get(b"k").unwrap(), None);
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_store_says_so_and_can_be_removed() {
     let temp = tempfile::tempdir().unwrap();
     let (host, _) = open(temp.path()).await;
@@ -172,13 +180,13 @@ async fn a_damaged_store_says_so_and_can_be_removed() {
         store.commit(put("k", "v")).unwrap();
     }
     drop((store, host));
-    drop(open_once_closed(temp.path()).await);
+    drop(open_once_closed(temp.path()));
     let mut tables = fs::read_dir(temp.path().join("stores/main/engine/keyspaces/1/tables")).unwrap();
     let table = tables.next().expect("closing writes a table").unwrap().path();
     let mut bytes = fs::read(&table).unwrap();
     bytes[40] ^= 0x10;
     fs::write(&table, bytes).unwrap();
-    let (host, _) = open_once_closed(temp.path()).await;
+    let (host, _) = open_once_closed(temp.path());
     let error = host.stores.open("main").await.and_then(|store| store.view().get(b"k")).unwrap_err();
     assert!(error.to_string().starts_with("store main: "), "{error}");
     host.stores.remove("main").await.unwrap();
@@ -280,14 +288,13 @@ async fn a_store_under_load_writes_its_tables_in_time() {
         }
     };
     host.offload(Work::Apply, write).await;
-    let begun = Instant::now();
-    while bytes_in(&folder) > 100 << 20 {
-        assert!(begun.elapsed() < LONG, "{} bytes on disk", bytes_in(&folder));
-        sleep(Duration::from_millis(200)).await;
-        // Merged tables are deleted when later ones are written.
+    wait_for("merged tables to be deleted", async || {
+        // They are deleted when later ones are written.
         let store = store.clone();
         host.offload(Work::Apply, move || store.commit(put("k", "v")).and_then(|()| store.persist())).await.unwrap();
-    }
+        let bytes = bytes_in(&folder);
+        if bytes <= 100 << 20 { Ok(()) } else { Err(format!("{bytes} bytes on disk")) }
+    });
     let view = store.view();
     assert!(host.offload(Work::Read, move || view.get(&0_u32.to_be_bytes())).await.unwrap().is_some());
 }

@@ -7,6 +7,8 @@
 
 #[path = "tidy/can_fail.rs"]
 mod can_fail;
+#[path = "tidy/project.rs"]
+mod project;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -121,7 +123,7 @@ struct Line {
     in_tests: bool,
 }
 
-/// One file under `src/` or `sim-tests/`.
+/// One file of Rust.
 struct Source {
     path: String,
     lines: Vec<Line>,
@@ -162,7 +164,7 @@ fn read(files: Vec<(String, String)>) -> Vec<Source> {
         })
         .collect();
     for source in &mut sources {
-        let in_tests_folder = source.path.starts_with("sim-tests/tests/");
+        let in_tests_folder = source.path.starts_with("sim-tests/tests/") || source.path.starts_with("tests/");
         if in_tests_folder || test_files.iter().any(|test| is_within(&source.path, test)) {
             source.lines.iter_mut().for_each(|line| line.in_tests = true);
         }
@@ -525,4 +527,16 @@ fn modules_say_what_they_are() {
 #[test]
 fn texts_are_free_of_machines_and_excuses() {
     assert_none(check_texts(&texts()));
+}
+
+#[test]
+fn tests_do_not_sleep() {
+    // These rules contain the patterns that they look for.
+    let files = texts().into_iter().filter(|(path, _)| path.ends_with(".rs") && !path.starts_with("tests/tidy"));
+    assert_none(project::check_sleeps(&read(files.collect())));
+}
+
+#[test]
+fn only_one_package_has_a_program() {
+    assert_none(project::check_programs(&texts()));
 }

@@ -82,7 +82,8 @@ mod tests {
         const DIE: &str = "CONFMAN_TEST_DIE";
         if std::env::var_os(DIE).is_some() {
             let stuck = || -> std::io::Sink {
-                thread::sleep(Duration::from_secs(30));
+                let (_never, told) = std::sync::mpsc::channel::<()>();
+                let _ = told.recv_timeout(Duration::from_secs(30));
                 std::process::exit(1)
             };
             tracing_subscriber::fmt().with_writer(stuck).init();

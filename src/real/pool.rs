@@ -201,7 +201,6 @@ impl Strand {
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
-    use std::time::Duration;
 
     use super::super::lifeline::ProcessLifeline;
     use super::*;
@@ -246,12 +245,12 @@ mod tests {
     async fn a_job_runs_after_its_future_and_its_strand_are_dropped() {
         let strand = Strand::new(&pool(1));
         let (ran, finished) = std::sync::mpsc::channel();
-        drop(strand.run(move || {
-            thread::sleep(Duration::from_millis(5));
-            ran.send(()).unwrap()
-        }));
+        let (release, gate) = std::sync::mpsc::channel();
+        drop(strand.run(move || gate.recv()));
+        drop(strand.run(move || ran.send(()).unwrap()));
         drop(strand);
-        finished.recv_timeout(Duration::from_secs(5)).unwrap();
+        release.send(()).unwrap();
+        finished.recv().unwrap();
     }
 
     #[tokio::test]

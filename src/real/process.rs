@@ -56,7 +56,7 @@ fn read() -> Option<Usage> {
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
-    use std::time::{Duration, SystemTime};
+    use std::time::SystemTime;
 
     use super::*;
 
@@ -70,8 +70,7 @@ mod tests {
             usage.threads >= 1.0 && usage.open_files >= 3.0 && usage.open_files < usage.open_files_max,
             "{usage:?}"
         );
-        let began = std::time::Instant::now();
-        while began.elapsed() < Duration::from_millis(50) {}
-        assert!(read().expect("as before").cpu_s > usage.cpu_s, "{usage:?}");
+        // Each look takes processor time, so the number of looks until the next tick does not depend on other processes.
+        assert!((0..1_000_000).any(|_| read().expect("as before").cpu_s > usage.cpu_s), "{usage:?}");
     }
 }

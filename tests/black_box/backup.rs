@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpListener;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::support::{ADMIN, Cluster, READER, confman, printed, wait_for};
+use crate::support::load::Load;
+use crate::support::{ADMIN, Cluster, READER, SuchThat, confman, hold_for, printed, wait_for};
 
 /// The log index of a revision.
 fn index(revision: &Value) -> u64 {
@@ -46,25 +47,25 @@ fn a_backup_contains_the_state_of_exactly_one_revision() {
     for n in 0..40 {
         old.set("app", &format!("early-{n}"), &format!("{n}-{}", "x".repeat(2000)));
     }
-    old.wait_same_state();
     let follower = old.follower();
+    // A backup has what its node has applied.
+    old.get(follower, "app", "early-39").expect("an answer").expect(200);
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("prod.backup");
-    let over = AtomicBool::new(false);
+    let load = Load::default();
     let taken = std::thread::scope(|scope| {
-        let writer = scope.spawn(|| {
-            let mut n = 0;
-            while !over.load(Ordering::Relaxed) {
+        scope.spawn(|| {
+            for n in (0..).take_while(|_| !load.is_over()) {
                 old.set("app", &format!("key-{}", n % 50), &n.to_string());
-                n += 1;
+                load.count();
             }
         });
-        std::thread::sleep(std::time::Duration::from_millis(500));
-        let taken = take(&old, follower, &file);
-        std::thread::sleep(std::time::Duration::from_millis(500));
-        over.store(true, Ordering::Relaxed);
-        writer.join().expect("the writer ends");
-        taken
+        load.during(|| {
+            load.wait_more(60);
+            let taken = take(&old, follower, &file);
+            load.wait_more(60);
+            taken
+        })
     });
     // A write after the backup.
     let lost = old.set("app", "lost", "1").json()["revision"].clone();
@@ -84,8 +85,8 @@ fn a_backup_contains_the_state_of_exactly_one_revision() {
     let digest = printed(&confman(&["inspect", file.to_str().expect("a path"), "--output", "json"]), 0);
     assert_eq!(serde_json::from_str::<Value>(&digest).expect("JSON")["snapshot"]["sha256"], taken["sha256"]);
 
-    // A new cluster with the same configuration, but its own ports.
-    let mut new = Cluster::prepare(1, "");
+    // A new cluster with the same configuration, but its own addresses. A read that waited would get no response.
+    let mut new = Cluster::prepare(1, "[requests]\nreadTimeout = \"1h\"\n");
     let said = restore(&file, &new.node(1).data.clone());
     assert!(said.contains(taken["revision"].as_str().expect("a revision")) && said.contains("confman serve"), "{said}");
     let mut new = new.run_all();
@@ -123,9 +124,8 @@ fn a_backup_contains_the_state_of_exactly_one_revision() {
         new.http.get(&url, Some(READER)).expect("an answer")
     };
     assert_eq!(read(&taken["revision"]).status, 200);
-    let asked = std::time::Instant::now();
+
     assert_eq!(read(&lost).expect(409).slug(), "version-unknown");
-    assert!(asked.elapsed() < std::time::Duration::from_secs(1), "a lost revision must not cause a wait");
 
     // The new cluster starts with a term that the old one never used. Therefore the revision of the lost write never
     // becomes valid.
@@ -157,7 +157,7 @@ fn a_restored_node_does_not_join_the_old_cluster() {
     cluster.set("app", "a", "old");
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("b");
-    cluster.wait_same_state();
+    cluster.get(1, "app", "a").expect("an answer").expect(200);
     take(&cluster, 1, &file);
     // Same node ID, address, cluster name and secret, but other data.
     cluster.node(1).kill();
@@ -165,27 +165,28 @@ fn a_restored_node_does_not_join_the_old_cluster() {
     std::fs::remove_dir_all(&data).expect("the old data goes away");
     restore(&file, &data);
     cluster.node(1).run();
-    wait_for("the restored node to lead itself", || (cluster.leader_seen_by(1) == Some(1)).then_some(()));
-    let leader = wait_for("the others to have a leader", || {
-        let seen = (cluster.leader_seen_by(2)?, cluster.leader_seen_by(3)?);
-        (seen.0 == seen.1 && seen.0 != 1).then_some(seen.0)
+    wait_for("the restored node to lead itself", || cluster.leader_seen_by(1)?.such_that(|leader| *leader == 1));
+    let (leader, _) = wait_for("the others to have a leader", || {
+        (cluster.leader_seen_by(2)?, cluster.leader_seen_by(3)?).such_that(|(two, three)| two == three && *two != 1)
     });
+    // The versions of one cluster are unknown to the other.
+    let http = cluster.http.stale();
     let write = |to: u64, value: &str| {
         let url = crate::support::entry_url(cluster.url(to), "app", "a");
         let body = serde_json::json!({ "value": value }).to_string();
-        cluster.http.put(&url, Some(ADMIN), &body).expect("an answer").expect(200);
+        http.put(&url, Some(ADMIN), &body).expect("an answer").expect(200);
     };
     write(1, "of the restored");
     write(leader, "of the old");
+    let read = |id: u64| cluster.get_stale(id, "app", "a").expect("an answer").expect(200).value().expect("a value");
     for id in [2, 3] {
-        cluster.wait_value(id, "app", "a", "of the old");
+        wait_for("the write to reach the old cluster", || read(id).such_that(|value| value == "of the old"));
     }
-    // Neither write may reach the other cluster in this time.
-    std::thread::sleep(std::time::Duration::from_secs(2));
-    let read = |id: u64| cluster.get(id, "app", "a").expect("an answer").expect(200).value().expect("a value");
-    assert_eq!(read(1), "of the restored");
-    assert_eq!((read(2), read(3)), ("of the old".to_owned(), "of the old".to_owned()));
-    let members = |id: u64| cluster.http.get(&format!("{}/api/v1/cluster", cluster.url(id)), Some(READER));
+    // Neither write may reach the other cluster.
+    hold_for(Duration::from_secs(2), || {
+        assert_eq!([1, 2, 3].map(read), ["of the restored", "of the old", "of the old"])
+    });
+    let members = |id: u64| http.get(&format!("{}/api/v1/cluster", cluster.url(id)), Some(READER));
     let nodes = members(1).expect("an answer").expect(200).json()["nodes"].as_array().map(Vec::len);
     assert_eq!(nodes, Some(1));
 }

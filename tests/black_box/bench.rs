@@ -1,15 +1,13 @@
 //! `confman bench`: its measurements, and the data that it leaves behind.
 
-use std::fs;
 use std::process::Stdio;
-use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::cli::{addresses, confman, expect_code, run};
 use crate::support::certificates::Certificates;
-use crate::support::{self, ADMIN, Cluster, READER, binary, node, printed, wait_for};
+use crate::support::{self, ADMIN, Cluster, READER, SuchThat, binary, node, printed, wait_for};
 
 fn namespaces(cluster: &Cluster) -> String {
     run(confman(&addresses(cluster), ADMIN, &["namespaces", "list", "--consistency", "linearizable"]), 0)
@@ -53,25 +51,25 @@ fn it_measures_all_kinds_of_requests_and_deletes_its_entries() {
 fn it_measures_a_node_that_requires_tls() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let certificates = Certificates::new(binary(), folder.path());
-    certificates.issue(&["--host", "127.0.0.1", "--client", "ci"]);
+    let mut cluster = Cluster::prepare(1, "");
+    let host = cluster.network.host();
+    certificates.issue(&["--host", &host, "--client", "ci"]);
     let [authority, certificate, key, client_certificate, client_key] =
-        ["authority.pem", "127.0.0.1.pem", "127.0.0.1.key", "ci.pem", "ci.key"]
+        ["authority.pem", &format!("{host}.pem"), &format!("{host}.key"), "ci.pem", "ci.key"]
             .map(|name| certificates.file(name).to_str().expect("a path in UTF-8").to_owned());
     let settings = format!(
         "[http.tls]\nmode = \"required\"\ncertificate = {certificate:?}\nkey = {key:?}\nclientAuthority = \
          {authority:?}\n\n[[auth.clientCertificates]]\nsubject = \"ci\"\nprincipal = \"ci@test\"\nrole = \"admin\"\n"
     );
-    let mut cluster = Cluster::prepare(1, &settings);
     let node = cluster.node(1);
-    let config = fs::read_to_string(&node.config).expect("a configuration");
-    fs::write(&node.config, config.replace("http://", "https://")).expect("a configuration");
+    node.edit(|text| text.replace("http://", "https://") + &settings);
     node.run();
 
     let url = node.url.replace("http://", "https://");
     let connection =
         ["--address", &url, "--ca", &authority, "--client-cert", &client_certificate, "--client-key", &client_key];
     let admin = |arguments: &[&str]| support::confman(&[arguments, &connection].concat());
-    wait_for("the first write", || admin(&["set", "demo", "a", "1"]).status.success().then_some(()));
+    wait_for("the first write", || admin(&["set", "demo", "a", "1"]).such_that(|output| output.status.success()));
     let load = ["bench", "--duration", "500ms", "--keys", "100", "--connections", "2", "--watchers", "1", "-o", "json"];
     let output = admin(&load);
     printed(&output, 0);
@@ -87,8 +85,13 @@ fn after_ctrl_c_it_deletes_its_entries() {
     let cluster = Cluster::start(1, "");
     let mut command = confman(&addresses(&cluster), ADMIN, &["bench", "--keys", "1000"]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary runs");
-    wait_for("the namespace", || namespaces(&cluster).contains("bench-").then_some(()));
-    sleep(Duration::from_millis(300));
+    let listed = wait_for("the namespace", || namespaces(&cluster).such_that(|listed| listed.contains("bench-")));
+    let url = format!("{}/api/v1/config/{}?limit=1000", cluster.url(1), listed.split('\t').next().expect("a name"));
+    wait_for("the load to overwrite an entry", || {
+        let page = cluster.http.get(&url, Some(READER))?.with_status(&[200])?.json();
+        let versions = page["items"].as_array().expect("items").iter().map(|entry| entry["version"].as_u64());
+        versions.max().flatten().such_that(|highest| *highest > Some(1))
+    });
     node::signal(child.id(), libc::SIGINT);
     expect_code(&child.wait_with_output().expect("it ends"), 130);
     assert_eq!(namespaces(&cluster), "");

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::{Cluster, wait_for};
+use crate::support::{Cluster, SuchThat, wait_for};
 
 const SETTINGS: &str =
     "[raft]\nlogEntriesKept = 10\n[storage]\nsegmentBytes = \"64KiB\"\nsnapshotLogBytes = \"128KiB\"\n";
@@ -11,8 +11,8 @@ const SETTINGS: &str =
 fn a_follower_that_was_away_past_the_purged_log_catches_up() {
     let mut cluster = Cluster::start(3, SETTINGS);
     cluster.set("app", "early", "1");
-    cluster.wait_same_state();
     let away = cluster.follower();
+    cluster.get(away, "app", "early").expect("an answer").expect(200);
     let last_index = cluster.group(away, away)["lastLogIndex"].as_u64().expect("a log with entries");
     cluster.node(away).kill();
 
@@ -24,13 +24,12 @@ fn a_follower_that_was_away_past_the_purged_log_catches_up() {
             cluster.set("app", &format!("key-{written}"), &value(written));
         }
         let leader = cluster.leader()?;
-        let purged = index(&cluster.group(leader, leader)["purged"])?;
-        (purged > last_index).then_some(())
+        cluster.group(leader, leader).such_that(|group| index(&group["purged"]) > Some(last_index))
     });
 
     cluster.node(away).run();
     cluster.wait_ready();
-    cluster.wait_same_state();
+    cluster.converge();
     for n in 1..=written {
         let read = cluster.get(away, "app", &format!("key-{n}")).expect("an answer").expect(200);
         assert_eq!(read.value(), Some(value(n)));

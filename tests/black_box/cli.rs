@@ -3,22 +3,30 @@
 use std::io::Write;
 use std::net::TcpListener;
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::support::{ADMIN, Cluster, READER, binary, free_port, wait_for};
+use crate::support::dev::Dev;
+use crate::support::network::Network;
+use crate::support::{ADMIN, Cluster, READER, SuchThat, binary, wait_for};
 
-/// A command with an API key and the addresses of a cluster.
+/// A command with an API key and the addresses of a cluster. It does not know the writes of earlier commands. So with
+/// several addresses a read is linearizable, unless it names its own consistency.
 pub fn confman(addresses: &str, key: &str, arguments: &[&str]) -> Command {
+    let (name, rest) = arguments.split_first().expect("a command");
+    let is_read = ["get", "list", "audit", "run"].contains(name);
     let mut command = Command::new(binary());
-    command.args(arguments).env("CONFMAN_ADDRESS", addresses).env("CONFMAN_KEY", key).env_remove("CONFMAN_DEV");
+    command.arg(name);
+    if is_read && addresses.contains(',') && !rest.contains(&"--consistency") {
+        command.args(["--consistency", "linearizable"]);
+    }
+    command.args(rest).env("CONFMAN_ADDRESS", addresses).env("CONFMAN_KEY", key).env_remove("CONFMAN_DEV");
     command.stdin(Stdio::null());
     command
 }
 
 pub fn addresses(cluster: &Cluster) -> String {
-    cluster.nodes.iter().map(|node| node.url.as_str()).collect::<Vec<_>>().join(",")
+    cluster.urls().join(",")
 }
 
 /// Runs a command that must exit with this code, and returns its stdout.
@@ -42,20 +50,14 @@ pub fn expect_code(output: &Output, code: i32) {
 #[test]
 fn history_diff_rollback_export_and_import() {
     let cluster = Cluster::start(3, "");
-    let everyone = addresses(&cluster);
-    let admin = |arguments: &[&str]| run(confman(&everyone, ADMIN, arguments), 0);
-    let at_last = |arguments: &[&str], expected: &str| {
-        wait_for("the writes to reach the node that is read", || {
-            let output = confman(&everyone, READER, arguments).output().expect("the binary runs");
-            (output.stdout == expected.as_bytes()).then_some(())
-        });
-    };
+    // `history`, `diff` and `export` have no option for their consistency, so all commands ask the leader.
+    let leader = cluster.url(cluster.wait_ready()).to_owned();
+    let admin = |arguments: &[&str]| run(confman(&leader, ADMIN, arguments), 0);
     admin(&["set", "past", "a/k", "one"]);
     admin(&["set", "past", "a/k", "two"]);
     admin(&["set", "past", "limits", "[1]", "--type", "json"]);
     admin(&["delete", "past", "a/k"]);
-    at_last(&["get", "past", "a/k"], "");
-    cluster.wait_same_state();
+    run(confman(&leader, READER, &["get", "past", "a/k"]), 1);
 
     let history = admin(&["history", "past", "a/k"]);
     let rows: Vec<Vec<&str>> = history.lines().map(|line| line.split('\t').collect()).collect();
@@ -65,21 +67,20 @@ fn history_diff_rollback_export_and_import() {
     );
     let (first, deleted) = (rows[2][0], rows[0][0]);
     assert_eq!(admin(&["history", "past", "a/k", "--limit", "1"]).lines().count(), 1);
-    run(confman(&everyone, READER, &["history", "past", "never"]), 1);
+    run(confman(&leader, READER, &["history", "past", "never"]), 1);
     assert_eq!(admin(&["get", "past", "a/k", "--at", first]), "one");
-    run(confman(&everyone, READER, &["get", "past", "a/k", "--at", deleted]), 1);
-    run(confman(&everyone, READER, &["get", "past", "a/k", "--at", "yesterday"]), 2);
+    run(confman(&leader, READER, &["get", "past", "a/k", "--at", deleted]), 1);
+    run(confman(&leader, READER, &["get", "past", "a/k", "--at", "yesterday"]), 2);
     assert_eq!(admin(&["diff", "past", "--from", first]), "removed\ta/k\tone\t\nadded\tlimits\t\t[1]\n");
     assert_eq!(admin(&["diff", "past", "--from", deleted]), "");
 
     let rolled = admin(&["rollback", "past", "a/k", first]);
     assert!(rolled.starts_with(&format!("rolled back past/a/k to {first}: version 1, revision ")), "{rolled}");
-    run(confman(&everyone, ADMIN, &["rollback", "past", "a/k", "9999:1"]), 1);
-    run(confman(&everyone, READER, &["rollback", "past", "a/k", first]), 3);
+    run(confman(&leader, ADMIN, &["rollback", "past", "a/k", "9999:1"]), 1);
+    run(confman(&leader, READER, &["rollback", "past", "a/k", first]), 3);
     assert!(admin(&["rollback", "past", "a/k", deleted]).starts_with("deleted past/a/k: revision "));
     admin(&["set", "past", "a/k", "three\nlines\u{e4}\n"]);
     admin(&["set", "other/ns", "k", "true", "--type", "boolean"]);
-    cluster.wait_same_state();
 
     // Exporting, importing into another cluster, and exporting again gives the same bytes.
     let exported = admin(&["export"]);
@@ -96,7 +97,7 @@ fn history_diff_rollback_export_and_import() {
         admin(&["export", "past", "--at", first]),
         "{\"namespace\":\"past\",\"key\":\"a/k\",\"type\":\"string\",\"value\":\"one\"}\n"
     );
-    assert_eq!(run(confman(&everyone, READER, &["export", "nothing", "other/ns"]), 1).lines().count(), 1);
+    assert_eq!(run(confman(&leader, READER, &["export", "nothing", "other/ns"]), 1).lines().count(), 1);
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("all.ndjson");
     std::fs::write(&file, &exported).expect("a file");
@@ -122,7 +123,7 @@ fn entries_are_set_read_listed_and_deleted() {
     // The first address is that of a follower, so that writes have to find the leader.
     let follower = cluster.url(cluster.follower()).to_owned();
     let everyone = format!("{follower},{}", addresses(&cluster));
-    let admin = |arguments: &[&str]| confman(&follower, ADMIN, arguments);
+    let admin = |arguments: &[&str]| confman(&everyone, ADMIN, arguments);
 
     assert!(
         run(admin(&["set", "payments", "db.url", "postgres://a"]), 0).starts_with("created payments/db.url: version 1")
@@ -130,12 +131,7 @@ fn entries_are_set_read_listed_and_deleted() {
     assert!(
         run(admin(&["set", "payments", "db.url", "postgres://b"]), 0).starts_with("updated payments/db.url: version 2")
     );
-    let read = |arguments: &[&str], expected: &str| {
-        wait_for("the write to reach the node that is read", || {
-            let output = confman(&everyone, READER, arguments).output().expect("the binary runs");
-            (output.stdout == expected.as_bytes()).then_some(())
-        });
-    };
+    let read = |arguments: &[&str], expected: &str| assert_eq!(run(confman(&everyone, READER, arguments), 0), expected);
     read(&["get", "payments", "db.url"], "postgres://b");
     let json: Value = serde_json::from_str(&run(admin(&["get", "payments", "db.url", "-o", "json"]), 0)).expect("JSON");
     assert_eq!((json["value"].as_str(), json["version"].as_u64()), (Some("postgres://b"), Some(2)));
@@ -173,7 +169,6 @@ fn entries_are_set_read_listed_and_deleted() {
     assert_eq!(transact(held, 3), "");
     assert_eq!(transact("{}", 2), "");
 
-    cluster.wait_same_state();
     let list = run(admin(&["list", "payments"]), 0);
     let rows: Vec<Vec<&str>> = list.lines().map(|line| line.split('\t').collect()).collect();
     assert_eq!(rows.iter().map(|row| row[0]).collect::<Vec<_>>(), ["ca/pem", "db.url", "offset"]);
@@ -186,9 +181,7 @@ fn entries_are_set_read_listed_and_deleted() {
 
     assert!(run(admin(&["delete", "payments", "offset"]), 0).starts_with("deleted payments/offset: revision "));
     run(admin(&["delete", "payments", "offset"]), 1);
-    wait_for("the delete to reach the node that is read", || {
-        (admin(&["get", "payments", "offset"]).output().expect("it runs").status.code() == Some(1)).then_some(())
-    });
+    run(admin(&["get", "payments", "offset"]), 1);
 
     let audit = run(admin(&["audit", "payments", "--limit", "2"]), 0);
     let rows: Vec<Vec<&str>> = audit.lines().map(|line| line.split('\t').collect()).collect();
@@ -275,11 +268,10 @@ fn a_refusal_exits_with_3_and_an_invalid_command_with_2() {
 
 #[test]
 fn an_unreachable_cluster_exits_with_4_and_an_unknown_outcome_with_5() {
-    let nobody = format!("http://127.0.0.1:{}", free_port());
-    let began = Instant::now();
+    let nobody = format!("http://{}", Network::claim().new_address());
     run(confman(&nobody, ADMIN, &["set", "app", "a", "1", "--timeout", "500ms"]), 4);
     run(confman(&nobody, READER, &["get", "app", "a", "--timeout", "500ms"]), 4);
-    assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
+
     // A secret is shown only once, so an invalid output format is reported before the request.
     for arguments in [&["key", "create", "ci", "--grant", "reader"][..], &["key", "rotate", "ci"]] {
         let mut command = confman(&nobody, ADMIN, arguments);
@@ -290,26 +282,33 @@ fn an_unreachable_cluster_exits_with_4_and_an_unknown_outcome_with_5() {
     // Accepts connections, but never responds.
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let silent = format!("http://{}", listener.local_addr().expect("its address"));
-    run(confman(&silent, ADMIN, &["set", "app", "a", "1", "--timeout", "500ms"]), 5);
+    run(confman(&silent, ADMIN, &["set", "app", "a", "1", "--timeout", "3s"]), 5);
     run(confman(&silent, READER, &["get", "app", "a", "--timeout", "500ms"]), 4);
+    // With the default timeout, the first command would end first.
+    let mut patient = confman(&silent, READER, &["get", "app", "a", "--timeout", "1h"]);
+    let mut patient = patient.stderr(Stdio::null()).spawn().expect("the binary runs");
+    run(confman(&silent, READER, &["get", "app", "a"]), 4);
+    assert_eq!(patient.try_wait().expect("its status"), None, "--timeout was ignored");
+    patient.kill().and_then(|()| patient.wait()).expect("it ends");
 }
 
 #[test]
 fn writes_survive_a_lost_leader_but_not_a_lost_quorum() {
-    let mut cluster = Cluster::start(3, "[requests]\nwriteTimeout = \"1s\"\n");
+    let mut cluster = Cluster::start_for_failover(3, "[requests]\nwriteTimeout = \"1s\"\n");
     let all = addresses(&cluster);
     let leader = cluster.wait_ready();
     cluster.node(leader).kill();
     // The client finds the new leader, although one of its addresses is that of the killed node.
     run(confman(&all, ADMIN, &["set", "app", "a", "1", "--timeout", "20s"]), 0);
     // The follower must learn of the commit before it loses this leader too.
-    cluster.wait_same_state();
+    cluster.converge();
     let next = cluster.wait_ready();
     cluster.node(next).kill();
+    wait_for("the last node to lose its leader", || cluster.leader().such_that(Result::is_err).map(drop));
     let output = confman(&all, ADMIN, &["set", "app", "a", "2", "--timeout", "3s"]).output().expect("it runs");
     assert!(matches!(output.status.code(), Some(4 | 5)), "{output:?}");
-    assert_eq!(run(confman(&all, READER, &["get", "app", "a"]), 0), "1");
-    let fresh = ["get", "app", "a", "--consistency", "linearizable", "--timeout", "2s"];
+    assert_eq!(run(confman(&all, READER, &["get", "app", "a", "--consistency", "eventual"]), 0), "1");
+    let fresh = ["get", "app", "a", "--consistency", "linearizable", "--timeout", "5s"];
     let output = confman(&all, READER, &fresh).output().expect("it runs");
     let error = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(4) && error.contains("has no leader"), "{output:?}");
@@ -317,17 +316,9 @@ fn writes_survive_a_lost_leader_but_not_a_lost_quorum() {
 
 #[test]
 fn commands_find_the_dev_cluster_in_its_folder() {
-    use std::io::{BufRead, BufReader};
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut dev = Command::new(binary())
-        .args(["dev", "--nodes", "1", "--json", "--port", "30800"])
-        .current_dir(folder.path())
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .spawn()
-        .expect("the binary starts");
-    let mut line = String::new();
-    BufReader::new(dev.stdout.take().expect("its output")).read_line(&mut line).expect("a line");
+    let mut dev = Dev::spawn(&folder.path().join("confman-data"), 30_800, &["--nodes", "1", "--json"]);
+    dev.json();
     let bare = |arguments: &[&str]| {
         let mut command = Command::new(binary());
         command.args(arguments).current_dir(folder.path()).stdin(Stdio::null());
@@ -344,8 +335,6 @@ fn commands_find_the_dev_cluster_in_its_folder() {
     let mut nowhere = bare(&["get", "demo", "greeting"]);
     nowhere.current_dir("/");
     run(nowhere, 2);
-    crate::support::node::signal(dev.id(), libc::SIGTERM);
-    dev.wait().expect("it ends");
 }
 
 #[test]

@@ -1,16 +1,14 @@
 //! The Rust client against real nodes.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
-
 use confman::client::{Client, ClientConfig, Error};
 use confman::wire::{Compare, Slug, TxnOp, TxnOutcome, TxnRequest, ValueType};
 
-use crate::support::{ADMIN, Cluster, READER};
+use crate::support::load::Load;
+use crate::support::{ADMIN, Cluster, PATIENCE, READER};
 
 pub fn client(cluster: &Cluster, key: &str) -> Client {
     let config = ClientConfig::new(cluster.nodes.iter().map(|node| node.url.as_str())).expect("addresses");
-    let config = config.with_key(key).with_timeout(Duration::from_secs(20));
+    let config = config.with_key(key).with_timeout(PATIENCE);
     Client::new(config, confman::real::client_host().expect("randomness"))
 }
 
@@ -29,7 +27,6 @@ fn what_is_written_is_read_listed_and_audited() {
                 client.set("teams/app", &format!("a/{number:02}"), "1", ValueType::Number).await.expect("set");
             assert!(written.created && written.now.version == 1);
         }
-        cluster.wait_same_state();
         let entry = client.get("teams/app", "a/07").await.expect("an answer").expect("an entry");
         assert_eq!((entry.value.as_str(), entry.value_type), ("1", ValueType::Number));
         assert_eq!(client.get("teams/app", "b").await, Ok(None));
@@ -75,38 +72,36 @@ fn refusals_are_typed() {
 
 #[test]
 fn writes_go_on_while_leaders_are_killed_and_each_is_done_once() {
-    let mut cluster = Cluster::start(3, "");
+    let mut cluster = Cluster::start_for_failover(3, "");
     let client = client(&cluster, ADMIN);
-    let stop = AtomicBool::new(false);
+    let load = Load::default();
     let written = std::thread::scope(|scope| {
         let writers: Vec<_> = (0..4)
             .map(|n| {
-                let (client, stop) = (client.clone(), &stop);
+                let (client, load) = (client.clone(), &load);
                 scope.spawn(move || {
                     let mut written = Vec::new();
-                    while !stop.load(Ordering::SeqCst) {
+                    while !load.is_over() || written.len() <= 10 {
                         let key = format!("count/{n}");
                         let done = block_on(client.set("app", &key, "x", ValueType::String));
                         written.push(done.expect("a majority runs, and somebody says what came of it").now.version);
+                        load.count();
                     }
                     written
                 })
             })
             .collect();
-        for _ in 0..4 {
-            std::thread::sleep(Duration::from_secs(1));
-            let leader = cluster.wait_ready();
-            cluster.node(leader).kill();
-            cluster.wait_ready();
-            cluster.node(leader).run();
-        }
-        cluster.wait_ready();
-        stop.store(true, Ordering::SeqCst);
+        load.during(|| {
+            for _ in 0..4 {
+                load.wait_more(200);
+                cluster.fail_over();
+            }
+            load.wait_more(200);
+        });
         writers.into_iter().map(|writer| writer.join().expect("a writer ends well")).collect::<Vec<_>>()
     });
     for versions in written {
         // A write that was executed twice would skip a version.
         assert_eq!(versions, (1..=versions.len() as u64).collect::<Vec<_>>());
-        assert!(versions.len() > 10, "{}", versions.len());
     }
 }

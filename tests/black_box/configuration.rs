@@ -2,7 +2,7 @@
 
 use std::process::{Command, Output};
 
-use crate::support::{Cluster, binary, free_port};
+use crate::support::{Cluster, binary, wait_for};
 
 fn check(cluster: &Cluster, more: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = Command::new(binary());
@@ -24,7 +24,7 @@ fn effective_settings_are_printed_with_their_source() {
     };
     assert!(origin("raft.heartbeat").contains("node.toml:"), "{text}");
     assert_eq!(origin("http.idleTimeout"), "CONFMAN_HTTP_IDLE_TIMEOUT");
-    assert_eq!((origin("log"), origin("requests.writeTimeout")), ("--log".to_owned(), "default".to_owned()));
+    assert_eq!((origin("log"), origin("http.bodyTimeout")), ("--log".to_owned(), "default".to_owned()));
     assert!(notes.contains("CONFMAN_PORT is not a setting"), "{notes}");
     for secret in [crate::support::ADMIN, crate::support::READER, "secret-of-the-black-box-tests"] {
         assert!(!text.contains(secret), "{text}");
@@ -51,18 +51,13 @@ fn all_errors_are_listed_and_the_exit_code_is_2() {
 #[test]
 fn variables_and_flags_override_the_file() {
     let mut cluster = Cluster::prepare(1, "");
-    let elsewhere = free_port();
+    let elsewhere = cluster.network.new_address();
     let mut command = Command::new(binary());
     command.arg("serve").env("CONFMAN_CONFIG", &cluster.nodes[0].config);
-    command.args(["--http-listen", &format!("127.0.0.1:{elsewhere}")]).env("CONFMAN_HTTP_LISTEN", "127.0.0.1:1");
+    command.args(["--http-listen", &elsewhere]).env("CONFMAN_HTTP_LISTEN", "127.0.0.1:1");
     command.env("CONFMAN_DATA_DIR", cluster.nodes[0].config.with_file_name("other"));
     cluster.node(1).run_command(command);
-    crate::support::wait_for("the node to serve elsewhere", || {
-        cluster
-            .http
-            .get(&format!("http://127.0.0.1:{elsewhere}/health"), None)
-            .ok()
-            .filter(|answer| answer.status == 200)
-    });
+    let ready = format!("http://{elsewhere}/health/ready");
+    wait_for("the node to serve elsewhere", || cluster.http.get(&ready, None)?.with_status(&[200]));
     assert!(cluster.nodes[0].config.with_file_name("other").exists() && !cluster.nodes[0].data.exists());
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::node::{pause, signal};
 use crate::support::raw::Raw;
-use crate::support::{ADMIN, Cluster, READER, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, entry_url, wait_for};
 
 /// The leader is paused for longer than all timeouts, while requests wait in its sockets. It continues after another
 /// leader was elected.
@@ -29,48 +29,43 @@ fn a_leader_that_was_paused_shows_nothing_old_to_linearizable_reads() {
         connection.send(&*request).expect("the kernel takes it");
     }
     let other = (1..=3).find(|id| *id != old).expect("another node");
-    let new = wait_for("another leader", || cluster.leader_seen_by(other).filter(|leader| *leader != old));
+    let new = wait_for("another leader", || cluster.leader_seen_by(other)?.such_that(|leader| *leader != old));
     let body = r#"{"value":"new"}"#;
     wait_for("the new leader to take a write", || {
-        cluster
-            .http
-            .put(&entry_url(cluster.url(new), "app", "key"), Some(ADMIN), body)
-            .ok()
-            .filter(|put| put.status == 200)
+        cluster.http.put(&entry_url(cluster.url(new), "app", "key"), Some(ADMIN), body)?.with_status(&[200])
     });
+    // The old leader learns nothing from the others until it has answered the eventual reads.
+    let others = Vec::from_iter(cluster.nodes.iter().filter(|node| node.id != old).map(|node| node.pid()));
+    others.iter().for_each(|other| pause(*other));
     signal(pid, libc::SIGCONT);
-    let mut served = 0;
+    for (connection, _) in &mut eventual {
+        let answer = connection.answer(false).expect("an answer").expect("an answer");
+        assert_eq!(answer.json()["value"], "old", "the old leader has nothing old to show: the test shows nothing");
+    }
+    others.iter().for_each(|other| signal(*other, libc::SIGCONT));
     for (connection, _) in &mut asking {
         let answer = connection.answer(false).expect("an answer").expect("an answer");
         match answer.status {
-            200 => {
-                assert_eq!(answer.json()["value"], "new", "an old value");
-                served += 1;
-            }
+            200 => assert_eq!(answer.json()["value"], "new", "an old value"),
             503 => {}
             status => panic!("{status}: {}", answer.text()),
         }
     }
-    let mut stale = 0;
-    for (connection, _) in &mut eventual {
-        let answer = connection.answer(false).expect("an answer").expect("an answer");
-        stale += u64::from(answer.status == 200 && answer.json()["value"] == "old");
-    }
-    eprintln!("{served} linearizable reads served, {stale} eventual ones were stale");
-    assert!(stale > 0, "the old leader had nothing old to show: the test shows nothing");
 }
 
 /// Without a quorum, a linearizable read is refused before its deadline. A read with a version that the node has
 /// applied is served.
 #[test]
 fn without_a_quorum_a_linearizable_read_is_refused_in_time() {
-    let mut cluster = Cluster::start(3, "");
+    // A read that ignored its own timeout would get no response.
+    let mut cluster = Cluster::start_for_failover(3, "[requests]\nreadTimeout = \"1h\"\n");
     let written = cluster.set("app", "key", "value").header("x-confman-version").to_owned();
-    cluster.wait_same_state();
+    cluster.converge();
     let last = cluster.follower();
     for id in cluster.running().into_iter().filter(|id| *id != last) {
         cluster.node(id).kill();
     }
+    wait_for("the node to lose its leader", || cluster.ready(last)?.with_status(&[503]));
     let read = |query: &str| {
         let url = format!("{}?{query}", entry_url(cluster.url(last), "app", "key"));
         let began = Instant::now();
@@ -78,17 +73,17 @@ fn without_a_quorum_a_linearizable_read_is_refused_in_time() {
     };
     let (refused, took) = read("consistency=linearizable&timeout=700ms");
     assert_eq!((refused.status, refused.slug().as_str()), (503, "no-leader"));
-    assert!(took >= Duration::from_millis(700) && took < Duration::from_secs(3), "{took:?}");
+    assert!(took >= Duration::from_millis(700), "{took:?}");
     assert_eq!(read(&format!("minVersion={written}")).0.expect(200).value().as_deref(), Some("value"));
     let (refused, took) = read("minVersion=1:999999&timeout=300ms");
     assert_eq!((refused.status, refused.slug().as_str()), (503, "version-not-reached"), "nobody can tell");
-    assert!(took >= Duration::from_millis(300) && took < Duration::from_secs(3), "{took:?}");
+    assert!(took >= Duration::from_millis(300), "{took:?}");
 }
 
 /// A thousand readers wait on a follower for one version, without polling.
 #[test]
 fn a_thousand_readers_wait_for_one_version() {
-    let cluster = Cluster::start(3, "");
+    let cluster = Cluster::start(3, "[requests]\nreadTimeout = \"1h\"\n");
     let version = cluster.set("app", "key", "first").header("x-confman-version").to_owned();
     let (term, index) = version.split_once(':').expect("two numbers");
     let follower = cluster.follower();

@@ -1,22 +1,27 @@
-//! Large requests and slow disks must not slow down small requests, and must not cause an election.
+//! Large requests and slow disks must not hold up small requests, and must not cause an election.
+//!
+//! Tests in `alone` have the election timeouts of the product, and fail if a node gets no processor time for 400 ms. So
+//! `make test` runs nothing beside them.
 
-use std::path::Path;
+use std::fs;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::thread;
 
 use serde_json::json;
+use tempfile::TempDir;
 
 use crate::support::http::Http;
-use crate::support::{ADMIN, Cluster, READER, binary, entry_url, skip};
+use crate::support::load::{Load, pace};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, binary, entry_url, skip, wait_for};
 
-/// How long the disturbance lasts.
-const DISTURBED: Duration = Duration::from_secs(8);
-
-/// A library that delays every sync of a file below `stores/`.
+/// A library that delays every sync of a file below `stores/`. While the file `HOLD` exists, such a sync creates `HELD`
+/// and does not end. Both paths are in the environment.
 const SLOW_SYNCS: &str = r#"
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 static int slowly(const char *name, int file) {
@@ -24,82 +29,65 @@ static int slowly(const char *name, int file) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", file);
     ssize_t length = readlink(link, path, sizeof path - 1);
     path[length < 0 ? 0 : length] = 0;
-    if (strstr(path, "/stores/")) usleep(200000);
+    if (strstr(path, "/stores/")) {
+        usleep(200000);
+        while (access(getenv("HOLD"), F_OK) == 0) {
+            close(creat(getenv("HELD"), 0600));
+            usleep(20000);
+        }
+    }
     return ((int (*)(int))dlsym(RTLD_NEXT, name))(file);
 }
 int fsync(int file) { return slowly("fsync", file); }
 int fdatasync(int file) { return slowly("fdatasync", file); }
 "#;
 
-#[test]
-fn slow_syncs_of_the_store_cost_neither_the_leadership_nor_reads() {
+/// Starts the nodes with [`SLOW_SYNCS`]. The returned folder has `hold`, and `held-ID` for each node. `None` without a C
+/// compiler.
+fn run_with_slow_syncs(cluster: &mut Cluster) -> Option<TempDir> {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let Some(library) = compiled(folder.path()) else {
-        return skip("slow syncs: there is no C compiler, cc");
-    };
-    let mut cluster = Cluster::prepare(3, "");
+    let (source, library) = (folder.path().join("slow.c"), folder.path().join("slow.so"));
+    fs::write(&source, SLOW_SYNCS).expect("a source file");
+    let compiler = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).arg("-ldl").status();
+    if !compiler.is_ok_and(|status| status.success()) {
+        skip("slow syncs: there is no C compiler, cc");
+        return None;
+    }
     for node in &mut cluster.nodes {
         let mut command = Command::new(binary());
         command.arg("serve").arg("--config").arg(&node.config).env("LD_PRELOAD", &library);
+        command.env("HOLD", folder.path().join("hold")).env("HELD", folder.path().join(format!("held-{}", node.id)));
         node.run_command(command);
     }
-    let leader = cluster.wait_ready();
+    cluster.wait_ready();
     cluster.set("app", "read", "1");
-    cluster.wait_same_state();
-    let (term, long) = (highest_term(&cluster), "x".repeat(2000));
-    let (url, until) = (cluster.url(leader).to_owned(), Instant::now() + DISTURBED);
-    let slowest = std::thread::scope(|scope| {
-        for client in 0..4 {
-            let (url, body) = (&url, json!({ "value": long }).to_string());
-            scope.spawn(move || {
-                let http = Http::new();
-                for n in (0..).take_while(|_| Instant::now() < until) {
-                    let key = format!("{client}-{}", n % 2000);
-                    let answer = http.put(&entry_url(url, "app", &key), Some(ADMIN), &body).expect("an answer");
-                    assert!(matches!(answer.status, 200 | 201), "{}", answer.status);
-                }
-            });
+    Some(folder)
+}
+
+/// Requests that must not need the store.
+fn read_from_all(cluster: &Cluster, http: &Http) {
+    for node in &cluster.nodes {
+        for path in ["/health", "/health/ready", "/api/v1/config/app/read"] {
+            http.get(&format!("{}{path}", node.url), Some(READER)).expect("an answer").expect(200);
         }
-        let nodes = cluster.nodes.iter().map(|node| node.url.as_str());
-        let readers =
-            nodes.map(|url| scope.spawn(move || slowest_of(url, &["/health", "/api/v1/config/app/read"], until)));
-        readers.collect::<Vec<_>>().into_iter().map(|reader| reader.join().expect("it ends well")).max()
-    });
-    // Syncs follow each other closely, so a reader that waits for one waits for several.
-    assert!(slowest < Some(Duration::from_millis(800)), "a read took {slowest:?}");
-    assert_eq!(highest_term(&cluster), term, "nobody was elected");
+    }
 }
 
 #[test]
-fn large_transactions_cost_neither_the_leadership_nor_small_writes() {
-    let cluster = Cluster::start(3, "");
-    let leader = cluster.wait_ready();
-    let (term, url) = (highest_term(&cluster), cluster.url(leader));
-    let value = "v".repeat(1_000_000);
-    let ops: Vec<_> =
-        (0..8).map(|n| json!({ "set": { "namespace": "t", "key": format!("k{n}"), "value": value } })).collect();
-    let (large, until) = (json!({ "ops": ops }).to_string(), Instant::now() + DISTURBED);
-    let written = std::thread::scope(|scope| {
-        for _ in 0..4 {
-            scope.spawn(|| {
-                let http = Http::with_patience(Duration::from_secs(20));
-                while Instant::now() < until {
-                    // A transaction that waits for too long is refused.
-                    let answer = http.post(&format!("{url}/api/v1/txn"), Some(ADMIN), &large).expect("an answer");
-                    assert!(matches!(answer.status, 200 | 503), "{}", answer.status);
-                }
-            });
-        }
-        let (http, mut written) = (Http::with_patience(Duration::from_secs(20)), 0);
-        while Instant::now() < until {
-            let answer = http.put(&entry_url(url, "app", "small"), Some(ADMIN), r#"{"value":"1"}"#).expect("an answer");
-            assert!(matches!(answer.status, 200 | 201), "a small write was told {}", answer.status);
-            written += 1;
-        }
-        written
+fn reads_are_served_while_a_sync_of_the_store_hangs() {
+    let mut cluster = Cluster::prepare(3, "[requests]\nwriteTimeout = \"1s\"\n");
+    let Some(folder) = run_with_slow_syncs(&mut cluster) else { return };
+    cluster.converge();
+    fs::write(folder.path().join("hold"), "").expect("a file");
+    let (url, http) = (cluster.url(cluster.wait_ready()), Http::new());
+    let (body, mut keys) = (json!({ "value": "x".repeat(200_000) }).to_string(), 0..);
+    wait_for("each node to sync its store", || {
+        // Writes may have to wait for the store.
+        let key = keys.next().expect("a number").to_string();
+        http.put(&entry_url(url, "app", &key), Some(ADMIN), &body)?;
+        [1, 2, 3].map(|id| folder.path().join(format!("held-{id}")).exists()).such_that(|held| *held == [true; 3])
     });
-    assert!(written >= 8, "{written} small writes");
-    assert_eq!(highest_term(&cluster), term, "nobody was elected");
+    (0..50).for_each(|_| read_from_all(&cluster, &http));
 }
 
 #[test]
@@ -112,37 +100,103 @@ fn whole_files_hold_up_no_list() {
         cluster.http.post(&format!("{url}/api/v1/txn"), Some(ADMIN), &body).expect("an answer").expect(200);
     }
     cluster.set("small", "a", "1");
-    let until = Instant::now() + Duration::from_secs(3);
-    let mut waits: Vec<Duration> = std::thread::scope(|scope| {
+    let read = |path: &str| Http::new().get(&format!("{url}/api/v1/config/{path}"), Some(READER));
+    let files = Load::default();
+    let mut overtaken_by: Vec<u64> = thread::scope(|scope| {
         for _ in 0..4 {
-            scope.spawn(|| slowest_of(url, &["/api/v1/config/large?format=json"], until));
+            scope.spawn(|| {
+                while !files.is_over() {
+                    read("large?format=json").expect("an answer").expect(200);
+                    files.count();
+                }
+            });
         }
-        let http = Http::new();
-        let mut look = || {
-            let begun = Instant::now();
-            http.get(&format!("{url}/api/v1/config/small"), Some(READER)).expect("an answer").expect(200);
-            std::thread::sleep(Duration::from_millis(5));
-            begun.elapsed()
-        };
-        std::iter::from_fn(|| (Instant::now() < until).then(&mut look)).collect()
+        files.during(|| {
+            files.wait_more(4);
+            let list = |_| {
+                pace();
+                let before = files.done();
+                read("small").expect("an answer").expect(200);
+                files.done() - before
+            };
+            (0..41).map(list).collect()
+        })
     });
-    waits.sort();
-    // If lists had to wait for the large files, this would take half a second.
-    assert!(waits[waits.len() / 2] < Duration::from_millis(150), "half of them took {:?}", waits[waits.len() / 2]);
+    overtaken_by.sort();
+    // A list that waited for its turn would see the four files before it end.
+    assert!(overtaken_by[20] <= 1, "files that ended during each list: {overtaken_by:?}");
 }
 
-/// The longest response time. The paths are requested in turn.
-fn slowest_of(url: &str, paths: &[&str], until: Instant) -> Duration {
-    let (http, mut slowest) = (Http::with_patience(Duration::from_secs(20)), Duration::ZERO);
-    for path in paths.iter().cycle() {
-        let begun = Instant::now();
-        if begun >= until {
-            break;
-        }
-        http.get(&format!("{url}{path}"), Some(READER)).expect("an answer").expect(200);
-        slowest = slowest.max(begun.elapsed());
+mod alone {
+    use super::*;
+
+    #[test]
+    fn slow_syncs_of_the_store_cost_no_leadership() {
+        let mut cluster = Cluster::prepare_for_failover(3, "");
+        let Some(_folder) = run_with_slow_syncs(&mut cluster) else { return };
+        cluster.converge();
+        let (url, term) = (cluster.url(cluster.wait_ready()), highest_term(&cluster));
+        let (body, load) = (json!({ "value": "x".repeat(2000) }).to_string(), Load::default());
+        thread::scope(|scope| {
+            for client in 0..4 {
+                let (body, load) = (&body, &load);
+                scope.spawn(move || {
+                    let http = Http::new();
+                    for n in (0..).take_while(|_| !load.is_over()) {
+                        let url = entry_url(url, "app", &format!("{client}-{}", n % 2000));
+                        http.put(&url, Some(ADMIN), body)
+                            .expect("an answer")
+                            .with_status(&[200, 201])
+                            .expect("a write");
+                        load.count();
+                    }
+                });
+            }
+            scope.spawn(|| {
+                let http = Http::new();
+                while !load.is_over() {
+                    read_from_all(&cluster, &http);
+                }
+            });
+            // Enough for several tables of the store.
+            load.during(|| load.wait_more(6_000));
+        });
+        assert_eq!(highest_term(&cluster), term, "nobody was elected");
     }
-    slowest
+
+    #[test]
+    fn large_transactions_cost_neither_the_leadership_nor_small_writes() {
+        let cluster = Cluster::start_for_failover(3, "");
+        let (url, term) = (cluster.url(cluster.wait_ready()), highest_term(&cluster));
+        let value = "v".repeat(1_000_000);
+        let set = |n| json!({ "set": { "namespace": "t", "key": format!("k{n}"), "value": value } });
+        let (large, load) = (json!({ "ops": Vec::from_iter((0..8).map(set)) }).to_string(), Load::default());
+        let written = thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| {
+                    let http = Http::new();
+                    while !load.is_over() {
+                        // A transaction that waits for too long is refused.
+                        let answer = http.post(&format!("{url}/api/v1/txn"), Some(ADMIN), &large).expect("an answer");
+                        answer.with_status(&[200, 503]).expect("a large write");
+                        load.count();
+                    }
+                });
+            }
+            let small = scope.spawn(|| {
+                let (http, url) = (Http::new(), entry_url(url, "app", "small"));
+                let write =
+                    |_| http.put(&url, Some(ADMIN), r#"{"value":"1"}"#).expect("an answer").with_status(&[200, 201]);
+                (0..).take_while(|_| !load.is_over()).map(write).collect::<Result<Vec<_>, _>>()
+            });
+            load.during(|| load.wait_more(16));
+            small.join().expect("it ends well").expect("all small writes").len()
+        });
+        eprintln!("{written} small writes");
+        // A small write waits for one large one at most. In one queue with them, it would wait for four.
+        assert!(written >= 8, "{written} small writes beside 16 large ones");
+        assert_eq!(highest_term(&cluster), term, "nobody was elected");
+    }
 }
 
 /// The highest term in the cluster. It changes only with an election.
@@ -151,11 +205,4 @@ fn highest_term(cluster: &Cluster) -> u64 {
     let nodes = answer.expect(200).json();
     let nodes = nodes["nodes"].as_array().expect("a list");
     nodes.iter().filter_map(|node| node["groups"][0]["term"].as_u64()).max().expect("a term")
-}
-
-fn compiled(folder: &Path) -> Option<String> {
-    let (source, library) = (folder.join("slow.c"), folder.join("slow.so"));
-    std::fs::write(&source, SLOW_SYNCS).expect("a source file");
-    let compiler = Command::new("cc").args(["-shared", "-fPIC", "-o"]).arg(&library).arg(&source).arg("-ldl").status();
-    compiler.ok().filter(|status| status.success()).map(|_| library.display().to_string())
 }

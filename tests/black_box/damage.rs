@@ -3,9 +3,8 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
-use crate::support::{Cluster, within};
+use crate::support::{Cluster, wait_for};
 
 const SETTINGS: &str =
     "[raft]\nlogEntriesKept = 10\n[storage]\nsegmentBytes = \"64KiB\"\nsnapshotLogBytes = \"128KiB\"\n";
@@ -23,12 +22,12 @@ enum Harm {
 
 #[test]
 fn damaged_files_never_give_wrong_data() {
-    let mut cluster = Cluster::start(3, SETTINGS);
+    let mut cluster = Cluster::start_for_failover(3, SETTINGS);
     for n in 0..KEYS {
         cluster.set("app", &format!("key-{n}"), &value(n));
     }
-    cluster.wait_same_state();
     let victim = cluster.follower();
+    cluster.get(victim, "app", "key-0").expect("an answer").expect(200);
     cluster.wait_snapshot(victim);
     cluster.node(victim).kill();
     let data = cluster.node(victim).data.clone();
@@ -64,7 +63,7 @@ fn damaged_files_never_give_wrong_data() {
     copy(&pristine, &data);
     cluster.node(victim).run();
     cluster.wait_ready();
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 fn value(n: u64) -> String {
@@ -82,26 +81,24 @@ enum Outcome {
 fn run_harmed(cluster: &mut Cluster, victim: u64, case: &str) -> Outcome {
     let _ = fs::remove_file(&cluster.node(victim).log);
     cluster.node(victim).run();
-    let done = within(Duration::from_secs(20), || {
+    let outcome = wait_for(&format!("the node to be ready or to end after {case}"), || {
         if let Some(status) = cluster.node(victim).ended() {
             let log = cluster.node(victim).log_text();
             assert!(!status.success(), "{case}: it ended as if all were well:\n{log}");
             assert!(!log.contains("panicked at"), "{case}: a panic is no way to say it:\n{log}");
             let says = log.to_lowercase();
             if says.contains("start the node again: it rebuilds") {
-                return Some(Outcome::AskedForRestart);
+                return Ok(Outcome::AskedForRestart);
             }
             if says.contains("replace") || says.contains("restore") {
-                return Some(Outcome::Stopped);
+                return Ok(Outcome::Stopped);
             }
             panic!("{case}: it stopped without saying what to do:\n{log}");
         }
         check_reads(cluster, victim, case);
         cluster.leader_seen_by(victim).map(|_| Outcome::Recovered)
     });
-    let Some(outcome) = done else {
-        panic!("{case}: neither ready nor ended:\n{}", cluster.node(victim).log_text());
-    };
+
     if matches!(outcome, Outcome::Recovered) {
         check_reads(cluster, victim, case);
         if cluster.node(victim).is_running() {
@@ -114,7 +111,7 @@ fn run_harmed(cluster: &mut Cluster, victim: u64, case: &str) -> Outcome {
 /// A node may refuse to respond, but it must not return a wrong value or miss an entry.
 fn check_reads(cluster: &Cluster, victim: u64, case: &str) {
     for n in (0..KEYS).step_by(7) {
-        let Ok(answer) = cluster.get(victim, "app", &format!("key-{n}")) else { return };
+        let Ok(answer) = cluster.get_stale(victim, "app", &format!("key-{n}")) else { return };
         match answer.status {
             200 => assert_eq!(answer.value(), Some(value(n)), "{case}: a wrong value"),
             404 => panic!("{case}: key-{n} is not found"),

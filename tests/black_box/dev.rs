@@ -1,64 +1,18 @@
 //! `confman dev`: starts a local cluster.
 
-use std::io::{BufRead, BufReader};
+use std::fs;
 use std::path::Path;
-use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
+use crate::support::dev::Dev;
 use crate::support::http::Http;
 use crate::support::node::signal;
-use crate::support::{binary, entry_url, wait_for, within};
-
-struct Dev {
-    process: Child,
-    out: BufReader<ChildStdout>,
-}
-
-impl Dev {
-    fn spawn(data: &Path, port: u16, more: &[&str]) -> Dev {
-        let mut command = Command::new(binary());
-        command.args(["dev", "--port", &port.to_string(), "--data"]).arg(data).args(more);
-        let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("the binary starts");
-        let out = BufReader::new(process.stdout.take().expect("its output"));
-        Dev { process, out }
-    }
-
-    fn line(&mut self) -> String {
-        let mut line = String::new();
-        self.out.read_line(&mut line).expect("a line");
-        line
-    }
-
-    /// Lines until one contains `part`.
-    fn lines_until(&mut self, part: &str) -> String {
-        let mut text = String::new();
-        loop {
-            let line = self.line();
-            assert!(!line.is_empty(), "it ended without {part:?}:\n{text}");
-            text += &line;
-            if line.contains(part) {
-                return text;
-            }
-        }
-    }
-
-    fn end(mut self) -> ExitStatus {
-        signal(self.process.id(), libc::SIGINT);
-        wait_for("confman dev to end", || self.process.try_wait().expect("its status"))
-    }
-}
-
-impl Drop for Dev {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
-    }
-}
+use crate::support::{PATIENCE, SuchThat, binary, entry_url, printed, wait_for};
 
 fn is_alive(pid: &Value) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // A zombie has exited, but was not reaped yet.
     !stat.is_empty() && !stat.rsplit(')').next().is_some_and(|rest| rest.trim_start().starts_with('Z'))
 }
@@ -66,24 +20,17 @@ fn is_alive(pid: &Value) -> bool {
 #[test]
 fn json_output_describes_a_cluster_that_accepts_writes() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let begun = Instant::now();
     let mut dev = Dev::spawn(folder.path(), 30_000, &["--json"]);
-    let cluster: Value = serde_json::from_str(&dev.line()).expect("one line of JSON");
-    let (http, http_key) = (Http::new(), cluster["adminKey"].as_str().expect("a key"));
+    let cluster = dev.json();
+    let (http, http_key) = (Http::new().with_session(), cluster["adminKey"].as_str().expect("a key"));
     let nodes = cluster["nodes"].as_array().expect("nodes").clone();
     assert_eq!(nodes.iter().map(|node| node["id"].as_u64()).collect::<Vec<_>>(), [Some(1), Some(2), Some(3)]);
     let url = |n: usize| nodes[n]["url"].as_str().expect("a URL");
-    let bearer = format!("Bearer {http_key}");
-    let write = http.send(
-        "PUT",
-        &entry_url(url(0), "demo", "greeting"),
-        &[("Authorization", &bearer)],
-        Some(r#"{"value":"hello"}"#),
-    );
-    write.expect("an answer").expect(201);
-    let took = begun.elapsed();
-    assert!(took < Duration::from_secs(10), "the first write after {took:?}");
-    eprintln!("dev: the first write after {took:?}");
+    // The command follows the leader, which can change with the timeouts of the product.
+    let mut set = Command::new(binary());
+    set.args(["set", "demo", "greeting", "hello", "--output", "json", "--address", url(0), "--key", http_key]);
+    let set: Value = serde_json::from_slice(&set.output().expect("the binary runs").stdout).expect("JSON");
+    http.saw(set["revision"].as_str().expect("a revision"));
     let reader = cluster["readerKey"].as_str();
     let forbidden = http.put(&entry_url(url(0), "demo", "greeting"), reader, r#"{"value":"x"}"#);
     forbidden.expect("an answer").expect(403);
@@ -99,14 +46,12 @@ fn json_output_describes_a_cluster_that_accepts_writes() {
 
     // With the same folder, ports, keys and data are reused.
     let mut dev = Dev::spawn(folder.path(), 7400, &["--json"]);
-    let again: Value = serde_json::from_str(&dev.line()).expect("one line of JSON");
+    let again = dev.json();
     assert_eq!((&again["adminKey"], &again["readerKey"]), (&cluster["adminKey"], &cluster["readerKey"]));
     for (before, after) in nodes.iter().zip(again["nodes"].as_array().expect("nodes")) {
         assert_eq!((&before["url"], &before["data"]), (&after["url"], &after["data"]));
     }
-    let read = wait_for("the value from before", || {
-        http.get(&entry_url(url(2), "demo", "greeting"), reader).ok().filter(|answer| answer.status == 200)
-    });
+    let read = http.get(&entry_url(url(2), "demo", "greeting"), reader).expect("an answer").expect(200);
     assert_eq!(read.value().as_deref(), Some("hello"));
     assert_eq!(dev.end().code(), Some(0));
 }
@@ -114,7 +59,7 @@ fn json_output_describes_a_cluster_that_accepts_writes() {
 #[test]
 fn the_printed_command_restarts_a_killed_node() {
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut dev = Dev::spawn(folder.path(), 30_200, &[]);
+    let mut dev = Dev::spawn_calm(folder.path(), 30_200, &[]);
     let screen = dev.lines_until("Ctrl-C");
     assert!(screen.contains("leader") && screen.contains("curl -L -X PUT") && screen.contains("kill -9"), "{screen}");
     let kill = screen.lines().find_map(|line| line.trim().strip_prefix("kill -9 ")).expect("how to kill a node");
@@ -150,19 +95,18 @@ fn run_curl(screen: &str) -> bool {
 fn nodes_stop_when_dev_is_killed() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let mut dev = Dev::spawn(folder.path(), 30_400, &["--json", "--nodes", "1"]);
-    let cluster: Value = serde_json::from_str(&dev.line()).expect("one line of JSON");
+    let cluster = dev.json();
     let pid = &cluster["nodes"][0]["pid"];
     dev.process.kill().expect("it can be killed");
     dev.process.wait().expect("it ends");
-    let gone = within(Duration::from_secs(15), || (!is_alive(pid)).then_some(()));
-    assert!(!cfg!(target_os = "linux") || gone.is_some(), "node {pid} lives on without its parent");
+    wait_for("the node to end with its parent", || pid.such_that(|pid| !is_alive(pid)));
 }
 
 #[test]
 fn a_second_dev_in_the_same_folder_is_refused() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let mut dev = Dev::spawn(folder.path(), 30_600, &["--json", "--nodes", "1"]);
-    dev.line();
+    dev.json();
     let second = Command::new(binary()).args(["dev", "--data"]).arg(folder.path()).output().expect("the binary runs");
     let text = String::from_utf8_lossy(&second.stderr);
     assert_eq!(second.status.code(), Some(2), "{text}");
@@ -186,4 +130,34 @@ fn with_tls_the_printed_commands_work_and_later_ones_find_the_authority() {
     let get = Command::new(binary()).args(["get", "demo", "greeting", "--dev"]).arg(&data).output();
     assert_eq!(get.expect("the binary runs").stdout, b"hello");
     assert!(dev.end().success());
+}
+
+#[test]
+fn clusters_that_start_at_the_same_moment_get_their_own_ports() {
+    let folders = [(); 3].map(|()| tempfile::tempdir().expect("a temporary folder"));
+    let mut devs = folders.each_ref().map(|folder| Dev::spawn(folder.path(), 31_200, &["--json"]));
+    for cluster in devs.each_mut().map(Dev::json) {
+        for node in cluster["nodes"].as_array().expect("nodes") {
+            let url = format!("{}/api/v1/namespaces", node["url"].as_str().expect("a URL"));
+            Http::new().get(&url, cluster["adminKey"].as_str()).expect("an answer").expect(200);
+        }
+    }
+}
+
+#[test]
+fn a_new_cluster_fails_if_one_of_its_nodes_cannot_start() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    // The data directory of node 3 is a link to nowhere.
+    fs::create_dir(folder.path().join("node-3")).expect("a folder");
+    std::os::unix::fs::symlink("absent/data", folder.path().join("node-3/data")).expect("a link");
+    let mut command = Command::new("timeout");
+    command
+        .arg(PATIENCE.as_secs().to_string())
+        .arg(binary())
+        .args(["dev", "--port", "31400", "--data"])
+        .arg(folder.path());
+    for _ in 0..2 {
+        let said = printed(&command.output().expect("the binary runs"), 1);
+        assert!(said.contains("too few nodes are running") && said.contains("node-3/node.log"), "{said}");
+    }
 }

@@ -6,12 +6,12 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 use std::process::Command;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::support::http::Http;
+use crate::support::load::{Load, pace};
 use crate::support::small_disk::SmallDisk;
-use crate::support::{ADMIN, Cluster, READER, entry_url, skip, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, entry_url, hold_for, skip, wait_for};
 
 #[test]
 fn a_full_disk_refuses_writes_loses_nothing_and_heals() {
@@ -30,18 +30,14 @@ fn a_full_disk_refuses_writes_loses_nothing_and_heals() {
     fs::write(&ballast, vec![1; (free - 12) << 20]).expect("ballast");
     let url = entry_url(cluster.url(1), "app", "during");
     let full = wait_for("a write to be refused", || {
-        cluster
-            .http
-            .put(&url, Some(ADMIN), r#"{"value":"2"}"#)
-            .ok()
-            .filter(|answer| !matches!(answer.status, 200 | 201))
+        cluster.http.put(&url, Some(ADMIN), r#"{"value":"2"}"#)?.such_that(|answer| answer.status >= 300)
     });
     assert_eq!(full.expect(507).slug(), "storage-full");
     assert_eq!(cluster.get(1, "app", "before").expect("an answer").expect(200).value().as_deref(), Some("1"));
 
     fs::remove_file(&ballast).expect("room again");
     wait_for("writes to work again", || {
-        cluster.http.put(&url, Some(ADMIN), r#"{"value":"3"}"#).ok().filter(|answer| matches!(answer.status, 200 | 201))
+        cluster.http.put(&url, Some(ADMIN), r#"{"value":"3"}"#)?.with_status(&[200, 201])
     });
     cluster.node(1).kill();
     cluster.node(1).run();
@@ -65,34 +61,39 @@ fn a_disk_that_fills_up_all_at_once_ends_no_node() {
     let (url, long) = (cluster.url(1).to_owned(), "x".repeat(20 << 10));
     let value = |n: usize| format!("{n} {long}");
     let ballast = data.join("ballast");
-    let stop = AtomicBool::new(false);
+    let load = Load::default();
     let acknowledged = std::thread::scope(|scope| {
         let writer = scope.spawn(|| {
-            let (http, mut acknowledged) = (Http::with_patience(Duration::from_secs(20)), BTreeMap::new());
-            for n in 0.. {
-                if stop.load(Ordering::SeqCst) {
-                    break;
-                }
+            let (http, mut acknowledged) = (Http::new(), BTreeMap::new());
+            for n in (0..).take_while(|_| !load.is_over()) {
                 let (key, body) = (n % 40, serde_json::json!({ "value": value(n) }).to_string());
                 match http.put(&entry_url(&url, "app", &format!("k{key}")), Some(ADMIN), &body) {
-                    Ok(answer) if matches!(answer.status, 200 | 201) => _ = acknowledged.insert(key, n),
+                    Ok(answer) if matches!(answer.status, 200 | 201) => {
+                        acknowledged.insert(key, n);
+                        load.count();
+                    }
                     // The write was not executed.
-                    Ok(answer) if matches!(answer.status, 503 | 507) => std::thread::sleep(Duration::from_millis(20)),
+                    Ok(answer) if matches!(answer.status, 503 | 507) => pace(),
                     // The outcome is unknown.
                     _ => _ = acknowledged.remove(&key),
                 }
             }
             acknowledged
         });
-        for _ in 0..4 {
-            std::thread::sleep(Duration::from_secs(2));
-            // Fill the disk completely while the storage engine is writing.
-            let mut file = fs::File::create(&ballast).expect("ballast");
-            while file.write_all(&[1; 4096]).is_ok() {}
-            std::thread::sleep(Duration::from_secs(1));
-            fs::remove_file(&ballast).expect("room again");
-        }
-        stop.store(true, Ordering::SeqCst);
+        load.during(|| {
+            for _ in 0..4 {
+                // Enough for a table of the store and a snapshot.
+                load.wait_more(500);
+                // Fill the disk completely while the storage engine is writing.
+                let mut file = fs::File::create(&ballast).expect("ballast");
+                while file.write_all(&[1; 4096]).is_ok() {}
+                let health = format!("{url}/health");
+                hold_for(Duration::from_secs(1), || _ = cluster.http.get(&health, None).expect("it runs").expect(200));
+                drop(file);
+                fs::remove_file(&ballast).expect("room again");
+            }
+            load.wait_more(40);
+        });
         writer.join().expect("the writer ends well")
     });
     assert!(cluster.node(1).ended().is_none(), "the node goes on");
@@ -127,7 +128,7 @@ fn a_node_that_cannot_start_for_a_full_disk_says_so() {
 
     let url = cluster.url(1).to_owned();
     let ask = |path: &str| cluster.http.get(&format!("{url}{path}"), Some(READER)).ok();
-    wait_for("the node to answer", || ask("/health")).expect(200);
+    cluster.wait_healthy(1);
     for path in ["/health/ready", "/api/v1/config/app/a"] {
         let told = ask(path).expect("an answer").expect(503);
         assert_eq!(told.slug(), "version-not-reached");

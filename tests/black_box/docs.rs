@@ -4,18 +4,19 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
 
+use crate::support::dev::Dev;
+use crate::support::network::Network;
 use crate::support::node::signal;
-use crate::support::{binary, skip, within};
+use crate::support::{binary, skip, wait_up_to};
 
 /// How long a whole page may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -120,14 +121,14 @@ impl Tried {
             .process_group(0)
             .spawn()
             .expect("a shell");
-        let ended = within(PATIENCE, || shell.try_wait().expect("a child"));
-        if ended.is_none() {
-            // Signal the process group, so that loops that wait for something end too.
-            signal(shell.id().wrapping_neg(), libc::SIGKILL);
-            shell.wait().expect("a child");
-        }
-        let output = fs::read_to_string(&output_file).expect("what was printed");
-        assert!(ended.is_some_and(|status| status.success()), "{ended:?}\n{}\n{output}", folder.logs());
+        // The process group ends with the folder, so that loops that wait for something end too.
+        folder.shell = Some(shell.id());
+        let output = || fs::read_to_string(&output_file).expect("what was printed");
+        let ended =
+            wait_up_to(PATIENCE, "the commands to end", || shell.try_wait().expect("a child").ok_or_else(output));
+        folder.shell = None;
+        let output = output();
+        assert!(ended.success(), "{ended:?}\n{}\n{output}", folder.logs());
         Some(Tried { output, folder })
     }
 
@@ -159,12 +160,9 @@ fn missing() -> Option<String> {
     tools.iter().find(|tool| absent(tool)).map(|tool| format!("{tool} is not installed"))
 }
 
-/// The commands of the pages, with the addresses of this process.
+/// The commands of the pages, with addresses of their own.
 fn script(pages: &[&str], before_block: &str) -> String {
-    // Each test in each process has its own network.
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    let network = 64 + std::process::id() % 16 * 8 + NEXT.fetch_add(1, Ordering::Relaxed) % 8;
-    let network = format!("127.{network}.");
+    let (first, second) = (Network::claim(), Network::claim());
     let mut script = String::from("set -euo pipefail\n");
     for page in pages {
         let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).expect("a page of the guides");
@@ -176,7 +174,7 @@ fn script(pages: &[&str], before_block: &str) -> String {
             script += before_block;
             script += &format!("echo '---- {page}:{}'\n", number + 1);
             for (_, line) in lines.by_ref().take_while(|(_, line)| *line != "```") {
-                script += &line.replace("10.0.", &network);
+                script += &line.replace("10.0.0.", first.prefix()).replace("10.0.1.", second.prefix());
                 script.push('\n');
             }
         }
@@ -186,13 +184,15 @@ fn script(pages: &[&str], before_block: &str) -> String {
 
 /// The folder in which the pages run. Its nodes end when this is dropped.
 struct Folder {
-    dev: Option<Child>,
+    dev: Option<Dev>,
+    /// The process id of the shell, while it runs.
+    shell: Option<u32>,
     folder: TempDir,
 }
 
 impl Folder {
     fn new() -> Folder {
-        let folder = Folder { dev: None, folder: tempfile::tempdir().expect("a temporary folder") };
+        let folder = Folder { dev: None, shell: None, folder: tempfile::tempdir().expect("a temporary folder") };
         let stand_ins = folder.path().join("bin");
         for made in [&stand_ins, &folder.path().join("repository")] {
             fs::create_dir(made).expect("a folder");
@@ -224,18 +224,14 @@ impl Folder {
 
     /// Runs `confman dev` in the folder, as after `make dev`. Returns the URLs of its nodes.
     fn run_dev(&mut self) -> Vec<String> {
-        // A cluster takes its ports from a block of 200, and binds them only after it has chosen them.
+        // A cluster takes its ports from a block of 200.
         static NEXT_PORT: AtomicU16 = AtomicU16::new(28_000);
         let (binary, port) = (binary(), NEXT_PORT.fetch_add(200, Ordering::Relaxed));
         let built = self.path().join("repository/target/release");
         fs::create_dir_all(&built).expect("a folder");
         symlink(&binary, built.join("confman")).expect("a link");
-        let mut dev = self.command(binary.to_str().expect("a path in UTF-8"));
-        dev.args(["dev", "--json", "--port", &port.to_string()]).stdout(Stdio::piped());
-        let dev = self.dev.insert(dev.spawn().expect("the binary starts"));
-        let mut line = String::new();
-        BufReader::new(dev.stdout.as_mut().expect("a pipe")).read_line(&mut line).expect("a line");
-        let cluster: serde_json::Value = serde_json::from_str(&line).expect("JSON");
+        let data = self.path().join("repository/confman-data");
+        let cluster = self.dev.insert(Dev::spawn_calm(&data, port, &["--json"])).json();
         let nodes = cluster["nodes"].as_array().expect("nodes");
         nodes.iter().map(|node| node["url"].as_str().expect("a URL").to_owned()).collect()
     }
@@ -268,10 +264,8 @@ impl Folder {
 
 impl Drop for Folder {
     fn drop(&mut self) {
-        if let Some(mut dev) = self.dev.take() {
-            // It stops its nodes before it exits.
-            signal(dev.id(), libc::SIGTERM);
-            dev.wait().expect("a child");
+        if let Some(shell) = self.shell {
+            signal(shell.wrapping_neg(), libc::SIGKILL);
         }
         for host in self.hosts() {
             let pid = fs::read_to_string(host.join("confman.pid")).ok().and_then(|pid| pid.trim().parse().ok());

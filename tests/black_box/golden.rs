@@ -15,7 +15,7 @@ use serde_json::Value;
 use self::normal::Names;
 use self::story::{Part, Sent, Told, parse};
 use crate::support::raw::{Raw, RawAnswer};
-use crate::support::{ADMIN, Cluster, READER, wait_for};
+use crate::support::{ADMIN, Cluster, READER};
 
 /// Problems that no normal client causes in a healthy cluster, and where they are tested instead.
 const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
@@ -29,7 +29,7 @@ const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
     ("overloaded", "too many connections or backups: hostile.rs"),
     ("rate-limited", "a low limit: the unit tests of http/"),
     ("storage-full", "a full disk: disk_full.rs"),
-    ("upgrade-in-progress", "a cluster of the release: released.rs"),
+    ("upgrade-in-progress", "a cluster of the release: released/upgrade.rs"),
     ("version-not-reached", "a node that has just started: the unit tests of http/"),
 ];
 
@@ -50,31 +50,22 @@ const NEWCOMER: u64 = 4;
 
 /// Three running nodes, and one that a story may add. The first node forms the cluster and leads it.
 fn cluster() -> Cluster {
-    // The stories name term 1. If a sync is slow, the first election times out.
-    (0..5).find_map(|_| cluster_in_first_term()).expect("a first election succeeds")
-}
-
-fn cluster_in_first_term() -> Option<Cluster> {
     let mut cluster = Cluster::prepare(3, "");
     cluster.prepare_another(NEWCOMER);
-    // The first election waits until the logs are created. The other nodes start one only long after node 1.
-    for (id, min, max) in [(1, 1, 2), (2, 8, 10), (3, 8, 10), (NEWCOMER, 8, 10)] {
-        let config = &cluster.node(id).config;
-        let text = fs::read_to_string(config).expect("a configuration file");
-        let patient = format!("\n[raft]\nelectionTimeoutMin = \"{min}s\"\nelectionTimeoutMax = \"{max}s\"\n");
-        fs::write(config, text + &patient).expect("a configuration file");
+    // The other nodes start an election only long after node 1.
+    for id in [2, 3, NEWCOMER] {
+        cluster
+            .node(id)
+            .edit(|text| text.replace("Min = \"2s\"", "Min = \"8s\"").replace("Max = \"3s\"", "Max = \"10s\""));
     }
     for id in [1, 2, 3] {
         cluster.node(id).run();
     }
     assert_eq!(cluster.wait_ready(), 1, "the node that forms the cluster leads it");
-    // The first leader also writes the secrets of a new cluster, and these entries have revisions.
-    let version = wait_for("the cluster to have its secrets", || {
-        let nothing = cluster.http.get(&format!("{}/api/v1/config/nothing", cluster.url(1)), Some(READER)).ok()?;
-        Some(nothing.header("x-confman-version").to_owned()).filter(|version| !["", "1:1", "1:2"].contains(&&**version))
-    });
-    cluster.wait_same_state();
-    (version == "1:3").then_some(cluster)
+    // The stories name revisions. A ready cluster has its first entry, its format level and its secrets.
+    let nothing = cluster.http.get(&format!("{}/api/v1/config/nothing", cluster.url(1)), Some(READER));
+    assert_eq!(nothing.expect("an answer").header("x-confman-version"), "1:3");
+    cluster
 }
 
 /// Runs the stories, and records what occurred in them.
@@ -98,8 +89,7 @@ impl Teller {
             match part {
                 Part::Start(id) => {
                     self.cluster.node(*id).run();
-                    let url = format!("{}/health", self.cluster.url(*id));
-                    wait_for("the node to serve", || self.cluster.http.get(&url, None).ok());
+                    self.cluster.wait_healthy(*id);
                     text.push_str(&format!("! start {id}\n"));
                 }
                 Part::Prose(line) => text.push_str(&format!("{line}\n")),
@@ -122,9 +112,10 @@ impl Teller {
             "follower" => 2,
             other => panic!("{other:?} is no node of a story"),
         };
-        // Followers must have applied all writes before they are asked. `/cluster` shows the state of all nodes.
+        // A story has the exact requests, so followers must have applied all writes before they are asked.
+        // `/cluster` shows the state of all nodes.
         if node != 1 || told.target == "/api/v1/cluster" {
-            self.cluster.wait_same_state();
+            self.cluster.converge();
         }
         let key = match told.key.as_str() {
             "admin" => Some(format!("X-API-Key: {ADMIN}")),

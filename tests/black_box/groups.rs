@@ -10,7 +10,7 @@ use std::process::{Command, Output, Stdio};
 use serde_json::{Value, json};
 
 use crate::support::http::Answer;
-use crate::support::{ADMIN, CALM, Cluster, PATIENCE, binary, confman, printed, wait_for, within};
+use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, binary, confman, printed, wait_for};
 
 /// A command of a program against all running nodes. Its words are separated by spaces.
 fn command(program: &Path, cluster: &Cluster, words: &str) -> Command {
@@ -20,11 +20,11 @@ fn command(program: &Path, cluster: &Cluster, words: &str) -> Command {
     command
 }
 
-fn run_with(program: &Path, cluster: &Cluster, words: &str) -> Output {
+pub fn run_with(program: &Path, cluster: &Cluster, words: &str) -> Output {
     command(program, cluster, words).output().expect("the program starts")
 }
 
-fn run(cluster: &Cluster, words: &str) -> String {
+pub fn run(cluster: &Cluster, words: &str) -> String {
     let output = run_with(&binary(), cluster, words);
     // A slow change reports its progress on stderr.
     printed(&output, 0);
@@ -41,7 +41,7 @@ fn ask(cluster: &Cluster, id: u64, request: &str, headers: &[(&str, &str)], body
     }
     let body = body.map(|body| body.to_string());
     wait_for(request, || {
-        cluster.http.send(method, &url, &headers, body.as_deref()).ok().filter(|told| told.status != 503)
+        cluster.http.send(method, &url, &headers, body.as_deref())?.such_that(|told| told.status != 503)
     })
 }
 
@@ -59,19 +59,27 @@ fn put(cluster: &Cluster, id: u64, name: &str, value: &str) -> Answer {
 fn join(cluster: &mut Cluster, id: u64, command: &str) {
     cluster.prepare_another(id);
     cluster.node(id).run();
-    wait_for("the new node", || {
-        cluster.http.get(&format!("{}/health", cluster.url(id)), None).ok().filter(|it| it.status == 200)
-    });
+    cluster.wait_healthy(id);
     let words = format!("cluster {command} {id} --peer {} --url {}", cluster.peer(id), cluster.url(id));
-    wait_for(&words, || run_with(&binary(), cluster, &words).status.success().then_some(()));
+    wait_for(&words, || run_with(&binary(), cluster, &words).such_that(|output| output.status.success()));
+}
+
+fn groups(cluster: &Cluster, id: u64) -> Vec<Value> {
+    get(cluster, id, "groups").expect(200).json()["items"].as_array().expect("a list").clone()
 }
 
 fn wait_voters(cluster: &Cluster, id: u64, expected: Value) {
     wait_for(&format!("the voters {expected}"), || {
-        let groups = get(cluster, id, "groups").json()["items"].as_array()?.clone();
-        let is_calm = groups.iter().all(|group| group["state"] == "active");
-        (is_calm && Value::from_iter(groups.iter().map(|group| group["voters"].clone())) == expected).then_some(())
+        groups(cluster, id).such_that(|groups| {
+            let is_calm = groups.iter().all(|group| group["state"] == "active");
+            is_calm && Value::from_iter(groups.iter().map(|group| group["voters"].clone())) == expected
+        })
     });
+}
+
+fn names_in(folder: &Path) -> Vec<String> {
+    let files = std::fs::read_dir(folder).expect("a folder").flatten();
+    files.map(|file| file.file_name().to_string_lossy().into_owned()).collect()
 }
 
 fn both_sides() -> Option<Value> {
@@ -95,7 +103,7 @@ fn stream(cluster: &Cluster, id: u64, from: &str, count: usize) -> Vec<(String, 
 
 #[test]
 fn what_was_valid_before_a_split_stays_valid_also_on_a_gateway() {
-    let mut cluster = Cluster::start(3, CALM);
+    let mut cluster = Cluster::start(3, "");
     let first = put(&cluster, 1, "pay/url", "old");
     assert!(!first.headers.contains_key("x-confman-session"), "one group has no sessions");
     let (revision, time) =
@@ -168,7 +176,7 @@ fn what_was_valid_before_a_split_stays_valid_also_on_a_gateway() {
 
 #[test]
 fn keys_and_quotas_apply_in_all_groups() {
-    let mut cluster = Cluster::start(1, CALM);
+    let mut cluster = Cluster::start(1, "");
     run(&cluster, "quota set teams --entries 1");
     let refusal =
         |cluster: &Cluster, words| String::from_utf8(run_with(&binary(), cluster, words).stderr).expect("text");
@@ -214,7 +222,7 @@ fn keys_and_quotas_apply_in_all_groups() {
 
 #[test]
 fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
-    let mut cluster = Cluster::start(3, CALM);
+    let mut cluster = Cluster::start(3, "");
     run(&cluster, "group split pay");
     run(&cluster, "group split shop");
     put(&cluster, 1, "shop/url", "kept");
@@ -222,14 +230,14 @@ fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
     wait_voters(&cluster, 2, json!([[1, 2, 3, 4], [1, 2, 3, 4], [1, 2, 3, 4]]));
     assert_eq!(run(&cluster, "group move 2 2 3 4"), "moved group 2 to nodes 2,3,4\n");
     let logs = cluster.node(1).data.join("log");
-    let is_of_group_2 = |file: std::fs::DirEntry| file.file_name().to_string_lossy().starts_with("2-");
     wait_for("node 1 to delete its replica", || {
-        (!std::fs::read_dir(&logs).ok()?.flatten().any(is_of_group_2)).then_some(())
+        names_in(&logs).such_that(|names| !names.iter().any(|it| it.starts_with("2-")))
     });
 
     cluster.node(3).kill();
     wait_for("a warning for each group", || {
-        (printed(&run_with(&binary(), &cluster, "status"), 0).matches("voters down: 3\n").count() == 3).then_some(())
+        printed(&run_with(&binary(), &cluster, "status"), 0)
+            .such_that(|said| said.matches("voters down: 3\n").count() == 3)
     });
     join(&mut cluster, 5, "replace 3");
     wait_voters(&cluster, 2, json!([[1, 2, 4, 5], [1, 2, 4, 5], [2, 4, 5]]));
@@ -243,7 +251,7 @@ fn changes_of_the_cluster_act_on_all_groups_of_a_node() {
 
 #[test]
 fn a_group_without_a_majority_fails_only_what_needs_it() {
-    let mut cluster = Cluster::start(1, &format!("{CALM}[requests]\nreadTimeout = \"2s\"\n"));
+    let mut cluster = Cluster::start(1, "[requests]\nreadTimeout = \"5s\"\n");
     put(&cluster, 1, "shop/url", "up");
     run(&cluster, "group split pay");
     [2, 3].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
@@ -251,11 +259,14 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
     let key = json!({ "name": "app", "grants": [{ "role": "reader", "prefix": "shop" }] });
     let key = ask(&cluster, 1, "POST keys", &[], Some(key)).expect(201).json()["secret"].clone();
     let read = |cluster: &Cluster, path: &str, key: &str| {
-        cluster.http.get(&format!("{}/api/v1/{path}", cluster.url(1)), Some(key)).expect("an answer")
+        cluster.http.stale().get(&format!("{}/api/v1/{path}", cluster.url(1)), Some(key)).expect("an answer")
     };
     [2, 3].into_iter().for_each(|id| cluster.node(id).kill());
     put(&cluster, 1, "shop/url", "still up");
 
+    wait_for("group 1 to lose its leader", || {
+        get(&cluster, 1, "groups/1").json().such_that(|it| it["leader"].is_null())
+    });
     let refused = read(&cluster, "namespaces", ADMIN).expect(503);
     assert!(refused.slug() == "no-leader" && refused.body.contains("group 1 has no leader"), "{}", refused.body);
     let refused = run_with(&binary(), &cluster, "cluster remove 2");
@@ -276,10 +287,11 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
         command(&binary(), &cluster, "group move 1 1 4 5").stderr(Stdio::piped()).spawn().expect("it starts");
     let mut notes = BufReader::new(moving.stderr.take().expect("a pipe")).lines().map_while(Result::ok);
     // Reads in a thread, because the command prints nothing more while it waits.
-    let noted = std::thread::spawn(move || notes.find(|note| note.contains("waits for a majority")));
-    within(PATIENCE, || noted.is_finished().then_some(()));
+    let (tell, told) = std::sync::mpsc::channel();
+    std::thread::spawn(move || tell.send(notes.find(|note| note.contains("waits for a majority"))));
+    let note = told.recv_timeout(PATIENCE);
     moving.kill().and_then(|()| moving.wait()).expect("it ends");
-    let note = noted.join().expect("no panic").expect("a note about the majority");
+    let note = note.ok().flatten().expect("a note about the majority");
     assert!(note.starts_with("group 1 has no leader, and 2 of 3 voters down: 2,3"), "{note}");
     cluster.node(2).run();
     wait_voters(&cluster, 1, json!([[1], [1, 4, 5]]));
@@ -287,7 +299,7 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
 
 #[test]
 fn exports_and_backups_have_all_groups() {
-    let (mut cluster, folder) = (Cluster::start(1, CALM), tempfile::tempdir().expect("a temporary folder"));
+    let (mut cluster, folder) = (Cluster::start(1, ""), tempfile::tempdir().expect("a temporary folder"));
     let path = |name: &str| folder.path().join(name).to_str().expect("a plain path").to_owned();
     run(&cluster, "set shop k early");
     run(&cluster, &format!("backup {}", path("early")));
@@ -314,7 +326,7 @@ fn exports_and_backups_have_all_groups() {
     let bytes = std::fs::read(path("all")).expect("the backup");
     let second = bytes.windows(8).rposition(|magic| magic == b"CONFSNAP").expect("a second section");
     std::fs::write(path("half"), &bytes[..second]).expect("a file");
-    let mut restored = Cluster::prepare(1, CALM);
+    let mut restored = Cluster::prepare(1, "");
     let data = restored.node(1).data.to_str().expect("a plain path").to_owned();
     assert!(
         String::from_utf8_lossy(&confman(&["restore", &path("half"), "--data", &data]).stderr)
@@ -342,14 +354,13 @@ fn exports_and_backups_have_all_groups() {
 
 #[test]
 fn one_data_directory_restores_all_groups() {
-    let (mut cluster, folder) = (Cluster::start(3, CALM), tempfile::tempdir().expect("a temporary folder"));
+    let (mut cluster, folder) = (Cluster::start(3, ""), tempfile::tempdir().expect("a temporary folder"));
     put(&cluster, 1, "pay/k", "before the split");
     run(&cluster, "group split pay");
     let written = ["shop/k", "pay/k"].map(|name| put(&cluster, 1, name, "last").header("x-confman-version").to_owned());
     let exported = run(&cluster, "export");
     wait_for("node 3 to have group 1", || {
-        let group = get(&cluster, 3, "groups/1").json();
-        (group["leader"].is_number() && group["down"] == json!([])).then_some(())
+        get(&cluster, 3, "groups/1").json().such_that(|group| group["leader"].is_number() && group["down"] == json!([]))
     });
     for name in ["shop/k", "pay/k"] {
         get(&cluster, 3, &format!("config/{name}")).expect(200);
@@ -366,47 +377,14 @@ fn one_data_directory_restores_all_groups() {
                 && name.strip_suffix(".snap").and_then(index) >= index(&written[group])
         };
         wait_for("a snapshot with the last write", || {
-            let mut files = std::fs::read_dir(&snapshots).ok()?.flatten();
-            std::fs::read(files.find(|file| is_new(&file.file_name().to_string_lossy()))?.path()).ok()
+            let names = names_in(&snapshots);
+            let name = names.iter().find(|name| is_new(name)).ok_or_else(|| names.join(" "))?;
+            std::fs::read(snapshots.join(name)).map_err(|error| format!("{name}: {error}"))
         })
     });
-    let (backup, mut restored) = (folder.path().join("all.backup"), Cluster::prepare(1, CALM));
+    let (backup, mut restored) = (folder.path().join("all.backup"), Cluster::prepare(1, ""));
     std::fs::write(&backup, sections.concat()).expect("a file");
     let data = restored.node(1).data.to_str().expect("a plain path").to_owned();
     printed(&confman(&["restore", backup.to_str().expect("a plain path"), "--data", &data]), 0);
     assert_eq!(run(&restored.run_all(), "export"), exported);
-}
-
-#[test]
-fn the_released_commands_work_on_a_split_cluster() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let Some(old) = crate::released::released_binary(folder.path()) else { return };
-    let cluster = Cluster::start(1, CALM);
-    let old_run = |words: &str| printed(&run_with(&old, &cluster, words), 0);
-    let first = put(&cluster, 1, "pay/url", "one").header("x-confman-version").to_owned();
-    old_run("set pay url two");
-    run(&cluster, "group split pay");
-    old_run("set pay url three");
-    old_run("set shop url other");
-    for (words, expected) in [
-        ("get pay url", "three"),
-        (&format!("get pay url --at {first}"), "one"),
-        ("list pay", "three"),
-        ("history pay url", "two"),
-        (&format!("diff pay --from {first}"), "three"),
-        ("namespaces list", "shop"),
-        ("audit", "group.split"),
-        ("status", "leader"),
-    ] {
-        let shown = old_run(words);
-        assert!(shown.contains(expected), "{words}: {shown}");
-    }
-    assert_eq!(old_run("export"), run(&cluster, "export"));
-    let mut watch = Command::new(&old);
-    watch.args(["watch", "pay", "--from", &first, "--address", cluster.url(1)]).env("CONFMAN_KEY", ADMIN);
-    let mut watch = watch.stdout(Stdio::piped()).spawn().expect("it starts");
-    let lines =
-        Vec::from_iter(BufReader::new(watch.stdout.take().expect("a pipe")).lines().map_while(Result::ok).take(2));
-    watch.kill().and_then(|()| watch.wait()).expect("it ends");
-    assert!(matches!(&lines[..], [two, three] if two.ends_with("two") && three.ends_with("three")), "{lines:?}");
 }

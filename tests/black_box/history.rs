@@ -1,22 +1,20 @@
 //! The limits of history by size and by age. They are the same on all nodes.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::metrics::{scrape, value};
-use crate::support::{ADMIN, Cluster, READER, confman, printed, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, confman, printed, wait_for};
 
 /// The responses of all nodes to a path, once each has the expected status.
 fn everywhere(cluster: &Cluster, path: &str, status: u16) -> Vec<Value> {
     let ask = |id: u64| {
         let url = format!("{}/api/v1{path}", cluster.url(id));
         wait_for(&format!("{status} of {path} on node {id}"), || {
-            let answer = cluster.http.get(&url, Some(READER)).ok()?;
-            (answer.status == status).then(|| {
-                assert!(!answer.header("x-confman-version").is_empty());
-                answer.json()
-            })
+            let answer = cluster.http.get(&url, Some(READER))?.with_status(&[status])?;
+            assert!(!answer.header("x-confman-version").is_empty());
+            Ok(answer.json())
         })
     };
     cluster.running().into_iter().map(ask).collect()
@@ -34,7 +32,6 @@ fn what_outgrows_its_bytes_goes_on_all_nodes_and_what_is_current_stays() {
     let constant = cluster.set("app", "constant", "from the beginning").json();
     let first = cluster.set("app", "key-0", "first").json();
     let second = cluster.set("app", "key-1", "second").json();
-    cluster.wait_same_state();
     let list = everywhere(&cluster, "/config/app?limit=1", 200);
     let cursor = list[0]["pagination"]["nextCursor"].as_str().expect("a cursor").to_owned();
     for n in 0..120 {
@@ -65,10 +62,10 @@ fn what_outgrows_its_bytes_goes_on_all_nodes_and_what_is_current_stays() {
     }
     // Trimming completes without further writes.
     wait_for("the history to fit its limit", || {
-        let bytes = value(&scrape(&cluster, cluster.leader()?), "confman_history_bytes")?;
-        (bytes <= f64::from(64 << 10)).then_some(())
+        let bytes = value(&scrape(&cluster, cluster.leader()?), "confman_history_bytes");
+        bytes.expect("the metric").such_that(|bytes| *bytes <= f64::from(64 << 10))
     });
-    cluster.wait_same_state();
+    cluster.converge();
     for id in 1..=3 {
         assert!(cluster.node(id).stop().success());
         let data = cluster.node(id).data.clone();
@@ -85,7 +82,7 @@ fn what_outgrows_its_bytes_goes_on_all_nodes_and_what_is_current_stays() {
 #[test]
 fn what_is_older_than_its_retention_goes_once_a_write_has_let_log_time_pass() {
     let cluster = Cluster::start(3, "[history]\nretention = \"10s\"\n");
-    let first = cluster.set("app", "a", "1").json();
+    let (begun, first) = (Instant::now(), cluster.set("app", "a", "1").json());
     cluster.set("app", "a", "2");
     let at = format!("/config/app/a?at={}", revision(&first));
     for answer in everywhere(&cluster, &at, 200) {
@@ -96,8 +93,11 @@ fn what_is_older_than_its_retention_goes_once_a_write_has_let_log_time_pass() {
     for answer in everywhere(&cluster, &format!("/config/app/a?at={time}&timeout=2s"), 200) {
         assert!(answer["value"] == "1" || answer["value"] == "2", "{answer}");
     }
-    std::thread::sleep(Duration::from_secs(10));
-    cluster.set("app", "b", "1");
+    wait_for("a write to end the retention", || {
+        cluster.set("app", "b", "1");
+        cluster.http.get(&format!("{}/api/v1{at}", cluster.url(1)), Some(READER))?.with_status(&[410])
+    });
+    assert!(begun.elapsed() >= Duration::from_secs(10), "it was removed early");
     everywhere(&cluster, &at, 410);
     everywhere(&cluster, &format!("/config/app/a?at={time}"), 410);
     for answer in everywhere(&cluster, "/config/app/a", 200) {

@@ -1,148 +1,76 @@
 //! Hostile and broken clients. In each test, a neighbour keeps reading and writing, and must not be affected.
 
-use std::cmp;
-use std::io::{self, Write};
+use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
+use crate::support::load::{Load, pace};
 use crate::support::raw::{Raw, RawAnswer};
-use crate::support::{ADMIN, Cluster, READER, skip, wait_for, within};
-
-/// How long one turn of a neighbour may take, in addition to the time that the machine itself needs.
-const NEIGHBOURLY: Duration = Duration::from_secs(1);
-/// How long the node may take for an operation that should be immediate.
-const SOON: Duration = Duration::from_secs(10);
+use crate::support::{ADMIN, Cluster, PATIENCE, READER, SuchThat, skip, wait_for, wait_up_to};
 
 /// A cluster with these settings in the `[http]` section of each node.
 pub fn cluster(nodes: u64, http: &str) -> Cluster {
-    let cluster = Cluster::prepare(nodes, "");
+    run_with(Cluster::prepare(nodes, ""), http)
+}
+
+fn run_with(cluster: Cluster, http: &str) -> Cluster {
     for node in &cluster.nodes {
-        let text = std::fs::read_to_string(&node.config).expect("a configuration file");
-        std::fs::write(&node.config, text.replace("[http]\n", &format!("[http]\n{http}\n"))).expect("it is written");
+        node.edit(|text| text.replace("[http]\n", &format!("[http]\n{http}\n")));
     }
     cluster.run_all()
 }
 
+/// Timeouts that no test reaches. A neighbour that is served has then not waited for the other clients to go.
+const NO_TIMEOUTS: &str = "headerTimeout = \"1h\"\nbodyTimeout = \"1h\"\nidleTimeout = \"1h\"";
+
 /// A client that sets and reads one key in turns, until it is stopped. Half of its turns use a new connection.
 struct Neighbour {
-    enough: Arc<AtomicBool>,
-    turns: Arc<AtomicU64>,
-    thread: JoinHandle<Seen>,
-}
-
-/// The results of a neighbour.
-#[derive(Default)]
-struct Seen {
-    served: u64,
-    slowest: Turn,
-    failed: Vec<String>,
-    /// The longest time that the machine needed for one small write with a sync. No node can avoid this time.
-    machine: Duration,
-}
-
-/// The durations of the parts of one turn.
-#[derive(Clone, Copy, Debug, Default)]
-struct Turn {
-    connect: Duration,
-    set: Duration,
-    read: Duration,
-}
-
-impl Turn {
-    fn in_all(self) -> Duration {
-        self.connect + self.set + self.read
-    }
+    turns: Arc<Load>,
+    /// Returns the errors of the turns that failed.
+    thread: JoinHandle<Vec<String>>,
 }
 
 impl Neighbour {
     /// A neighbour that sends its requests to the leader.
     fn of(cluster: &Cluster) -> Neighbour {
-        let url = cluster.url(cluster.wait_ready()).to_owned();
-        let enough = Arc::new(AtomicBool::new(false));
-        let turns = Arc::new(AtomicU64::new(0));
-        let (until, counted) = (enough.clone(), turns.clone());
+        let (url, turns) = (cluster.url(cluster.wait_ready()).to_owned(), Arc::new(Load::default()));
+        let load = turns.clone();
         let thread = thread::spawn(move || {
-            let machine = slowest_sync(until.clone());
-            let mut seen = Seen::default();
-            let mut lasting = Raw::connect(&url);
-            let mut turn = 1u64;
-            while !until.load(Ordering::Relaxed) {
-                turn += 1;
-                let mut took = Turn::default();
+            let (mut lasting, mut failed) = (Raw::connect(&url), Vec::new());
+            for turn in (0..).take_while(|_| !load.is_over()) {
                 let outcome = match turn % 2 {
-                    0 => one_turn(&mut lasting, turn, &mut took),
-                    _ => timed(&mut took.connect, || Raw::try_connect(&url))
+                    0 => one_turn(&mut lasting, turn),
+                    _ => Raw::try_connect(&url)
                         .map_err(|error| error.to_string())
-                        .and_then(|mut own| one_turn(&mut own, turn, &mut took)),
+                        .and_then(|mut own| one_turn(&mut own, turn)),
                 };
-                match outcome {
-                    Ok(()) => seen.served += 1,
-                    Err(why) => seen.failed.push(why),
-                }
-                seen.slowest = cmp::max_by_key(seen.slowest, took, |turn| turn.in_all());
-                counted.fetch_add(1, Ordering::Relaxed);
-                thread::sleep(Duration::from_millis(5));
+                failed.extend(outcome.err());
+                load.count();
+                pace();
             }
-            seen.machine = machine.join().expect("it does not panic");
-            seen
+            failed
         });
-        let neighbour = Neighbour { enough, turns, thread };
-        neighbour.has_turns(2);
-        neighbour
+        turns.wait_more(2);
+        Neighbour { turns, thread }
     }
 
-    /// Waits until the neighbour has completed this many more turns.
-    fn has_turns(&self, more: u64) {
-        let wanted = self.turns.load(Ordering::Relaxed) + more;
-        wait_for("a neighbour's turns", || (self.turns.load(Ordering::Relaxed) >= wanted).then_some(()));
-    }
-
-    /// Stops the neighbour. Checks that all its requests were served in time.
+    /// Lets the neighbour take some more turns, and stops it. Checks that all its requests were served.
     #[track_caller]
     fn was_served(self) {
-        self.has_turns(2);
-        self.enough.store(true, Ordering::Relaxed);
-        let seen = self.thread.join().expect("a neighbour does not panic");
-        let (served, slowest) = (seen.served, seen.slowest);
-        let told = format!("served {served} times, the slowest took {slowest:?}; the machine {:?}", seen.machine);
-        eprintln!("a neighbour was {told}");
-        assert!(seen.failed.is_empty(), "{} of {} failed: {:?}", seen.failed.len(), seen.served, seen.failed);
-        assert!(served > 0 && slowest.in_all() < NEIGHBOURLY + seen.machine, "{told}");
+        self.turns.during(|| self.turns.wait_more(10));
+        let failed = self.thread.join().expect("a neighbour does not panic");
+        assert!(failed.is_empty(), "{} of {} failed: {failed:?}", failed.len(), self.turns.done());
     }
 }
 
-/// Measures the longest time of a small write with a sync, on the disk of the nodes, until `enough` is set.
-fn slowest_sync(enough: Arc<AtomicBool>) -> JoinHandle<Duration> {
-    thread::spawn(move || {
-        let mut file = tempfile::tempfile().expect("a temporary file");
-        let mut slowest = Duration::ZERO;
-        while !enough.load(Ordering::Relaxed) {
-            let mut took = Duration::ZERO;
-            timed(&mut took, || file.write_all(&[0; 512]).and_then(|()| file.sync_data())).expect("it is written");
-            slowest = slowest.max(took);
-            thread::sleep(Duration::from_millis(10));
-        }
-        slowest
-    })
-}
-
-fn timed<T>(took: &mut Duration, work: impl FnOnce() -> T) -> T {
-    let begun = Instant::now();
-    let done = work();
-    *took = begun.elapsed();
-    done
-}
-
-fn one_turn(connection: &mut Raw, turn: u64, took: &mut Turn) -> Result<(), String> {
+fn one_turn(connection: &mut Raw, turn: u64) -> Result<(), String> {
     let mut ask = |request: String| -> Result<RawAnswer, String> {
         connection.send(request).map_err(|error| format!("sending: {error}"))?;
         connection.answer(false).map_err(|error| format!("reading: {error}"))?.ok_or("closed".to_owned())
     };
-    let body = format!("{{\"value\":\"{turn}\"}}");
-    let set = timed(&mut took.set, || ask(put("/api/v1/config/app/neighbour", &body)))?;
-    let read = timed(&mut took.read, || ask(get("/api/v1/config/app/neighbour")))?;
+    let set = ask(put("/api/v1/config/app/neighbour", &format!("{{\"value\":\"{turn}\"}}")))?;
+    let read = ask(get("/api/v1/config/app/neighbour"))?;
     let value = turn.to_string();
     if matches!(set.status, 200 | 201) && read.status == 200 && read.json()["value"].as_str() == Some(&value) {
         Ok(())
@@ -173,15 +101,32 @@ pub fn memory(cluster: &Cluster, id: u64) -> u64 {
     line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") >> 10
 }
 
-/// Sends the bytes one by one with pauses, until the node closes the connection. Returns the node's response.
-fn drip(mut connection: Raw, bytes: Vec<u8>) -> Option<RawAnswer> {
-    for byte in bytes {
-        if connection.send([byte]).is_err() {
-            break;
-        }
-        thread::sleep(Duration::from_millis(50));
+/// Sends the bytes one by one, 50 ms apart, until the node responds. It must respond with 408 before the last byte, so
+/// no byte extends the timeout.
+fn drip(mut connection: Raw, bytes: &[u8]) {
+    let is_cut_off =
+        |byte: &u8| connection.send([*byte]).is_err() || connection.responds_within(Duration::from_millis(50));
+    assert!(bytes.iter().any(is_cut_off), "all {} bytes were taken", bytes.len());
+    // A client that is still sending may see a reset instead of the response.
+    assert!(connection.answer(false).unwrap_or(None).is_none_or(|answer| answer.status == 408));
+}
+
+#[test]
+fn slow_clients_hold_up_nobody() {
+    let cluster = cluster(1, NO_TIMEOUTS);
+    let request = put("/api/v1/config/app/slow", "{\"value\":\"v\"}");
+    let begin = |sent: usize| {
+        let mut connection = Raw::connect(cluster.url(1));
+        connection.send(&request[..sent]).expect("it is taken");
+        (connection, sent)
+    };
+    // They stop at each byte of the head and the body.
+    let slow: Vec<_> = (0..request.len()).map(begin).collect();
+    Neighbour::of(&cluster).was_served();
+    for (mut connection, sent) in slow {
+        connection.send(&request[sent..]).expect("it is taken");
+        assert!(matches!(connection.answer(false).expect("an answer").expect("an answer").status, 200 | 201));
     }
-    connection.answer(false).unwrap_or(None)
 }
 
 #[test]
@@ -189,22 +134,19 @@ fn heads_that_come_slowly_are_cut_off() {
     let cluster = cluster(1, "headerTimeout = \"1s\"");
     let neighbour = Neighbour::of(&cluster);
     let begun = Instant::now();
-    let head = get(&format!("/api/v1/config/app/{}", "k".repeat(200))).into_bytes();
+    // These take less than the default timeout.
+    let head = get(&format!("/api/v1/config/app/{}", "k".repeat(200))).into_bytes()[..190].to_vec();
     let slow: Vec<_> = (0..50)
         .map(|_| {
             let (connection, head) = (Raw::connect(cluster.url(1)), head.clone());
-            thread::spawn(move || drip(connection, head))
+            thread::spawn(move || drip(connection, &head))
         })
         .collect();
     let mut silent = Raw::connect(cluster.url(1));
     let said = silent.answer(false).expect("an answer").expect("an answer");
     assert_eq!((said.status, said.slug().as_str()), (408, "invalid-request"));
-    assert!(silent.is_closed() && begun.elapsed() < Duration::from_secs(4), "{:?}", begun.elapsed());
-    for slow in slow {
-        // A client that is still sending may see a reset instead of the response.
-        assert!(slow.join().expect("no panic").is_none_or(|answer| answer.status == 408));
-    }
-    assert!(begun.elapsed() < Duration::from_secs(6), "{:?}", begun.elapsed());
+    assert!(silent.is_closed() && begun.elapsed() >= Duration::from_secs(1), "{:?}", begun.elapsed());
+    slow.into_iter().for_each(|slow| slow.join().expect("it is cut off"));
     neighbour.was_served();
 }
 
@@ -213,7 +155,6 @@ fn bodies_that_come_slowly_or_not_at_all_are_cut_off() {
     let cluster = cluster(1, "bodyTimeout = \"1s\"");
     let neighbour = Neighbour::of(&cluster);
     let target = "/api/v1/config/app/slow";
-    let begun = Instant::now();
     let slow: Vec<_> = ["Content-Length: 1000", "Transfer-Encoding: chunked", "Content-Length: 1000000"]
         .into_iter()
         .cycle()
@@ -221,8 +162,9 @@ fn bodies_that_come_slowly_or_not_at_all_are_cut_off() {
         .map(|framing| {
             let mut connection = Raw::connect(cluster.url(1));
             connection.send(put_head(target, framing)).expect("a head is taken");
-            let rest = if framing.starts_with("T") { "1\r\n{\r\n".repeat(100) } else { " ".repeat(900) };
-            thread::spawn(move || drip(connection, rest.into_bytes()))
+            // These take less than the default timeout.
+            let rest = if framing.starts_with("T") { "1\r\n{\r\n".repeat(80) } else { " ".repeat(480) };
+            thread::spawn(move || drip(connection, rest.as_bytes()))
         })
         .collect();
     let mut lying = Raw::connect(cluster.url(1));
@@ -231,10 +173,7 @@ fn bodies_that_come_slowly_or_not_at_all_are_cut_off() {
     assert_eq!((said.status, said.slug().as_str()), (408, "invalid-request"));
     assert_eq!(said.json()["instance"], target);
     assert!(lying.is_closed());
-    for slow in slow {
-        assert!(slow.join().expect("no panic").is_none_or(|answer| answer.status == 408));
-    }
-    assert!(begun.elapsed() < Duration::from_secs(8), "{:?}", begun.elapsed());
+    slow.into_iter().for_each(|slow| slow.join().expect("it is cut off"));
 
     let mut cut = Raw::connect(cluster.url(1));
     cut.send(put_head(target, "Content-Length: 1000") + "{\"value\":\"v\"}").expect("it is taken");
@@ -258,7 +197,7 @@ fn heads_without_end_are_refused_and_take_no_memory() {
         // The node responds soon, discards what the client still sends, and then closes the connection.
         let begun = Instant::now();
         while connection.send(&piece).is_ok() {
-            assert!(begun.elapsed() < SOON, "a head goes on for ever");
+            assert!(begun.elapsed() < PATIENCE, "a head goes on for ever");
         }
         let said = connection.answer(false).unwrap_or(None);
         assert!(said.is_none_or(|answer| matches!(answer.status, 400 | 431)), "{start:?}");
@@ -278,7 +217,7 @@ fn heads_without_end_are_refused_and_take_no_memory() {
 
 #[test]
 fn bodies_without_end_are_refused_and_take_no_memory() {
-    let cluster = cluster(1, "");
+    let cluster = cluster(1, NO_TIMEOUTS);
     let neighbour = Neighbour::of(&cluster);
     let before = memory(&cluster, 1);
     let target = "/api/v1/config/app/huge";
@@ -339,53 +278,8 @@ fn bodies_without_end_are_refused_and_take_no_memory() {
 }
 
 #[test]
-fn ten_thousand_idle_connections_keep_nobody_out() {
-    const IDLE: usize = 10_000;
-    let files = open_files_of_this_process(IDLE as u64 + 1_000);
-    if files < IDLE as u64 + 500 {
-        return skip(&format!("10,000 idle connections: this system gives a process {files} files"));
-    }
-    let cluster = cluster(3, "");
-    let leader = cluster.wait_ready();
-    let neighbour = Neighbour::of(&cluster);
-    let before = memory(&cluster, leader);
-    let mut idle = Vec::with_capacity(IDLE);
-    for number in 0..IDLE {
-        let mut connection = Raw::connect(cluster.url(leader));
-        // Some clients send nothing, some send part of a request, and some were served.
-        match number % 3 {
-            0 => {}
-            1 => connection.send("GET /health HT").expect("it is taken"),
-            _ => connection.send("GET /health HTTP/1.1\r\nHost: x\r\n\r\n").expect("it is taken"),
-        }
-        if number % 300 == 299 {
-            // Wait for the node, so that the kernel's queue does not overflow. The neighbour's connection would then
-            // wait for a second.
-            assert_eq!(connection.answer(false).expect("an answer").expect("an answer").status, 200);
-        }
-        idle.push(connection);
-    }
-    // There is always room for new connections, both of the neighbour and of this test.
-    for _ in 0..20 {
-        let mut connection = Raw::connect(cluster.url(leader));
-        connection.send(get("/api/v1/config/app/neighbour")).expect("it is taken");
-        assert_eq!(connection.answer(false).expect("an answer").expect("an answer").status, 200);
-    }
-    let after = memory(&cluster, leader);
-    assert!(after < before + 400, "{before} MiB before, {after} MiB with {IDLE} idle connections");
-    neighbour.was_served();
-    // The links to the other nodes still work. The node can also still open files, which a backup needs.
-    cluster.wait_same_state();
-    let url = format!("{}/api/v1/backup", cluster.url(leader));
-    cluster.http.send("HEAD", &url, &[("X-API-Key", ADMIN)], None).expect("an answer").expect(200);
-    assert_eq!(cluster.leader(), Some(leader), "nobody else had to take over");
-    let log = cluster.nodes[leader as usize - 1].log_text();
-    assert!(!log.contains("cannot accept"), "{log}");
-}
-
-#[test]
 fn connections_that_have_their_answer_and_stay_keep_nobody_out() {
-    let cluster = cluster(1, "connectionsMax = 64");
+    let cluster = cluster(1, &format!("connectionsMax = 64\n{NO_TIMEOUTS}"));
     let neighbour = Neighbour::of(&cluster);
     let mut staying = Vec::new();
     for number in 0..300 {
@@ -400,7 +294,7 @@ fn connections_that_have_their_answer_and_stay_keep_nobody_out() {
         // The node may have closed the connection to make room for later clients.
         let _: io::Result<()> = said;
         staying.push(connection);
-        thread::sleep(Duration::from_millis(20));
+        neighbour.turns.wait_more(1);
     }
     neighbour.was_served();
 }
@@ -652,18 +546,30 @@ fn who_does_not_read_is_let_go_and_takes_no_memory() {
         deaf.push(connection);
     }
     let files = || std::fs::read_dir(format!("/proc/{}/fd", cluster.nodes[0].pid())).map_or(0, Iterator::count);
-    wait_for("all of them to be let in", || (files() > 100).then_some(()));
+    wait_for("all of them to be let in", || files().such_that(|count| *count > 100));
     let mut most = 0;
-    let gone = within(SOON + making, || {
+    wait_up_to(PATIENCE + making, "the clients that do not read to be let go", || {
         most = most.max(memory(&cluster, 1));
-        (files() < 100).then_some(())
+        files().such_that(|count| *count < 100)
     });
-    assert!(gone.is_some(), "a hundred clients that do not read are still there");
     // The clients requested 400 MiB of responses at once, ten times over.
     assert!(most < before + 400, "{before} MiB before, {most} MiB meanwhile");
     neighbour.was_served();
     drop(deaf);
-    wait_for("all of it to be read again", || whole().ok().filter(|it| it.status == 200));
+    wait_for("all of it to be read again", || whole()?.with_status(&[200]));
+}
+
+#[test]
+fn who_does_not_read_holds_up_nobody() {
+    let cluster = cluster(1, NO_TIMEOUTS);
+    cluster.set("big", "k", &"x".repeat(1 << 20));
+    let deaf = |_| {
+        let mut connection = Raw::connect(cluster.url(1));
+        connection.send(get("/api/v1/config/big").repeat(20)).expect("it is taken");
+        connection
+    };
+    let _deaf: Vec<Raw> = (0..20).map(deaf).collect();
+    Neighbour::of(&cluster).was_served();
 }
 
 #[test]
@@ -677,4 +583,54 @@ fn a_connection_that_breaks_in_the_midst_harms_nobody() {
         connection.reset();
     }
     neighbour.was_served();
+}
+
+/// Tests with the election timeouts of the product, which assert that there is no election.
+mod alone {
+    use super::*;
+
+    #[test]
+    fn ten_thousand_idle_connections_keep_nobody_out() {
+        const IDLE: usize = 10_000;
+        let files = open_files_of_this_process(IDLE as u64 + 1_000);
+        if files < IDLE as u64 + 500 {
+            return skip(&format!("10,000 idle connections: this system gives a process {files} files"));
+        }
+        let cluster = run_with(Cluster::prepare_for_failover(3, ""), NO_TIMEOUTS);
+        let leader = cluster.wait_ready();
+        let neighbour = Neighbour::of(&cluster);
+        let before = memory(&cluster, leader);
+        let mut idle = Vec::with_capacity(IDLE);
+        for number in 0..IDLE {
+            let mut connection = Raw::connect(cluster.url(leader));
+            // Some clients send nothing, some send part of a request, and some were served.
+            match number % 3 {
+                0 => {}
+                1 => connection.send("GET /health HT").expect("it is taken"),
+                _ => connection.send("GET /health HTTP/1.1\r\nHost: x\r\n\r\n").expect("it is taken"),
+            }
+            if number % 300 == 299 {
+                // Wait for the node, so that the kernel's queue does not overflow. The neighbour's connection would then
+                // wait for a second.
+                assert_eq!(connection.answer(false).expect("an answer").expect("an answer").status, 200);
+            }
+            idle.push(connection);
+        }
+        // There is always room for new connections, both of the neighbour and of this test.
+        for _ in 0..20 {
+            let mut connection = Raw::connect(cluster.url(leader));
+            connection.send(get("/api/v1/config/app/neighbour")).expect("it is taken");
+            assert_eq!(connection.answer(false).expect("an answer").expect("an answer").status, 200);
+        }
+        let after = memory(&cluster, leader);
+        assert!(after < before + 400, "{before} MiB before, {after} MiB with {IDLE} idle connections");
+        neighbour.was_served();
+        // The links to the other nodes still work. The node can also still open files, which a backup needs.
+        cluster.converge();
+        let url = format!("{}/api/v1/backup", cluster.url(leader));
+        cluster.http.send("HEAD", &url, &[("X-API-Key", ADMIN)], None).expect("an answer").expect(200);
+        assert_eq!(cluster.leader(), Ok(leader), "nobody else had to take over");
+        let log = cluster.nodes[leader as usize - 1].log_text();
+        assert!(!log.contains("cannot accept"), "{log}");
+    }
 }

@@ -8,6 +8,7 @@ use std::process::{Child, Stdio};
 use tempfile::TempDir;
 
 use crate::cli::{addresses, confman, expect_code, run};
+use crate::support::gate::Gate;
 use crate::support::{ADMIN, Cluster, node};
 
 /// A file with one line per value, with the keys 0000, 0001 and so on.
@@ -23,8 +24,11 @@ fn file(values: &[&str]) -> (TempDir, String) {
     (folder, path)
 }
 
-fn import(cluster: &Cluster, file: &str) -> Child {
-    let mut command = confman(&addresses(cluster), ADMIN, &["import", file]);
+/// Lets the first transactions of an import with values of a megabyte pass.
+const GATE_BYTES: u64 = 3_500_000;
+
+fn import(addresses: &str, file: &str) -> Child {
+    let mut command = confman(addresses, ADMIN, &["import", file]);
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary runs")
 }
 
@@ -37,14 +41,13 @@ fn an_import_uses_transactions_and_continues_if_stdout_is_closed() {
     let cluster = Cluster::start(3, "");
     let (_folder, all) = file(&["x"; 1300]);
     // Like `| head -n 1`.
-    let mut child = import(&cluster, &all);
+    let mut child = import(&addresses(&cluster), &all);
     let mut first = String::new();
     BufReader::new(child.stdout.take().expect("its output")).read_line(&mut first).expect("a line");
     assert_eq!(first, "created\tapp\t0000\n");
     expect_code(&child.wait_with_output().expect("it ends"), 0);
     assert_eq!(listed(&cluster), 1300);
-    cluster.wait_same_state();
-    let events = cluster.pages(1, "/audit/app");
+    let events = cluster.pages(cluster.wait_ready(), "/audit/app");
     let revisions: BTreeSet<&str> =
         events.iter().map(|event| event["revision"].as_str().expect("a revision")).collect();
     assert_eq!(revisions.len(), 3, "1300 entries are three transactions");
@@ -55,10 +58,12 @@ fn an_interrupted_import_reports_its_progress_and_can_be_continued() {
     let cluster = Cluster::start(1, "");
     let value = "x".repeat(1_000_000);
     let (_folder, all) = file(&[value.as_str(); 16]);
-    let mut child = import(&cluster, &all);
+    let gate = Gate::before(cluster.url(1), GATE_BYTES);
+    let mut child = import(&gate.url, &all);
     let mut output = BufReader::new(child.stdout.take().expect("its output"));
     output.read_line(&mut String::new()).expect("a line");
     node::signal(child.id(), libc::SIGINT);
+    gate.open();
     let told = 1 + output.lines().count();
     let output = child.wait_with_output().expect("it ends");
     expect_code(&output, 130);
@@ -80,7 +85,7 @@ fn an_invalid_key_is_reported_before_anything_is_written() {
     let lines = std::fs::read_to_string(&all).expect("a file").replace("\"0520\"", "\"../0520\"");
     let bad = folder.path().join("bad.ndjson");
     std::fs::write(&bad, lines).expect("a file");
-    let output = import(&cluster, bad.to_str().expect("UTF-8")).wait_with_output().expect("it ends");
+    let output = import(&addresses(&cluster), bad.to_str().expect("UTF-8")).wait_with_output().expect("it ends");
     expect_code(&output, 2);
     let error = String::from_utf8(output.stderr).expect("text");
     assert!(error.starts_with("error: line 521: \"../0520\": a key has no "), "{error}");
@@ -96,14 +101,14 @@ fn prune_keeps_entries_that_others_change() {
     // Deletes come last, in the transaction with the twelfth entry.
     let value = "x".repeat(1_000_000);
     let (_folder, all) = file(&[value.as_str(); 12]);
-    let mut command = confman(&addresses(&cluster), ADMIN, &["import", "--prune", &all]);
+    let gate = Gate::before(cluster.url(1), GATE_BYTES);
+    let mut command = confman(&gate.url, ADMIN, &["import", "--prune", &all]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary runs");
     let mut output = BufReader::new(child.stdout.take().expect("its output"));
     output.read_line(&mut String::new()).expect("a line");
-    node::pause(child.id());
     cluster.set("app", "old/2", "new");
     run(confman(&addresses(&cluster), ADMIN, &["delete", "app", "old/3"]), 0);
-    node::signal(child.id(), libc::SIGCONT);
+    gate.open();
     let told: Vec<String> = output.lines().map(|line| line.expect("a line")).collect();
     expect_code(&child.wait_with_output().expect("it ends"), 0);
     assert_eq!(told[10..], ["kept\tapp\told/2", "created\tapp\t0011", "deleted\tapp\told/1"]);

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
 
-use crate::support::{ADMIN, Cluster, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, SuchThat, entry_url, wait_for};
 
 struct Keys {
     cluster: Cluster,
@@ -20,15 +20,18 @@ impl Keys {
 
     fn post(&self, path: &str, body: &Value) -> Value {
         let url = format!("{}/api/v1/keys{path}", self.cluster.url(self.leader));
-        // A new cluster enables its formats after a moment.
-        wait_for("the cluster to take keys", || {
-            let answer = self.cluster.http.post(&url, Some(ADMIN), &body.to_string()).ok()?;
-            (answer.status < 300).then(|| answer.json())
-        })
+        let answer = self.cluster.http.post(&url, Some(ADMIN), &body.to_string()).expect("an answer");
+        answer.with_status(&[200, 201]).expect("a key").json()
     }
 
+    /// The status of a read that does not wait for the creation of its key.
     fn status(&self, node: u64, key: &str, namespace: &str) -> u16 {
-        self.cluster.http.get(&entry_url(self.cluster.url(node), namespace, "k"), Some(key)).expect("an answer").status
+        self.cluster
+            .http
+            .stale()
+            .get(&entry_url(self.cluster.url(node), namespace, "k"), Some(key))
+            .expect("an answer")
+            .status
     }
 }
 
@@ -58,7 +61,7 @@ fn a_new_key_works_at_once_on_all_nodes_and_outlives_them() {
     }
     keys.leader = keys.cluster.wait_ready();
     assert_eq!(keys.status(keys.leader, &rotated, "a"), 200);
-    keys.cluster.wait_same_state();
+    keys.cluster.converge();
 }
 
 #[test]
@@ -71,9 +74,10 @@ fn a_key_expires_where_nobody_writes() {
     let time = confman::base::WallTime(since_1970).to_string();
     let new = json!({ "name": "short", "grants": [{ "role": "reader" }], "expiresAt": time });
     let key = secret(&keys.post("", &new));
-    assert_eq!(keys.status(1, &key, "a"), 200);
+    let status = keys.status(1, &key, "a");
+    assert!(status == 200 || SystemTime::now() >= expiry, "{status} before the expiry");
     for node in 1..=3 {
-        wait_for("the key to expire", || (keys.status(node, &key, "a") == 401).then_some(()));
+        wait_for("the key to expire", || keys.status(node, &key, "a").such_that(|status| *status == 401));
     }
     assert!(SystemTime::now() >= expiry, "it expired early");
 }

@@ -1,18 +1,21 @@
 //! Sixteen clients write while leaders are killed. Acknowledged writes must exist, and refused writes must not. Each
 //! effective change must have one audit event, and all nodes must agree.
+//!
+//! `CONFMAN_KILLS` sets the number of kills. The time of a failover is a line of `make bench`.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
 
 use crate::support::http::{Failed, Http};
-use crate::support::{ADMIN, Cluster, entry_url};
+use crate::support::load::{Load, pace};
+use crate::support::{ADMIN, Cluster, entry_url, number_of};
 
 const CLIENTS: usize = 16;
 const KEYS_PER_CLIENT: u64 = 5;
+/// Each leader acknowledges at least this many writes.
+const WRITES_PER_LEADER: u64 = 500;
 const NAMESPACE: &str = "load";
 
 /// One request of a client, and its outcome.
@@ -37,28 +40,27 @@ enum Outcome {
 
 #[test]
 fn no_acknowledged_write_is_lost_when_leaders_are_killed() {
-    let soak: Option<u64> = std::env::var("CONFMAN_SOAK").ok().and_then(|seconds| seconds.parse().ok());
-    let duration = Duration::from_secs(soak.unwrap_or(15));
-    let mut cluster = Cluster::start(3, "");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
-    let (stop, acknowledged_at) = (AtomicBool::new(false), Mutex::new(Vec::<Instant>::new()));
-
-    let (attempts, kills) = std::thread::scope(|scope| {
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let (urls, load) = (cluster.urls(), Load::default());
+    let attempts: Vec<Attempt> = std::thread::scope(|scope| {
         let clients: Vec<_> = (0..CLIENTS)
             .map(|n| Client { n, http: Http::with_patience(Duration::from_secs(8)), urls: &urls, sequence: 0 })
-            .map(|client| scope.spawn(|| client.run(&stop, &acknowledged_at)))
+            .map(|client| scope.spawn(|| client.run(&load)))
             .collect();
-        let kills = kill_leaders(&mut cluster, duration);
-        stop.store(true, Ordering::SeqCst);
-        let attempts = clients.into_iter().flat_map(|client| client.join().expect("a client ends well"));
-        (attempts.collect::<Vec<Attempt>>(), kills)
+        load.during(|| {
+            for _ in 0..number_of("CONFMAN_KILLS", 5) {
+                load.wait_more(WRITES_PER_LEADER);
+                cluster.fail_over();
+            }
+            load.wait_more(WRITES_PER_LEADER);
+        });
+        clients.into_iter().flat_map(|client| client.join().expect("a client ends well")).collect()
     });
 
     cluster.wait_ready();
-    cluster.wait_same_state();
+    cluster.converge();
     check_audit(&cluster, &attempts);
     check_entries(&cluster, &attempts);
-    report(&attempts, &kills, &acknowledged_at.into_inner().expect("no client panicked"), soak.is_some());
 }
 
 struct Client<'a> {
@@ -69,14 +71,14 @@ struct Client<'a> {
 }
 
 impl Client<'_> {
-    fn run(mut self, stop: &AtomicBool, acknowledged_at: &Mutex<Vec<Instant>>) -> Vec<Attempt> {
+    fn run(mut self, load: &Load) -> Vec<Attempt> {
         let mut attempts = Vec::new();
-        while !stop.load(Ordering::SeqCst) {
+        while !load.is_over() {
             let attempt = self.attempt();
             match attempt.outcome {
-                Outcome::Acknowledged(_) => acknowledged_at.lock().expect("no client panicked").push(Instant::now()),
+                Outcome::Acknowledged(_) => load.count(),
                 // Without a leader, there is no point in sending requests at full speed.
-                _ => std::thread::sleep(Duration::from_millis(20)),
+                _ => pace(),
             }
             attempts.push(attempt);
         }
@@ -121,22 +123,6 @@ impl Client<'_> {
         }
         Outcome::Refused
     }
-}
-
-/// Kills the leader every three seconds, and restarts it a second later. Returns the time of each kill.
-fn kill_leaders(cluster: &mut Cluster, duration: Duration) -> Vec<Instant> {
-    let (begun, mut kills) = (Instant::now(), Vec::new());
-    while begun.elapsed() < duration {
-        std::thread::sleep(Duration::from_secs(2));
-        let leader = cluster.wait_ready();
-        cluster.node(leader).kill();
-        kills.push(Instant::now());
-        std::thread::sleep(Duration::from_secs(1));
-        cluster.node(leader).run();
-    }
-    cluster.wait_ready();
-    std::thread::sleep(Duration::from_secs(1));
-    kills
 }
 
 /// The audit must be the same on all nodes, and its chain must be valid. It must contain each acknowledged request
@@ -188,32 +174,5 @@ fn check_entries(cluster: &Cluster, attempts: &[Attempt]) {
             .map(|entry| (entry["key"].as_str().expect("a key").to_owned(), entry["value"].as_str()))
             .collect();
         assert_eq!(found, expected, "node {id}");
-    }
-}
-
-/// Prints how fast the cluster was, and checks whether that is fast enough.
-fn report(attempts: &[Attempt], kills: &[Instant], acknowledged_at: &[Instant], soak: bool) {
-    let count = |wanted: fn(&Outcome) -> bool| attempts.iter().filter(|attempt| wanted(&attempt.outcome)).count();
-    let acknowledged = count(|outcome| matches!(outcome, Outcome::Acknowledged(_)));
-    let unknown = count(|outcome| *outcome == Outcome::Unknown);
-    let after = |kill: &Instant| {
-        // A response that was already on its way proves nothing. The first write that began after the kill would be
-        // more exact, but the difference is only a few milliseconds.
-        let settled = *kill + Duration::from_millis(50);
-        acknowledged_at.iter().filter(|at| **at > settled).min().map(|at| *at - *kill)
-    };
-    let mut gaps: Vec<Duration> = kills.iter().filter_map(after).collect();
-    gaps.sort();
-    let (median, worst) = (gaps[gaps.len() / 2], gaps[gaps.len() - 1]);
-    let text = format!(
-        "{acknowledged} writes acknowledged, {unknown} of unknown outcome, {} kills; to the next write: median {median:?}, worst {worst:?}",
-        kills.len()
-    );
-    eprintln!("kill_leader: {text}");
-    assert_eq!(gaps.len(), kills.len(), "writes came back after every kill");
-    assert!(kills.len() >= 2 && acknowledged > 100, "{text}");
-    assert!(worst < Duration::from_secs(if soak { 2 } else { 5 }), "{text}");
-    if soak {
-        assert!(kills.len() >= 10 && acknowledged >= 10_000 && median < Duration::from_secs(1), "{text}");
     }
 }

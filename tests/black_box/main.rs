@@ -1,8 +1,7 @@
 //! Black-box tests of the real binary: processes, ports, disks and signals as in production.
 //!
-//! `CONFMAN_BIN` selects another binary than the one that cargo built. `CONFMAN_SOAK=60` sets the duration of the test
-//! that kills leaders, in seconds. `pairs` and `race` have variables for more rounds. The tests start whole clusters:
-//! run them with `--test-threads=1` on a small machine.
+//! `CONFMAN_BIN` selects another binary than the one that cargo built. `kill_leader`, `pairs` and `race` have variables
+//! for more rounds. `scripts/black-box` runs the tests as `make test` does.
 
 mod backup;
 mod bench;
@@ -29,6 +28,7 @@ mod metrics;
 mod mistakes;
 mod moved;
 mod namespaces;
+mod new_cluster;
 mod no_quorum;
 mod oidc;
 mod once;

@@ -1,21 +1,18 @@
 //! Adds, promotes, replaces and removes nodes, and transfers the leadership, over REST.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, CALM, Cluster, READER, wait_for, within};
+use crate::support::http::Answer;
+use crate::support::{ADMIN, Cluster, READER, SuchThat, wait_for};
 
 /// Sends a request to one node, which forwards it to the leader.
 pub fn ask(cluster: &Cluster, by: u64, method: &str, path: &str, body: Option<&Value>) -> Answer {
     let url = format!("{}/api/v1/cluster/{path}", cluster.url(by));
     let bearer = format!("Bearer {ADMIN}");
     let body = body.map(Value::to_string);
-    // Longer than a node takes to report that the outcome is unknown.
-    let http = Http::with_patience(Duration::from_secs(40));
-    http.send(method, &url, &[("Authorization", &bearer)], body.as_deref()).expect("a running node answers")
+    cluster.http.send(method, &url, &[("Authorization", &bearer)], body.as_deref()).expect("a running node answers")
 }
 
 /// The request body that adds a node.
@@ -23,30 +20,30 @@ pub fn newcomer(cluster: &Cluster, id: u64) -> Value {
     json!({ "id": id, "peer": cluster.peer(id), "url": cluster.url(id) })
 }
 
-/// The members according to one node, and whether each of them is a voter. `None` while the node starts.
-pub fn voters(cluster: &Cluster, by: u64) -> Option<BTreeMap<u64, bool>> {
-    let answer = cluster.http.get(&format!("{}/api/v1/cluster/members", cluster.url(by)), Some(READER));
-    let list = answer.ok().filter(|answer| answer.status != 503)?.expect(200).json();
+/// The members according to one node, and whether each of them is a voter.
+pub fn voters(cluster: &Cluster, by: u64) -> Result<BTreeMap<u64, bool>, String> {
+    let answer = cluster.http.stale().get(&format!("{}/api/v1/cluster/members", cluster.url(by)), Some(READER))?;
+    let list = answer.such_that(|answer| answer.status != 503)?.expect(200).json();
     let member = |member: &Value| (member["id"].as_u64().expect("an id"), member["voter"] == true);
-    Some(list["items"].as_array().expect("a list").iter().map(member).collect())
+    Ok(list["items"].as_array().expect("a list").iter().map(member).collect())
 }
 
 pub fn wait_voters(cluster: &Cluster, by: u64, expected: &[u64]) {
     wait_for("the membership to be as it was asked for", || {
-        let found = voters(cluster, by)?;
-        (found.keys().eq(expected) && found.values().all(|votes| *votes)).then_some(())
+        voters(cluster, by)?.such_that(|found| found.keys().eq(expected) && found.values().all(|votes| *votes))
     });
 }
 
-/// The problem that a node reports at `/health/ready`. `None` if the node is ready.
-fn standing(cluster: &Cluster, id: u64) -> Option<String> {
-    let answer = cluster.http.get(&format!("{}/health/ready", cluster.url(id)), None).ok()?;
-    (answer.status != 200).then(|| answer.slug())
+/// Waits until a node reports at `/health/ready` that it is not a member.
+pub fn wait_outside(cluster: &Cluster, id: u64) -> Answer {
+    wait_for(&format!("node {id} to say that it is not a member"), || {
+        cluster.ready(id)?.with_status(&[503])?.such_that(|answer| answer.slug() == "not-a-member")
+    })
 }
 
 #[test]
 fn a_node_is_added_catches_up_and_votes() {
-    let mut cluster = Cluster::start(3, CALM);
+    let mut cluster = Cluster::start(3, "");
     cluster.set("app", "before", "1");
     cluster.prepare_another(4);
     let follower = cluster.follower();
@@ -55,24 +52,19 @@ fn a_node_is_added_catches_up_and_votes() {
     assert!(early.body.contains("Start it with an empty data directory"), "{}", early.body);
 
     cluster.node(4).run();
-    let outside = wait_for("the new node to say that it was not added", || {
-        standing(&cluster, 4).filter(|slug| slug == "not-a-member")
-    });
-    assert_eq!(outside, "not-a-member");
+    wait_outside(&cluster, 4);
     let command = format!("confman cluster add 4 --peer {} --url {}", cluster.peer(4), cluster.url(4));
-    wait_for("the log to say how to add the node", || cluster.node(4).log_text().contains(&command).then_some(()));
+    cluster.node(4).wait_log(&command);
 
     let mut learner = newcomer(&cluster, 4);
     learner["promote"] = json!(false);
     ask(&cluster, follower, "POST", "members", Some(&learner)).expect(201);
-    let votes = wait_for("the follower to know the new node", || voters(&cluster, follower)?.remove(&4));
-    assert!(!votes, "it was added as a learner");
+    let known = wait_for("the new node", || voters(&cluster, follower)?.such_that(|found| found.contains_key(&4)));
+    assert!(!known[&4], "it was added as a learner");
     ask(&cluster, follower, "PUT", "members/4", Some(&json!({ "voter": true }))).expect(200);
     wait_voters(&cluster, follower, &[1, 2, 3, 4]);
     cluster.wait_ready();
-    let read = wait_for("the new node to serve what was written before", || {
-        cluster.get(4, "app", "before").ok().filter(|answer| answer.status == 200)
-    });
+    let read = cluster.get(4, "app", "before").expect("an answer").expect(200);
     assert_eq!(read.value().as_deref(), Some("1"));
     // The cluster loses two nodes. Without the vote of the new node, it would have no quorum.
     let leader = cluster.wait_ready();
@@ -82,12 +74,12 @@ fn a_node_is_added_catches_up_and_votes() {
     cluster.node(next).kill();
     cluster.wait_ready();
     cluster.set("app", "after", "2");
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 #[test]
 fn a_node_that_is_lost_is_replaced_and_says_so_when_it_comes_back() {
-    let mut cluster = Cluster::start(3, CALM);
+    let mut cluster = Cluster::start(3, "");
     cluster.set("app", "a", "1");
     let lost = cluster.follower();
     cluster.node(lost).kill();
@@ -96,7 +88,7 @@ fn a_node_that_is_lost_is_replaced_and_says_so_when_it_comes_back() {
     let leader = wait_for("two of three to have a leader", || cluster.leader());
     let replaced = wait_for("the new node to be there", || {
         let answer = ask(&cluster, leader, "POST", &format!("members/{lost}/replace"), Some(&newcomer(&cluster, 4)));
-        (answer.status != 409).then_some(answer)
+        answer.such_that(|answer| answer.status != 409)
     });
     assert!(matches!(replaced.status, 201 | 202), "{}", replaced.body);
     let left: Vec<u64> = [1, 2, 3, 4].into_iter().filter(|id| *id != lost).collect();
@@ -104,23 +96,22 @@ fn a_node_that_is_lost_is_replaced_and_says_so_when_it_comes_back() {
     cluster.wait_ready();
 
     cluster.node(lost).run();
-    wait_for("the replaced node to say that it was removed", || {
-        standing(&cluster, lost).filter(|slug| slug == "not-a-member")
-    });
-    assert!(cluster.node(lost).log_text().contains("this node was removed from the cluster"));
-    let read = cluster.get(lost, "app", "a").expect("an answer");
+    wait_outside(&cluster, lost);
+    cluster.node(lost).wait_log("this node was removed from the cluster");
+    let read = cluster.get_stale(lost, "app", "a").expect("an answer");
     assert_eq!((read.status, read.slug().as_str()), (503, "not-a-member"), "what it has grows old");
-    let shown = cluster.http.get(&format!("{}/api/v1/cluster", cluster.url(lost)), Some(READER)).expect("an answer");
+    let shown =
+        cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(lost)), Some(READER)).expect("an answer");
     assert_eq!(shown.json()["alarms"][0]["kind"], "not-a-member");
     cluster.node(lost).kill();
     cluster.set("app", "a", "2");
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 #[test]
 fn a_node_with_data_or_of_another_cluster_is_not_added() {
-    let mut cluster = Cluster::start(3, CALM);
-    let alone = Cluster::start(1, CALM);
+    let mut cluster = Cluster::start(3, "");
+    let alone = Cluster::start(1, "");
     let leader = cluster.wait_ready();
     let foreign = json!({ "id": 1, "peer": alone.peer(1), "url": alone.url(1) });
     let taken = ask(&cluster, leader, "POST", "members", Some(&foreign));
@@ -138,14 +129,13 @@ fn a_node_with_data_or_of_another_cluster_is_not_added() {
     let peer = cluster.peer(wiped);
     let command = format!("confman cluster replace {wiped} 4 --peer {peer} --url {}", cluster.url(wiped));
     for id in [wiped, leader] {
-        let found = within(Duration::from_secs(8), || cluster.node(id).log_text().contains(&command).then_some(()));
-        assert_eq!(found, Some(()), "node {id} logs {command}:\n{}", cluster.node(id).log_text());
+        cluster.node(id).wait_log(&command);
     }
 }
 
 #[test]
 fn the_leadership_goes_where_it_is_sent() {
-    let cluster = Cluster::start(3, CALM);
+    let cluster = Cluster::start(3, "");
     for round in 0..4 {
         let leader = cluster.wait_ready();
         let to = leader % 3 + 1;
@@ -159,7 +149,7 @@ fn the_leadership_goes_where_it_is_sent() {
 
 #[test]
 fn what_loses_the_quorum_is_refused_unless_it_is_forced() {
-    let mut cluster = Cluster::start(3, CALM);
+    let mut cluster = Cluster::start(3, "");
     cluster.set("app", "a", "1");
     let leader = cluster.wait_ready();
     let [alive, silent] = [leader % 3 + 1, (leader + 1) % 3 + 1];

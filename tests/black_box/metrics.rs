@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::support::{ADMIN, Cluster, READER, confman, entry_url, printed, skip, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, confman, entry_url, printed, skip, wait_for};
 
 /// The Accept header of Prometheus 2.42.
 const ACCEPT: (&str, &str) = (
@@ -68,6 +68,11 @@ fn the_metrics_show_what_happened() {
     let file = folder.path().join("backup").display().to_string();
     printed(&confman(&["backup", &file, "--address", cluster.url(leader), "--key", ADMIN]), 0);
 
+    // The leader does not wait for the slower follower.
+    for peer in (1..=3).filter(|node| *node != leader) {
+        let sample = format!("confman_peer_round_trip_seconds_count{{peer=\"{peer}\"}}");
+        wait_for(&sample, || value(&scrape(&cluster, leader), &sample).such_that(|count| *count > Some(0.0)));
+    }
     let texts: Vec<String> = (1..=3).map(|node| scrape(&cluster, node)).collect();
     for text in &texts {
         assert_eq!(value(text, "confman_raft_has_leader"), Some(1.0), "{text}");
@@ -89,11 +94,6 @@ fn the_metrics_show_what_happened() {
     assert_eq!(value(text, "confman_requests_refused_total{problem=\"unauthorized\"}"), Some(1.0));
     assert!(value(text, "confman_write_duration_seconds_count") >= Some(1.0), "{text}");
     assert!(value(text, "confman_backup_last_success_timestamp_seconds") > Some(1.7e9), "{text}");
-    let followers = (1..=3).filter(|node| *node != leader);
-    for peer in followers {
-        let sample = format!("confman_peer_round_trip_seconds_count{{peer=\"{peer}\"}}");
-        assert!(value(text, &sample) > Some(0.0), "{text}");
-    }
 
     let run = |words: &[&str]| {
         let output = confman(&[words, &["--address", cluster.url(leader), "--key", ADMIN]].concat());
@@ -108,7 +108,7 @@ fn the_metrics_show_what_happened() {
     (0..20).for_each(|_| run(&["set", "other", "hidden-key", "hidden-value"]));
     assert!(writes() >= before + 20.0, "the writes of all groups are measured");
     let text = &wait_for("a leader of group 1", || {
-        Some(scrape(&cluster, leader)).filter(|text| value(text, "confman_group_has_leader{group=\"1\"}") == Some(1.0))
+        scrape(&cluster, leader).such_that(|text| value(text, "confman_group_has_leader{group=\"1\"}") == Some(1.0))
     });
 
     // The dashboard and the alerts must only use metrics that a node serves.
@@ -182,9 +182,9 @@ fn a_node_without_a_leader_has_metrics_for_everyone_if_opened() {
     cluster.node(1).run();
     let url = format!("{}/metrics", cluster.url(1));
     let text = wait_for("metrics of a node alone", || {
-        let answer = cluster.http.get(&url, None).ok()?.expect(200);
+        let answer = cluster.http.get(&url, None)?.with_status(&[200])?;
         // The node already responds while it starts.
-        value(&answer.body, "confman_raft_has_leader").map(|_| answer.body)
+        answer.body.such_that(|text| value(text, "confman_raft_has_leader").is_some())
     });
     assert_eq!(value(&text, "confman_raft_has_leader"), Some(0.0), "{text}");
     assert_eq!(value(&text, "confman_ready"), Some(0.0), "{text}");
@@ -208,7 +208,7 @@ fn a_slow_request_is_logged_with_where_its_time_went() {
                     && line["method"] == "PUT"
                     && id.is_none_or(|id| line["request_id"] == id)
             };
-            lines.into_iter().find(is_it)
+            lines.into_iter().find(is_it).ok_or_else(|| log.clone())
         })
     };
     for line in [slow(leader, None), slow(follower, Some("forwarded"))] {

@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 
 use crate::support::raw::Raw;
 use crate::support::small_disk::SmallDisk;
-use crate::support::{ADMIN, Cluster, READER, binary, confman, free_port, printed, skip, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, binary, confman, printed, skip, wait_for};
 
 /// Runs a command with an address and an API key.
 fn ask(address: &str, key: &str) -> Output {
@@ -48,7 +48,7 @@ fn a_wrong_key() {
 #[test]
 fn a_wrong_address() {
     let cluster = Cluster::start(1, "");
-    let nothing = format!("http://127.0.0.1:{}", free_port());
+    let nothing = format!("http://{}", cluster.network.new_address());
     let text = printed(&ask(&nothing, ADMIN), 4);
     expect_parts(&text, &[&nothing, "refused", "--address or CONFMAN_ADDRESS", "http.listen"]);
     // The peer port instead of the HTTP port.
@@ -107,11 +107,8 @@ fn a_peer_of_another_cluster() {
     for id in [1, 2, 3] {
         cluster.node(id).run();
     }
-    wait_for("both sides to say it", || {
-        let said = |id: usize| cluster.nodes[id - 1].log_text().contains("wrong-cluster");
-        (said(1) && said(3)).then_some(())
-    });
-    let log = cluster.nodes[0].log_text();
+    cluster.node(3).wait_log("wrong-cluster");
+    let log = cluster.node(1).wait_log("wrong-cluster");
     expect_parts(&log, &["check the cluster name of both nodes"]);
     // With the correct name, it joins the cluster.
     cluster.node(3).kill();
@@ -132,7 +129,8 @@ fn a_wrong_cluster_secret() {
         cluster.node(id).run();
     }
     wait_for("someone to say it", || {
-        cluster.nodes.iter().any(|node| node.log_text().contains("wrong-secret")).then_some(())
+        String::from_iter(cluster.nodes.iter().map(|node| node.log_text()))
+            .such_that(|logs| logs.contains("wrong-secret"))
     });
     cluster.node(3).kill();
     fs::write(&config, right).expect("it is written");
@@ -189,9 +187,9 @@ fn a_clock_that_is_a_year_off() {
     let alarm = |cluster: &Cluster, of: u64| {
         wait_for("the clock to be named", || {
             let url = format!("{}/api/v1/cluster", cluster.url(of));
-            let answer = cluster.http.get(&url, Some(READER)).ok()?.json();
-            let alarms = answer["alarms"].as_array()?.clone();
-            alarms.into_iter().find(|alarm| alarm["kind"] == "clocks-differ")
+            let answer = cluster.http.stale().get(&url, Some(READER))?.json();
+            let mut alarms = answer["alarms"].as_array().into_iter().flatten();
+            alarms.find(|alarm| alarm["kind"] == "clocks-differ").cloned().ok_or_else(|| answer.to_string())
         })
     };
     // All nodes report the alarm, also the one with the wrong clock, and the cluster keeps working.
@@ -205,7 +203,7 @@ fn a_clock_that_is_a_year_off() {
         );
     }
     cluster.set("app", "a", "1");
-    cluster.wait_same_state();
+    cluster.converge();
     let status = confman(&["status", "--address", cluster.url(leader), "--key-file", &key_file(&folder)]);
     expect_parts(&String::from_utf8_lossy(&status.stdout), &["clocks-differ", "node 3 has "]);
 
@@ -221,10 +219,10 @@ fn a_clock_that_is_a_year_off() {
     cluster.node(3).run();
     cluster.wait_ready();
     wait_for("the alarm to end", || {
-        let answer = cluster.http.get(&format!("{}/api/v1/cluster", cluster.url(1)), Some(READER)).ok()?.json();
-        (answer["alarms"] == serde_json::json!([])).then_some(())
+        let answer = cluster.http.get(&format!("{}/api/v1/cluster", cluster.url(1)), Some(READER))?.json();
+        answer.such_that(|answer| answer["alarms"] == serde_json::json!([]))
     });
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 fn key_file(folder: &Path) -> String {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::support::{Cluster, READER, wait_for, within};
+use crate::support::{Cluster, READER, SuchThat, hold_for, wait_for};
 
 #[test]
 fn a_member_is_found_where_it_comes_back() {
@@ -20,13 +20,9 @@ fn a_member_is_found_where_it_comes_back() {
     for id in 1..=3 {
         wait_for("the membership to say where everybody is", || {
             let url = format!("{}/api/v1/cluster/members", cluster.url(id));
-            let members = cluster.http.get(&url, Some(READER)).ok()?.json()["items"].as_array()?.clone();
-            let says = |of: u64| {
-                members
-                    .iter()
-                    .any(|member| (member["id"].as_u64(), member["url"].as_str()) == (Some(of), Some(cluster.url(of))))
-            };
-            (1..=3).all(says).then_some(())
+            let members = cluster.http.stale().get(&url, Some(READER))?.with_status(&[200])?.json();
+            let urls = members["items"].as_array().expect("a list").iter().map(|member| member["url"].clone());
+            Vec::from_iter(urls).such_that(|urls| *urls == cluster.urls())
         });
     }
     // Nodes that start later and new leaders also know the addresses.
@@ -36,7 +32,7 @@ fn a_member_is_found_where_it_comes_back() {
     cluster.set("app", "a", "4");
     cluster.node(leader).run();
     cluster.wait_ready();
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 #[test]
@@ -50,7 +46,7 @@ fn a_whole_cluster_moves_by_its_settings() {
     (1..=3).for_each(|id| cluster.node(id).run());
     cluster.wait_ready();
     cluster.set("app", "a", "2");
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 #[test]
@@ -63,27 +59,25 @@ fn a_copy_of_a_data_directory_does_not_take_over() {
     cluster.node(copied).run();
     cluster.wait_ready();
     copy.run();
-    let ready = || cluster.http.get(&format!("{}/health/ready", copy.url), None).ok();
     let says = wait_for("the copy to say why it is not ready", || {
-        ready().filter(|answer| answer.status == 503 && answer.body.contains("copy"))
+        let answer = cluster.http.get(&format!("{}/health/ready", copy.url), None)?.with_status(&[503])?;
+        answer.such_that(|answer| answer.body.contains("copy"))
     });
     assert_eq!(says.slug(), "not-a-member", "{}", says.body);
     // The original node keeps working at its address.
-    let away = within(Duration::from_secs(3), || cluster.leader_seen_by(copied).is_none().then_some(()));
-    assert_eq!(away, None, "the copy has disturbed the node");
+    hold_for(Duration::from_secs(3), || _ = cluster.leader_seen_by(copied).expect("the copy has disturbed the node"));
     cluster.set("app", "a", "2");
     let leader = cluster.wait_ready();
     let line = "a node with a copy of a member's data directory is running";
-    wait_for("the leader to log the copy", || cluster.node(leader).log_text().contains(line).then_some(()));
+    cluster.node(leader).wait_log(line);
     // The node has acknowledged writes that the copy does not have. So the copy must not vote in its place.
     let other = (1..=3).find(|id| ![leader, copied].contains(id)).expect("a third node");
     for id in [copied, other] {
         cluster.node(id).kill();
     }
-    let led = within(Duration::from_secs(8), || (cluster.leader().is_none()).then_some(()));
-    assert_eq!(led, Some(()), "the copy votes");
+    wait_for("the leader to lose its quorum, although the copy runs", || cluster.ready(leader)?.with_status(&[503]));
     copy.stop();
     copy.run();
-    wait_for("the copy to end", || copy.ended());
+    copy.wait_end();
     assert!(copy.log_text().contains("Start this node with an empty directory"), "{}", copy.log_text());
 }

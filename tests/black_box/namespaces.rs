@@ -26,7 +26,7 @@ fn namespaces_are_the_same_on_all_nodes_and_the_chain_is_whole() {
     let headers = [("Authorization", bearer.as_str())];
     let new = r#"{"description":"all money","owner":"pay@example.org"}"#;
     let forwarded = cluster.http.send("PUT", &path, &headers, Some(new)).expect("an answer").expect(200);
-    assert_eq!(cluster.http.get(&path, Some(READER)).expect("an answer").expect(200).json(), forwarded.json());
+    assert_eq!(cluster.http.stale().get(&path, Some(READER)).expect("an answer").expect(200).json(), forwarded.json());
     assert_eq!(forwarded.json()["createdAt"], made.json()["createdAt"]);
 
     // An entry creates its namespace, in the same revision.
@@ -39,7 +39,6 @@ fn namespaces_are_the_same_on_all_nodes_and_the_chain_is_whole() {
     cluster.http.delete(&at(leader, "/namespaces/shop"), Some(ADMIN)).expect("an answer").expect(204);
     cluster.http.delete(&at(leader, "/namespaces/shop"), Some(ADMIN)).expect("an answer").expect(404);
 
-    cluster.wait_same_state();
     let mut found: Vec<(Vec<Value>, Value)> = Vec::new();
     for id in cluster.running() {
         let verified = cluster.http.get(&at(id, "/audit/verify"), Some(ADMIN)).expect("an answer").expect(200).json();

@@ -11,7 +11,7 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 
 use crate::support::browser::read_request;
-use crate::support::{Cluster, confman, entry_url, printed, wait_for};
+use crate::support::{Cluster, confman, entry_url, printed};
 
 struct Provider {
     issuer: String,
@@ -70,8 +70,7 @@ fn a_token_works_on_all_nodes() {
         let url = entry_url(cluster.url(node), namespace, "k");
         cluster.http.put(&url, Some(&token), r#"{"value":"v"}"#).expect("a response")
     };
-    // A new cluster enables its formats after a moment.
-    wait_for("a write with a token", || (put(leader, "teams/payments").status < 300).then_some(()));
+    put(leader, "teams/payments").expect(201);
     for node in 1..=3 {
         assert_eq!(put(node, "teams/payments").status, 200, "node {node}");
         assert_eq!(put(node, "teams/other").status, 403, "node {node}");

@@ -1,12 +1,10 @@
 //! Idempotency keys while nodes are killed: a repeated request returns the outcome of the first one. Also a
 //! transaction with a body of the maximum size.
 
-use std::time::{Duration, Instant};
-
 use serde_json::json;
 
 use crate::support::http::{Answer, Http};
-use crate::support::{ADMIN, Cluster, wait_for};
+use crate::support::{ADMIN, Cluster, SuchThat, wait_for};
 
 /// Sends a write to one node after the other, until one returns the outcome.
 fn until_told(
@@ -20,21 +18,17 @@ fn until_told(
 ) -> Answer {
     let bearer = format!("Bearer {ADMIN}");
     let headers = [("Authorization", bearer.as_str()), ("Idempotency-Key", key)];
-    let begun = Instant::now();
-    for node in (0..urls.len()).cycle().skip(first) {
-        assert!(begun.elapsed() < Duration::from_secs(60), "nobody says what came of {key}");
-        match http.send(method, &format!("{}{path}", urls[node]), &headers, body) {
-            Ok(answer) if ![307, 503, 504].contains(&answer.status) => return answer,
-            _ => std::thread::sleep(Duration::from_millis(20)),
-        }
-    }
-    unreachable!("a cycle has no end")
+    let mut nodes = urls.iter().cycle().skip(first);
+    wait_for(&format!("the outcome of {key}"), || {
+        let url = format!("{}{path}", nodes.next().expect("a cycle has no end"));
+        http.send(method, &url, &headers, body)?.such_that(|answer| ![307, 503, 504].contains(&answer.status))
+    })
 }
 
 #[test]
 fn what_came_of_a_request_is_told_again_after_a_failover_and_by_nodes_that_start_again() {
-    let mut cluster = Cluster::start(3, "");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let urls = cluster.urls();
     let http = Http::new();
     let value = json!({ "value": "a" }).to_string();
     let txn = json!({ "ops": [{ "set": { "namespace": "once", "key": "b", "value": "1" } }] }).to_string();
@@ -67,11 +61,9 @@ fn what_came_of_a_request_is_told_again_after_a_failover_and_by_nodes_that_start
     for first in 0..3 {
         assert_eq!(all(first), told);
     }
-    cluster.wait_same_state();
+    cluster.converge();
     assert_eq!(cluster.pages(1, "/audit/once").len(), 4, "the namespace, the set, the transaction, the delete");
-    wait_for("nothing was made again", || {
-        cluster.get(2, "once", "a").ok().filter(|answer| answer.status == 404).map(drop)
-    });
+    assert_eq!(cluster.get(2, "once", "a").expect("an answer").status, 404, "nothing was made again");
 }
 
 #[test]
@@ -86,7 +78,6 @@ fn a_transaction_as_large_as_a_body_may_be_goes_through_a_follower() {
     let answer =
         cluster.http.send("POST", &format!("{follower}/api/v1/txn"), &[("Authorization", &bearer)], Some(&body));
     let revision = answer.expect("an answer").expect(200).json()["revision"].as_str().expect("a revision").to_owned();
-    cluster.wait_same_state();
     for id in [1, 2, 3] {
         for n in 0..7 {
             let entry = cluster.get(id, "large", &format!("k{n}")).expect("an answer").expect(200);

@@ -7,13 +7,14 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use confman::base::LogId;
 
 use crate::support::kept::Kept;
+use crate::support::load::{Load, pace};
 use crate::support::raw::RawAnswer;
-use crate::support::{Cluster, number_of};
+use crate::support::{Cluster, SuchThat, number_of, wait_for};
 
 const PAIRS: u64 = 3_000;
 const CLIENTS: u64 = 32;
@@ -25,7 +26,7 @@ const WITHOUT_TOKEN_EVERY: u64 = 8;
 /// The results of all pairs.
 #[derive(Default)]
 struct Tally {
-    done: AtomicU64,
+    pairs: Load,
     /// Reads with the token that returned a later write of the same client. The outcome of that write was unknown, and
     /// it took effect after the expected one.
     overtaken: AtomicU64,
@@ -39,28 +40,28 @@ struct Tally {
 fn with_its_token_a_write_is_read_on_every_node_while_leaders_are_killed() {
     let wanted = number_of("CONFMAN_PAIRS", PAIRS);
     let kills = (wanted / PAIRS_PER_KILL).max(2);
-    let mut cluster = Cluster::start(3, "");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let urls = cluster.urls();
     let (tally, began) = (Tally::default(), Instant::now());
     thread::scope(|scope| {
         let (urls, tally) = (&urls, &tally);
-        let clients: Vec<_> =
-            (0..CLIENTS).map(|n| scope.spawn(move || Client::new(n, urls).run(tally, wanted))).collect();
-        for kill in 1..=kills {
-            while tally.done.load(Relaxed) < wanted / (kills + 1) * kill {
-                assert!(!clients.iter().any(|client| client.is_finished()), "a client ended early");
-                thread::sleep(Duration::from_millis(5));
+        (0..CLIENTS).for_each(|n| _ = scope.spawn(move || Client::new(n, urls).run(tally)));
+        tally.pairs.during(|| {
+            for _ in 0..kills {
+                tally.pairs.wait_more(wanted / (kills + 1));
+                cluster.fail_over();
             }
-            let leader = cluster.wait_ready();
-            cluster.node(leader).kill();
-            thread::sleep(Duration::from_millis(500));
-            cluster.node(leader).run();
-        }
+            tally.pairs.wait_more(wanted / (kills + 1));
+            // If no node ever lags, the test shows nothing.
+            wait_for("a stale read without the token", || {
+                tally.stale_without_token.load(Relaxed).such_that(|n| *n > 0)
+            });
+        });
     });
     let broken = tally.broken.into_inner().expect("no client panicked");
     eprintln!(
         "{} pairs in {:?}, {kills} leaders killed: {} stale, {} overtaken; {} of {} stale without the token",
-        tally.done.load(Relaxed),
+        tally.pairs.done(),
         began.elapsed(),
         broken.len(),
         tally.overtaken.load(Relaxed),
@@ -68,7 +69,6 @@ fn with_its_token_a_write_is_read_on_every_node_while_leaders_are_killed() {
         tally.without_token.load(Relaxed),
     );
     assert!(broken.is_empty(), "{}", broken.join("\n\n"));
-    assert!(tally.stale_without_token.load(Relaxed) > 0, "nothing lagged: the test shows nothing");
 }
 
 /// A client that writes its own key. No other client writes that key.
@@ -102,16 +102,13 @@ impl<'a> Client<'a> {
     }
 
     /// Writes through one node after the other. Reads each write at once, also through changing nodes.
-    fn run(mut self, tally: &Tally, wanted: u64) {
-        for number in 0.. {
-            if tally.done.load(Relaxed) >= wanted {
-                return;
-            }
+    fn run(mut self, tally: &Tally) {
+        for number in (0..).take_while(|_| !tally.pairs.is_over()) {
             let (writer, reader) = ((self.n + number) as usize, (self.n + number * 2 + 1) as usize);
             let (writer, reader) = (writer % self.count, reader % self.count);
             let Some(written) = self.write(writer, format!("{}-{number}", self.n)) else {
                 // Without a leader, there is no point in sending requests at full speed.
-                thread::sleep(Duration::from_millis(10));
+                pace();
                 continue;
             };
             if number % WITHOUT_TOKEN_EVERY == 0
@@ -133,7 +130,7 @@ impl<'a> Client<'a> {
                     tally.broken.lock().expect("no client panicked").push(evidence);
                 }
             }
-            tally.done.fetch_add(1, Relaxed);
+            tally.pairs.count();
         }
     }
 

@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use crate::support::kept::Kept;
+use crate::support::load::Load;
 use crate::support::raw::RawAnswer;
-use crate::support::{Cluster, number_of};
+use crate::support::{Cluster, SuchThat, number_of, wait_for};
 
 const RACERS: u64 = 64;
 const ROUNDS: u64 = 300;
@@ -23,7 +24,7 @@ const PATH: &str = "/api/v1/config/race/k";
 /// The rounds that were won.
 #[derive(Default)]
 struct Wins {
-    count: AtomicU64,
+    rounds: Load,
     /// Responses to requests that had to be repeated.
     told_later: AtomicU64,
     /// The winner of each round and its new ETag, by the ETag in `If-Match`.
@@ -34,29 +35,25 @@ struct Wins {
 fn of_those_who_race_with_one_etag_one_wins_and_is_told_so() {
     let (racers, rounds) = (number_of("CONFMAN_RACERS", RACERS), number_of("CONFMAN_ROUNDS", ROUNDS));
     let kills = (rounds / ROUNDS_PER_KILL).max(3);
-    let mut cluster = Cluster::start(3, "");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let urls = cluster.urls();
     let first = cluster.set("race", "k", "0").expect(201).header("etag").to_owned();
     let (wins, began) = (Wins::default(), Instant::now());
     thread::scope(|scope| {
         let (urls, wins, first) = (&urls, &wins, &first);
-        let racers: Vec<_> =
-            (0..racers).map(|n| scope.spawn(move || race(n, urls, first.clone(), wins, rounds))).collect();
-        for kill in 1..=kills {
-            while wins.count.load(Relaxed) < rounds / (kills + 1) * kill {
-                assert!(!racers.iter().any(|racer| racer.is_finished()), "a client ended early");
-                thread::sleep(Duration::from_millis(2));
+        (0..racers).for_each(|n| _ = scope.spawn(move || race(n, urls, first.clone(), wins)));
+        wins.rounds.during(|| {
+            for _ in 0..kills {
+                wins.rounds.wait_more(rounds / (kills + 1));
+                cluster.fail_over();
             }
-            let leader = cluster.wait_ready();
-            cluster.node(leader).kill();
-            thread::sleep(Duration::from_millis(500));
-            cluster.node(leader).run();
-        }
+            wins.rounds.wait_more(rounds / (kills + 1));
+        });
     });
     let took = began.elapsed();
     cluster.wait_ready();
-    cluster.wait_same_state();
-    let (won, told_later) = (wins.count.load(Relaxed), wins.told_later.load(Relaxed));
+    cluster.converge();
+    let (won, told_later) = (wins.rounds.done(), wins.told_later.load(Relaxed));
     eprintln!("{won} rounds of {racers} clients in {took:?}, {kills} leaders killed, {told_later} answers came later");
     assert!(told_later > 0, "nobody had to ask again: the test shows nothing of that");
     // Each winner learned that it won. No write was executed twice, and no winner received a 412.
@@ -70,19 +67,16 @@ fn of_those_who_race_with_one_etag_one_wins_and_is_told_so() {
     assert_eq!(at, last.header("etag"), "the wins follow each other from the first to the last");
 }
 
-/// Sends writes with the newest ETag that it knows, until this many rounds are won.
-fn race(n: u64, urls: &[String], mut etag: String, wins: &Wins, rounds: u64) {
+/// Sends writes with the newest ETag that it knows, until the race is over.
+fn race(n: u64, urls: &[String], mut etag: String, wins: &Wins) {
     let mut nodes = Kept::new(urls);
-    for attempt in 0.. {
-        if wins.count.load(Relaxed) >= rounds {
-            return;
-        }
+    for attempt in (0..).take_while(|_| !wins.rounds.is_over()) {
         let name = format!("{n}-{attempt}");
         let answer = until_told(&mut nodes, urls.len(), (n + attempt) as usize, &name, &etag, wins);
         let now = answer.header("etag").unwrap_or_else(|| panic!("no ETag: {}", answer.text())).to_owned();
         match answer.status {
             200 => {
-                wins.count.fetch_add(1, Relaxed);
+                wins.rounds.count();
                 let mut by_etag = wins.by_etag.lock().expect("no client panicked");
                 if let Some(other) = by_etag.insert(etag.clone(), (name.clone(), now.clone())) {
                     panic!("{etag} was won twice: by {other:?}, and by {name} as {now}");
@@ -98,16 +92,12 @@ fn race(n: u64, urls: &[String], mut etag: String, wins: &Wins, rounds: u64) {
 /// Sends one write to one node after the other, until one returns the outcome.
 fn until_told(nodes: &mut Kept<'_>, count: usize, first: usize, name: &str, etag: &str, wins: &Wins) -> RawAnswer {
     let (headers, body) = ([("Idempotency-Key", name), ("If-Match", etag)], format!(r#"{{"value":"{name}"}}"#));
-    let began = Instant::now();
-    for attempt in 0.. {
-        assert!(began.elapsed() < Duration::from_secs(60), "nobody says what came of {name}");
-        match nodes.ask((first + attempt) % count, "PUT", PATH, &headers, Some(&body)) {
-            Ok(answer) if ![503, 504].contains(&answer.status) => {
-                wins.told_later.fetch_add(u64::from(attempt > 0), Relaxed);
-                return answer;
-            }
-            _ => thread::sleep(Duration::from_millis(20)),
-        }
-    }
-    unreachable!("it asks until it is told, or gives up")
+    let mut tries = 0;
+    let answer = wait_for(&format!("the outcome of {name}"), || {
+        tries += 1;
+        let answer = nodes.ask((first + tries) % count, "PUT", PATH, &headers, Some(&body));
+        answer.map_err(|error| error.to_string())?.such_that(|answer| ![503, 504].contains(&answer.status))
+    });
+    wins.told_later.fetch_add(u64::from(tries > 1), Relaxed);
+    answer
 }

@@ -1,7 +1,7 @@
 //! Reads and writes in a healthy cluster.
 
 use crate::support::http::Answer;
-use crate::support::{ADMIN, Cluster, READER, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, READER, entry_url};
 
 #[test]
 fn a_write_to_the_leader_is_read_from_each_node() {
@@ -12,9 +12,7 @@ fn a_write_to_the_leader_is_read_from_each_node() {
     assert_eq!(made.header("x-confman-version"), made.json()["revision"]);
     assert_eq!((made.json()["version"].as_u64(), made.json()["updatedBy"].as_str()), (Some(1), Some("admin@test")));
     for id in cluster.running() {
-        let read = wait_for("the write to reach each node", || {
-            cluster.get(id, "payments", "db/url").ok().filter(|answer| answer.status == 200)
-        });
+        let read = cluster.get(id, "payments", "db/url").expect("an answer").expect(200);
         assert_eq!(read.json(), made.json(), "node {id}");
         assert!(!read.header("x-request-id").is_empty());
         let escaped = format!("{}/api/v1/config/payments/db%2Furl", cluster.url(id));
@@ -25,11 +23,9 @@ fn a_write_to_the_leader_is_read_from_each_node() {
     cluster.http.delete(&url, Some(ADMIN)).expect("an answer").expect(204);
     assert_eq!(cluster.http.delete(&url, Some(ADMIN)).expect("an answer").expect(404).slug(), "not-found");
     for id in cluster.running() {
-        wait_for("the delete to reach each node", || {
-            cluster.get(id, "payments", "db/url").ok().filter(|answer| answer.status == 404)
-        });
+        cluster.get(id, "payments", "db/url").expect("an answer").expect(404);
     }
-    cluster.wait_same_state();
+    cluster.converge();
 }
 
 #[test]
@@ -51,7 +47,7 @@ fn a_follower_redirects_what_can_follow_and_forwards_what_cannot() {
     assert_eq!(forwarded.json()["version"], 2);
     assert_ne!(forwarded.json()["revision"], made.json()["revision"]);
     // The follower responded only after it had applied the write.
-    let read = cluster.get(follower, "app", "colour").expect("an answer").expect(200);
+    let read = cluster.get_stale(follower, "app", "colour").expect("an answer").expect(200);
     assert_eq!(read.value().as_deref(), Some("blue"));
 }
 

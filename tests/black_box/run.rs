@@ -9,7 +9,7 @@ use confman::wire::{TxnOp, TxnRequest, ValueType};
 
 use crate::cli::{addresses, confman, expect_code, run};
 use crate::client::{block_on, client};
-use crate::support::{ADMIN, Cluster, READER, node, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, hold_for, node, wait_for};
 
 fn started(cluster: &Cluster, options: &[&str], command: &[&str]) -> Command {
     confman(&addresses(cluster), READER, &[&["run", "--namespace", "app"], options, &["--"], command].concat())
@@ -50,13 +50,10 @@ fn the_command_replaces_the_confman_process() {
     let mut command = started(&cluster, &[], &["sh", "-c", script]);
     let child = command.stdout(Stdio::piped()).spawn().expect("it runs");
     let pid = child.id();
-    let is_shell =
-        || std::fs::read_to_string(format!("/proc/{pid}/cmdline")).ok().filter(|line| line.starts_with("sh\0"));
-    wait_for("the command to replace confman", is_shell);
+    let about = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+    wait_for("the command to replace confman", || about("cmdline").such_that(|line| line.starts_with("sh\0")));
     // The trap is set before the first `sleep`.
-    wait_for("its first sleep", || {
-        std::fs::read_to_string(format!("/proc/{pid}/task/{pid}/children")).ok().filter(|children| !children.is_empty())
-    });
+    wait_for("its first sleep", || about(&format!("task/{pid}/children")).such_that(|children| !children.is_empty()));
     node::signal(pid, libc::SIGTERM);
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(7));
@@ -89,9 +86,8 @@ fn errors_before_the_start_are_explained() {
 
 #[test]
 fn with_watch_a_change_restarts_the_command() {
-    let mut cluster = Cluster::start(3, "");
+    let mut cluster = Cluster::start_for_failover(3, "");
     cluster.set("app", "p/a", "1");
-    cluster.wait_same_state();
     let script = "trap 'echo bye $P_A; exit 7' TERM; echo $P_A; while :; do sleep 0.05; done";
     let mut command = started(&cluster, &["--watch", "--prefix", "p/"], &["sh", "-c", script]);
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
@@ -113,8 +109,10 @@ fn with_watch_a_change_restarts_the_command() {
     };
     let txn = TxnRequest { compare: Vec::new(), ops: ["p/9", "p/@", "p/-"].map(set).to_vec() };
     block_on(client(&cluster, ADMIN).txn(&txn)).expect("an answer");
-    cluster.wait_same_state();
-    std::thread::sleep(Duration::from_secs(2));
+    let mut notes = BufReader::new(child.stderr.take().expect("its notes")).lines().map(|line| line.expect("a line"));
+    let note = notes.find(|note| !note.contains("no response yet")).expect("a note");
+    let conflict = r#"continues with the current configuration: the keys "p/-" and "p/@" would be one variable"#;
+    assert!(note.contains(conflict), "{note}");
     let leader = cluster.wait_ready();
     cluster.node(leader).kill();
     cluster.wait_ready();
@@ -127,13 +125,9 @@ fn with_watch_a_change_restarts_the_command() {
     assert_eq!([line(), line()], ["bye 1\n", "2\n"]);
     node::signal(child.id(), libc::SIGTERM);
     assert_eq!(line(), "bye 2\n");
-    let ended = child.wait_with_output().expect("it ends");
-    let error = String::from_utf8(ended.stderr).expect("text");
-    assert_eq!(ended.status.code(), Some(7), "{error}");
-    assert!(
-        error.contains(r#"continues with the current configuration: the keys "p/-" and "p/@" would be one variable"#),
-        "{error}"
-    );
+    let error = Vec::from_iter(notes).join("\n");
+    assert_eq!(child.wait().expect("it ends").code(), Some(7), "{error}");
+
     assert_eq!(error.matches("restarting the command").count(), 1, "{error}");
     let code = started(&cluster, &["--watch"], &["sh", "-c", "exit 42"]).output().expect("it runs").status.code();
     assert_eq!(code, Some(3), "p-a and p/a have the same variable name");
@@ -178,7 +172,11 @@ fn with_watch_variables_that_are_too_large_do_not_stop_the_command() {
     run(confman(&addresses(&cluster), ADMIN, &["delete", "app", "large"]), 0);
     // With `--keep`, this entry does not change the environment.
     cluster.set("app", "own", "the namespace's");
-    std::thread::sleep(Duration::from_millis(1500));
+    let commands = || std::fs::read_to_string(format!("/proc/{0}/task/{0}/children", child.id())).expect("it runs");
+    let first = commands().split(' ').next().expect("the command").to_owned();
+    hold_for(Duration::from_millis(1500), || {
+        assert!(commands().split(' ').any(|pid| pid == first), "it was restarted")
+    });
     cluster.set("app", "a", "2");
     assert_eq!(output.next().as_deref(), Some("2 mine"));
     node::signal(child.id(), libc::SIGTERM);

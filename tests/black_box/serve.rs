@@ -1,10 +1,9 @@
 //! `confman serve`: startup errors, signals and the log.
 
 use std::process::{Command, Output};
-use std::time::{Duration, Instant};
 
 use crate::support::node::signal;
-use crate::support::{ADMIN, Cluster, READER, binary, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, READER, binary, entry_url};
 
 fn serve(cluster: &Cluster, change: impl Fn(String) -> String) -> Output {
     let config = &cluster.nodes[0].config;
@@ -29,13 +28,13 @@ fn errors_in_the_configuration_have_their_location() {
     let cluster = Cluster::prepare(1, "");
     let typo = serve(&cluster, |text| text.replace("dataDir", "datadir"));
     expect_error(&typo, 2, &["changed.toml:3: `datadir` is not a setting; did you mean `dataDir`?"]);
-    let value = serve(&cluster, |text| format!("{text}\n[raft]\nheartbeat = \"soon\"\n"));
+    let value = serve(&cluster, |text| text.replace("[raft]\n", "[raft]\nheartbeat = \"soon\"\n"));
     expect_error(&value, 2, &["`raft.heartbeat` is \"soon\": it must be a duration from 10ms to 1m"]);
     let keyless = serve(&cluster, |text| text.split("[[auth").next().unwrap_or_default().to_owned());
     expect_error(&keyless, 2, &["`auth.apiKeys` is missing", "confman key new"]);
     let open = |text: String| {
         text.replace("secret = \"secret-of-the-black-box-tests\"\n", "")
-            .replace("[peer]\nlisten = \"127.0.0.1", "[peer]\nlisten = \"0.0.0.0")
+            .replace(&format!("[peer]\nlisten = \"{}", cluster.network.host()), "[peer]\nlisten = \"0.0.0.0")
     };
     expect_error(&serve(&cluster, open), 2, &["`peer.secret` is missing", "could join the cluster"]);
     let missing = Command::new(binary()).args(["serve", "--config", "/nowhere/node.toml"]).output().expect("it runs");
@@ -53,17 +52,12 @@ fn a_port_or_directory_in_use_is_named() {
         1,
         &["error: ", "is in use by another process", "To find the process, run: ss -ltnp 'sport = :"],
     );
-    assert!(text.contains(&http) || text.contains("127.0.0.1:"), "the address is named: {text}");
+    assert!(text.contains(&http), "the address is named: {text}");
 
-    let listen = format!("listen = \"{http}\"");
-    let elsewhere =
-        |text: String| text.replace(&listen, &format!("listen = \"127.0.0.1:{}\"", crate::support::free_port()));
-    let peer = |text: String| {
-        let at = text.find("[peer]\nlisten = \"").expect("a peer section") + "[peer]\nlisten = \"".len();
-        let end = text[at..].find('"').expect("an address") + at;
-        format!("{}127.0.0.1:{}{}", &text[..at], crate::support::free_port(), &text[end..])
+    let elsewhere = |text: String, address: &str| {
+        text.replace(&format!("listen = \"{address}\""), &format!("listen = \"{}\"", cluster.network.new_address()))
     };
-    let locked = serve(&cluster, |text| peer(elsewhere(text)));
+    let locked = serve(&cluster, |text| elsewhere(elsewhere(text, &http), &cluster.peer(1)));
     expect_error(&locked, 1, &["error: ", &format!("another confman process (PID {}):", cluster.node(1).pid())]);
     cluster.node(1).kill();
 }
@@ -72,10 +66,11 @@ fn a_port_or_directory_in_use_is_named() {
 fn sigterm_stops_a_node_gracefully_and_its_data_is_kept() {
     let mut cluster = Cluster::start(1, "");
     cluster.set("app", "a", "1");
-    let begun = Instant::now();
     let status = cluster.node(1).stop();
     assert_eq!(status.code(), Some(0));
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    // The idle connection of this test does not make it wait for its shutdown timeout.
+    let log = cluster.node(1).log_text();
+    assert!(!log.contains("closing connections"), "{log}");
     cluster.node(1).run();
     cluster.wait_ready();
     assert_eq!(cluster.get(1, "app", "a").expect("an answer").expect(200).value().as_deref(), Some("1"));
@@ -85,7 +80,7 @@ fn sigterm_stops_a_node_gracefully_and_its_data_is_kept() {
 fn a_stopping_leader_transfers_its_leadership() {
     let mut cluster = Cluster::start(3, "");
     cluster.set("app", "a", "1");
-    cluster.wait_same_state();
+    cluster.converge();
     let leader = cluster.wait_ready();
     assert_eq!(cluster.node(leader).stop().code(), Some(0));
     let log = cluster.node(leader).log_text();
@@ -103,16 +98,14 @@ fn sighup_reloads_keys_and_log_level() {
     let reload = |cluster: &mut Cluster, text: &str, says: &str| {
         std::fs::write(&config, text).expect("a configuration file");
         signal(cluster.node(1).pid(), libc::SIGHUP);
-        wait_for("the log to tell of SIGHUP", || cluster.nodes[0].log_text().contains(says).then_some(()));
+        cluster.node(1).wait_log(says);
     };
     let status = |cluster: &Cluster, key| cluster.http.get(&url, Some(key)).expect("an answer").status;
 
     let other = before.replace(READER, "another-key-of-the-black-box-tests").replace("\"data\"", "\"elsewhere\"");
     reload(&mut cluster, &format!("log = \"debug\"\n{other}"), "reloaded API keys and log level");
     assert_eq!((status(&cluster, READER), status(&cluster, "another-key-of-the-black-box-tests")), (401, 404));
-    let log = wait_for("the warning about other settings", || {
-        Some(cluster.nodes[0].log_text()).filter(|log| log.contains("these changed settings need a restart"))
-    });
+    let log = cluster.node(1).wait_log("these changed settings need a restart");
     assert!(log.contains("\"settings\":\"dataDir\""), "settings that need a restart are named: {log}");
     assert!(log.contains("\"level\":\"DEBUG\""), "{log}");
 

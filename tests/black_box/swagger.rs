@@ -11,14 +11,14 @@ use crate::support::browser::{Browser, read_request};
 use crate::support::{ADMIN, Cluster, skip};
 
 /// Much longer than the page takes. One of its operations is a long poll.
-const PATIENCE: Duration = Duration::from_secs(180);
+const PATIENCE: Duration = Duration::from_secs(600);
 
 /// Executes the operations on entries, and reports the status that the page shows for each. All operations of the page
 /// would take minutes.
 const DRIVER: &str = r#"<script>
 // A busy machine takes seconds for an operation.
 const until = async (find) => {
-  for (let n = 0; n < 2000; n++) {
+  for (let n = 0; n < 10000; n++) {
     const found = find(n);
     if (found) return found;
     await new Promise((next) => setTimeout(next, 20));

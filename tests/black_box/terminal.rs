@@ -5,9 +5,9 @@ use std::io::{Read, Write};
 use std::os::fd::{FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
-use crate::support::{ADMIN, Cluster, binary, within};
+use crate::support::node::wait_end;
+use crate::support::{ADMIN, Cluster, binary, wait_for};
 
 /// A shell on its own terminal.
 struct Screen {
@@ -58,13 +58,12 @@ impl Screen {
 
     /// Waits for a text after the one of the last call.
     fn wait_for(&mut self, text: &str) {
-        let found = within(Duration::from_secs(20), || {
+        wait_for(&format!("{text:?} on the screen"), || {
             self.text.extend(self.seen.try_iter().map(|seen| String::from_utf8_lossy(&seen).into_owned()));
-            let end = self.text.find(text)? + text.len();
+            let end = self.text.find(text).ok_or_else(|| self.text.clone())? + text.len();
             self.text.drain(..end);
-            Some(())
+            Ok(())
         });
-        assert_eq!(found, Some(()), "no {text:?} in {:?}", self.text);
     }
 }
 
@@ -98,6 +97,5 @@ fn the_command_can_use_the_terminal() {
     let mut screen = Screen::start(&cluster, &format!("{run} sh -c 'echo begun; sleep 60' | cat; echo after"));
     screen.wait_for("begun");
     screen.press("\x03");
-    let ended = within(Duration::from_secs(10), || screen.shell.try_wait().expect("its status"));
-    assert!(ended.is_some(), "Ctrl-C ends the pipeline");
+    wait_end("the pipeline", &mut screen.shell);
 }

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use super::rolling::under_load;
 use crate::support::certificates::Certificates;
 use crate::support::node::signal;
-use crate::support::{ADMIN, Cluster, binary, confman, printed, skip, wait_for};
+use crate::support::{ADMIN, Cluster, binary, confman, printed, skip};
 
 fn certificates() -> (TempDir, Certificates) {
     let folder = tempfile::tempdir().expect("a temporary folder");
@@ -23,14 +23,24 @@ fn text(file: PathBuf) -> String {
     file.to_str().expect("a path in UTF-8").to_owned()
 }
 
-fn section(port: &str, mode: &str, authority: &str, of: &Certificates) -> String {
-    let file = |name| text(of.file(name));
+fn section(port: &str, mode: &str, authority: &str, host: &str, of: &Certificates) -> String {
+    let file = |name: &str| text(of.file(name));
     format!(
         "[{port}.tls]\n{mode}\ncertificate = {:?}\nkey = {:?}\n{authority} = {:?}\n\n",
-        file("127.0.0.1.pem"),
-        file("127.0.0.1.key"),
+        file(&format!("{host}.pem")),
+        file(&format!("{host}.key")),
         file("authority.pem")
     )
+}
+
+/// Starts a node that also serves HTTPS, with a new certificate for its address or for another `name`.
+fn start_with_https(certificates: &Certificates, name: Option<&str>, settings: &str) -> Cluster {
+    let cluster = Cluster::prepare(1, settings);
+    let host = name.map_or_else(|| cluster.network.host(), str::to_owned);
+    certificates.issue(&["--host", &host]);
+    cluster.nodes[0]
+        .edit(|text| text + &section("http", "mode = \"optional\"", "clientAuthority", &host, certificates));
+    cluster.run_all()
 }
 
 /// `None` if the program is not installed.
@@ -48,8 +58,9 @@ fn run(program: &str, arguments: &[&str], input: &str) -> Option<Output> {
 
 /// The output of `openssl s_client` for the peer port, with or without the certificate of a node.
 fn greet_peer(address: &str, of: &Certificates, with_certificate: bool) -> Option<String> {
-    let (authority, certificate, key) = ("authority.pem", "127.0.0.1.pem", "127.0.0.1.key");
-    let [authority, certificate, key] = [authority, certificate, key].map(|name| text(of.file(name)));
+    let (host, _) = address.split_once(':').expect("a host and a port");
+    let [authority, certificate, key] =
+        ["authority.pem", &format!("{host}.pem"), &format!("{host}.key")].map(|name| text(of.file(name)));
     let mut arguments =
         vec!["s_client", "-connect", address, "-CAfile", &authority, "-verify_return_error", "-ign_eof"];
     if with_certificate {
@@ -63,16 +74,17 @@ fn greet_peer(address: &str, of: &Certificates, with_certificate: bool) -> Optio
 #[test]
 fn a_running_cluster_moves_to_tls_between_nodes_and_refuses_no_write() {
     let (_folder, certificates) = certificates();
-    certificates.issue(&["--host", "127.0.0.1"]);
     let mut cluster = Cluster::start(3, "");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
+    let host = cluster.network.host();
+    certificates.issue(&["--host", &host]);
+    let urls = cluster.urls();
     let steps = ["mode = \"optional\"", "mode = \"optional\"\nconnect = \"tls\"", "mode = \"required\""];
     under_load(&mut cluster, &urls, |cluster| {
         let plain: Vec<String> =
             cluster.nodes.iter().map(|node| fs::read_to_string(&node.config).expect("a configuration")).collect();
         for step in steps {
             for id in 1..=3 {
-                let file = plain[id - 1].clone() + &section("peer", step, "authority", &certificates);
+                let file = plain[id - 1].clone() + &section("peer", step, "authority", &host, &certificates);
                 let node = cluster.node(id as u64);
                 fs::write(&node.config, file).expect("a configuration");
                 assert!(node.stop().success());
@@ -81,30 +93,30 @@ fn a_running_cluster_moves_to_tls_between_nodes_and_refuses_no_write() {
                 // Under load, the nodes are rarely at the same entry. A write shows that all receive the log.
                 let value = format!("node {id} has {step}");
                 cluster.set("app", "step", &value);
-                (1..=3).for_each(|id| cluster.wait_value(id, "app", "step", &value));
+                for id in 1..=3 {
+                    assert_eq!(cluster.get(id, "app", "step").expect("an answer").value().as_ref(), Some(&value));
+                }
             }
         }
         // Only one node receives a signal for the new certificate. The others notice it by themselves.
-        certificates.issue(&["--host", "127.0.0.1"]);
+        certificates.issue(&["--host", &host]);
         signal(cluster.node(1).pid(), libc::SIGHUP);
         for id in 1..=3 {
-            wait_for("the new certificate", || {
-                cluster.node(id).log_text().contains("new connections use the new certificate").then_some(())
-            });
+            cluster.node(id).wait_log("new connections use the new certificate");
         }
         // After a restart, all links to this node are new.
         assert!(cluster.node(2).stop().success());
         cluster.node(2).run();
         cluster.wait_ready();
         // A broken certificate file changes nothing.
-        let certificate = certificates.file("127.0.0.1.pem");
+        let certificate = certificates.file(&format!("{host}.pem"));
         let good = fs::read(&certificate).expect("a certificate");
         fs::write(&certificate, "broken").expect("a file");
         signal(cluster.node(3).pid(), libc::SIGHUP);
-        wait_for("the error", || cluster.node(3).log_text().contains("The old certificate stays in use").then_some(()));
+        cluster.node(3).wait_log("The old certificate stays in use");
         fs::write(&certificate, good).expect("a file");
     });
-    cluster.wait_same_state();
+    cluster.converge();
     let address = cluster.peer(1);
     if let Some(said) = greet_peer(&address, &certificates, true) {
         assert!(said.contains("Verify return code: 0 (ok)") && said.contains("TLSv1.3"), "{said}");
@@ -116,13 +128,11 @@ fn a_running_cluster_moves_to_tls_between_nodes_and_refuses_no_write() {
 #[test]
 fn clients_use_https_and_errors_name_the_cause() {
     let (_folder, certificates) = certificates();
-    certificates.issue(&["--host", "127.0.0.1"]);
-    let settings = section("http", "mode = \"optional\"", "clientAuthority", &certificates);
-    let cluster = Cluster::start(1, &settings);
+    let cluster = start_with_https(&certificates, None, "");
     let (plain, https) = (cluster.url(1).to_owned(), cluster.url(1).replace("http://", "https://"));
     let authority = text(certificates.file("authority.pem"));
     let with_key = |arguments: &[&str]| confman(&[arguments, &["--key", ADMIN]].concat());
-    let briefly = |arguments: &[&str]| with_key(&[arguments, &["--timeout", "1s"]].concat());
+    let briefly = |arguments: &[&str]| with_key(&[arguments, &["--timeout", "5s"]].concat());
     let address = ["--address", &https, "--ca", &authority];
     printed(&with_key(&[&["set", "demo", "a", "1"][..], &address].concat()), 0);
     assert_eq!(printed(&with_key(&["get", "demo", "a", "--address", &plain]), 0), "1");
@@ -131,9 +141,11 @@ fn clients_use_https_and_errors_name_the_cause() {
 
     let said = printed(&briefly(&["get", "demo", "a", "--address", &https]), 4);
     assert!(said.contains("is not signed by a trusted authority") && said.contains("--ca"), "{said}");
-    let named = https.replace("127.0.0.1", "localhost");
-    let said = printed(&briefly(&["get", "demo", "a", "--address", &named, "--ca", &authority]), 4);
-    assert!(said.contains("the certificate is not valid for localhost, only for 127.0.0.1"), "{said}");
+    let other = start_with_https(&certificates, Some("other.example"), "");
+    let other_url = other.url(1).replace("http://", "https://");
+    let said = printed(&briefly(&["get", "demo", "a", "--address", &other_url, "--ca", &authority]), 4);
+    let wrong_name = format!("the certificate is not valid for {}, only for other.example", other.network.host());
+    assert!(said.contains(&wrong_name), "{said}");
     let said = printed(&briefly(&["get", "demo", "a", "--address", &https, "--ca", &backup]), 2);
     assert!(said.contains("backup contains no certificate"), "{said}");
 
@@ -155,14 +167,13 @@ fn clients_use_https_and_errors_name_the_cause() {
 #[test]
 fn a_client_certificate_gives_only_what_the_configuration_says() {
     let (_folder, certificates) = certificates();
-    certificates.issue(&["--host", "127.0.0.1", "--client", "ci,dashboard,stranger"]);
+    certificates.issue(&["--client", "ci,dashboard,stranger"]);
     let mapped = |subject: &str, role: &str| {
         format!(
             "[[auth.clientCertificates]]\nsubject = {subject:?}\nprincipal = \"{subject}@test\"\nrole = {role:?}\n\n"
         )
     };
-    let required = section("http", "mode = \"optional\"", "clientAuthority", &certificates);
-    let cluster = Cluster::start(1, &(mapped("ci", "admin") + &mapped("dashboard", "reader") + &required));
+    let cluster = start_with_https(&certificates, None, &(mapped("ci", "admin") + &mapped("dashboard", "reader")));
     let https = cluster.url(1).replace("http://", "https://");
     let authority = text(certificates.file("authority.pem"));
     let run_as = |client: &str, arguments: &[&str]| {
@@ -174,7 +185,7 @@ fn a_client_certificate_gives_only_what_the_configuration_says() {
     assert_eq!(printed(&run_as("dashboard", &["get", "demo", "a"]), 0), "1");
     assert!(printed(&run_as("dashboard", &["set", "demo", "a", "2"]), 3).contains("requires role admin"));
     assert!(printed(&run_as("ci", &["audit", "demo"]), 0).contains("ci@test"));
-    for nobody in ["stranger", "127.0.0.1"] {
+    for nobody in ["stranger", &cluster.network.host()] {
         assert!(printed(&run_as(nobody, &["get", "demo", "a"]), 3).contains("missing API key"));
     }
     // If the request has an API key, only that key counts.
@@ -200,11 +211,11 @@ fn a_client_certificate_gives_only_what_the_configuration_says() {
 
 #[test]
 fn a_node_that_others_reach_without_tls_says_so() {
-    // The node does not recognize this name as its own machine, although it is.
+    // The node does not recognize an address that is written as one number, so it takes it for one of the network.
     let cluster = Cluster::prepare(1, "");
-    let config = cluster.nodes[0].config.clone();
-    let file = fs::read_to_string(&config).expect("a configuration");
-    fs::write(&config, file.replacen("listen = \"127.0.0.1", "listen = \"LOCALHOST", 1)).expect("a configuration");
+    let host = cluster.network.host();
+    let number = u32::from(host.parse::<std::net::Ipv4Addr>().expect("an address"));
+    cluster.nodes[0].edit(|text| text.replacen(&format!("listen = \"{host}"), &format!("listen = \"{number}"), 1));
     let cluster = cluster.run_all();
     let said = printed(&confman(&["status", "--address", cluster.url(1), "--key", ADMIN]), 0);
     assert!(said.contains("without TLS: node 1 (http)"), "{said}");

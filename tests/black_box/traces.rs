@@ -10,7 +10,7 @@ use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost::Message;
 
-use crate::support::{ADMIN, Cluster, entry_url, wait_for};
+use crate::support::{ADMIN, Cluster, SuchThat, entry_url, wait_for};
 
 /// A collector: accepts OTLP over HTTP, and keeps all spans with the node that sent them.
 #[derive(Clone, Default)]
@@ -84,7 +84,7 @@ fn the_trace_of_a_forwarded_write_shows_each_step() {
     put(1, "00");
     put(2, "01");
     // Two nodes send spans: the follower that received the request, and the leader.
-    let spans = wait_for("all spans of the write", || Some(collector.spans_of(2)).filter(|spans| spans.len() >= 8));
+    let spans = wait_for("all spans of the write", || collector.spans_of(2).such_that(|spans| spans.len() >= 8));
     assert!(collector.spans_of(1).is_empty(), "the client wanted no trace");
 
     let mut by_name: BTreeMap<&str, Vec<&(String, Span)>> = BTreeMap::new();

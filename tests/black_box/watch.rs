@@ -5,7 +5,6 @@ mod crowd;
 mod stream;
 mod trimmed;
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -13,8 +12,9 @@ use serde_json::{Value, json};
 
 use self::stream::{Message, Stream};
 use crate::metrics::{scrape, value};
+use crate::support::load::{Load, pace};
 use crate::support::raw::Raw;
-use crate::support::{ADMIN, Cluster, PATIENCE, READER, number_of, wait_for, within};
+use crate::support::{ADMIN, Cluster, PATIENCE, READER, SuchThat, number_of, wait_for};
 
 /// The number of leaders to kill: `CONFMAN_KILLS`, or three.
 fn kills() -> usize {
@@ -50,15 +50,15 @@ fn all_from(cluster: &Cluster, id: u64, from: &str) -> Vec<String> {
     }
 }
 
-/// Watches on one node after the other, until `stop` is set and nothing more arrives. It uses polls, or streams that
+/// Watches on one node after the other, until the load is over and nothing more arrives. It uses polls, or streams that
 /// it leaves after some messages.
-fn hop(urls: &[String], from: &str, polls: bool, seed: usize, stop: &AtomicBool) -> Vec<String> {
+fn hop(urls: &[String], from: &str, polls: bool, seed: usize, load: &Load) -> Vec<String> {
     let (mut heard, mut from, mut turn) = (Vec::new(), from.to_owned(), seed);
     let mut first_silence = None;
     loop {
         turn += 1;
         let url = &urls[turn % urls.len()];
-        let was_over = stop.load(Ordering::Relaxed);
+        let was_over = load.is_over();
         let before = heard.len();
         if polls {
             let asked = format!("/api/v1/watch?from={from}&wait=300ms");
@@ -91,34 +91,32 @@ fn hop(urls: &[String], from: &str, polls: bool, seed: usize, stop: &AtomicBool)
     }
 }
 
-/// Kills one leader after the other, and restarts each after a moment.
-fn kill_leaders(cluster: &mut Cluster, kills: usize) {
-    for _ in 0..kills {
-        thread::sleep(Duration::from_secs(1));
-        let leader = cluster.wait_ready();
-        cluster.node(leader).kill();
-        thread::sleep(Duration::from_millis(400));
-        cluster.node(leader).run();
+/// Kills one leader after the other, each after some writes.
+fn kill_leaders(cluster: &mut Cluster, writes: &Load) {
+    for _ in 0..kills() {
+        writes.wait_more(200);
+        cluster.fail_over();
     }
+    writes.wait_more(200);
 }
 
 #[test]
 fn who_hops_between_nodes_hears_each_change_once_while_leaders_are_killed() {
     let kills = kills();
-    let mut cluster = Cluster::start(3, "");
+    let mut cluster = Cluster::start_for_failover(3, "");
     let begin = cluster.set("app", "first", "0").header("x-confman-version").to_owned();
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
-    let (written, heard) = (AtomicBool::new(false), AtomicBool::new(false));
+    let urls = cluster.urls();
+    let (written, heard) = (Load::default(), Load::default());
     let heard = thread::scope(|scope| {
         let (urls, begin, written, heard) = (&urls, &begin, &written, &heard);
         let watchers: Vec<_> = (0..6).map(|n| scope.spawn(move || hop(urls, begin, n % 2 == 0, n, heard))).collect();
         let writers: Vec<_> = (0..3).map(|n| scope.spawn(move || write(urls, n, 0, written))).collect();
-        kill_leaders(&mut cluster, kills);
-        written.store(true, Ordering::Relaxed);
-        writers.into_iter().for_each(|writer| writer.join().expect("a writer ends well"));
-        cluster.wait_ready();
-        cluster.wait_same_state();
-        heard.store(true, Ordering::Relaxed);
+        heard.during(|| {
+            written.during(|| kill_leaders(&mut cluster, written));
+            writers.into_iter().for_each(|writer| writer.join().expect("a writer ends well"));
+            cluster.wait_ready();
+            cluster.converge();
+        });
         watchers.into_iter().map(|watcher| watcher.join().expect("a watcher ends well")).collect::<Vec<_>>()
     });
     let all = all_from(&cluster, 1, &begin);
@@ -135,18 +133,15 @@ fn who_hops_between_nodes_hears_each_change_once_while_leaders_are_killed() {
 
 /// Sets, deletes and sends transactions through all nodes, regardless of the results. Values have `more` additional
 /// bytes.
-fn write(urls: &[String], n: usize, more: usize, over: &AtomicBool) {
+fn write(urls: &[String], n: usize, more: usize, load: &Load) {
     let http = crate::support::http::Http::with_patience(Duration::from_secs(5));
-    for number in 0.. {
-        if over.load(Ordering::Relaxed) {
-            return;
-        }
+    for number in (0..).take_while(|_| !load.is_over()) {
         let url = &urls[(n + number) % urls.len()];
         let key = ("Authorization", format!("Bearer {ADMIN}"));
         let headers = [(key.0, key.1.as_str())];
         let value = format!("{n}-{number}{:more$}", "");
         // A failed write may still take effect. All watchers must then report the same.
-        let _ = match number % 4 {
+        let answer = match number % 4 {
             0 => {
                 let set = |key: &str| json!({ "set": { "namespace": "txn", "key": key, "value": value } });
                 let body = json!({ "ops": [set("a"), set("b"), set(&format!("c{n}"))] }).to_string();
@@ -158,7 +153,13 @@ fn write(urls: &[String], n: usize, more: usize, over: &AtomicBool) {
                 http.send("PUT", &format!("{url}/api/v1/config/app/k{n}"), &headers, Some(&body))
             }
         };
+        if answer.is_ok_and(|answer| answer.status < 300) { load.count() } else { pace() }
     }
+}
+
+fn wait_watchers(cluster: &Cluster, count: u8) {
+    let watchers = || value(&scrape(cluster, 1), "confman_watchers");
+    wait_for(&format!("{count} watchers"), || watchers().such_that(|found| *found == Some(count.into())));
 }
 
 #[test]
@@ -169,10 +170,10 @@ fn a_node_that_ends_does_not_wait_for_its_watchers() {
     let mut poll = Raw::connect(cluster.url(1));
     poll.send(format!("GET /api/v1/watch?wait=5m HTTP/1.1\r\nHost: x\r\nX-API-Key: {READER}\r\n\r\n"))
         .expect("it is taken");
-    wait_for("the poll to wait", || (value(&scrape(&cluster, 1), "confman_watchers") == Some(21.0)).then_some(()));
-    let begun = Instant::now();
+    wait_watchers(&cluster, 21);
     assert!(cluster.node(1).stop().success());
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    let log = cluster.node(1).log_text();
+    assert!(!log.contains("closing connections"), "it waited for its shutdown timeout: {log}");
     for stream in &mut streams {
         assert!(stream.ends_well(), "the end of the answer, and not only of the connection");
     }
@@ -204,9 +205,7 @@ fn who_is_gone_leaves_its_place_at_once() {
             raw
         })
         .collect();
-    wait_for("all to wait", || (connections() >= before + 50).then_some(()));
-    thread::sleep(Duration::from_millis(300));
+    wait_watchers(&cluster, 50);
     drop(waiting);
-    let left = within(Duration::from_secs(5), || (connections() <= before + 2).then_some(()));
-    assert!(left.is_some(), "{before} files before, {} after", connections());
+    wait_for(&format!("{before} sockets, as before"), || connections().such_that(|count| *count <= before + 2));
 }

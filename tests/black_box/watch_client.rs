@@ -3,7 +3,6 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::process::{Child, Stdio};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use confman::client::{Client, Watch};
@@ -11,7 +10,8 @@ use confman::wire::{TxnOp, TxnRequest, ValueType, WatchMessage};
 
 use crate::cli::{addresses, confman, expect_code};
 use crate::client::{block_on, client};
-use crate::support::{ADMIN, Cluster, READER, node, wait_for, within};
+use crate::support::load::{Load, pace};
+use crate::support::{ADMIN, Cluster, READER, node};
 
 /// The number of leaders to kill. `CONFMAN_WATCH_KILLS` overrides it.
 const KILLS: usize = 20;
@@ -20,12 +20,12 @@ const END: &str = "end";
 /// A revision, and the new value of each key that it changed.
 type Told = (String, Vec<(String, Option<String>)>);
 
-/// Writes until `stop` is set: sets, deletes, and transactions with several keys. `count` is the number of writes.
-async fn write(client: Client, stop: &AtomicBool, count: &AtomicUsize) -> Vec<Told> {
+/// Writes until the load is over: sets, deletes, and transactions with several keys.
+async fn write(client: Client, load: &Load) -> Vec<Told> {
     let mut done = Vec::new();
     for n in 0u64.. {
         let (key, value) = (format!("{}/{}", n % 2, n % 7), n.to_string());
-        let last = stop.load(Ordering::SeqCst);
+        let last = load.is_over();
         done.push(if last {
             let written = client.set("app", END, &value, ValueType::String).await.expect("an answer").now;
             (written.revision, vec![(END.to_owned(), Some(value))])
@@ -46,11 +46,11 @@ async fn write(client: Client, stop: &AtomicBool, count: &AtomicUsize) -> Vec<To
             let written = client.set("app", &key, &value, ValueType::String).await.expect("an answer").now;
             (written.revision, vec![(key, Some(value))])
         });
-        count.store(done.len(), Ordering::SeqCst);
+        load.count();
         if last {
             return done;
         }
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        pace();
     }
     unreachable!("numbers do not end")
 }
@@ -79,14 +79,11 @@ async fn read(mut watch: Watch) -> Vec<Told> {
 #[test]
 fn a_watch_tells_each_change_once_and_in_order_while_leaders_are_killed() {
     let kills = std::env::var("CONFMAN_WATCH_KILLS").ok().and_then(|text| text.parse().ok()).unwrap_or(KILLS);
-    let mut cluster = Cluster::start(3, "");
-    cluster.set("app", "before", "x");
-    cluster.wait_same_state();
-    let (writer, reader) = (client(&cluster, ADMIN), client(&cluster, READER));
-    let (stop, count) = (AtomicBool::new(false), AtomicUsize::new(0));
-    let begin = block_on(reader.watch(Some("app"), "", None)).expect("a watch").position().to_owned();
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let (writer, load) = (client(&cluster, ADMIN), Load::default());
+    let begin = cluster.set("app", "before", "x").header("x-confman-version").to_owned();
     let (written, all, some) = std::thread::scope(|scope| {
-        let written = scope.spawn(|| block_on(write(writer, &stop, &count)));
+        let written = scope.spawn(|| block_on(write(writer, &load)));
         let watch = |prefix: &'static str| {
             let (reader, begin) = (client(&cluster, READER), begin.clone());
             scope.spawn(move || {
@@ -94,16 +91,16 @@ fn a_watch_tells_each_change_once_and_in_order_while_leaders_are_killed() {
             })
         };
         let (all, some) = (watch(""), watch("e"));
-        for _ in 0..kills {
-            let leader = cluster.wait_ready();
-            cluster.node(leader).kill();
-            // There must be writes under each leader.
-            let enough = count.load(Ordering::SeqCst) + 10;
-            wait_for("writes under another leader", || (count.load(Ordering::SeqCst) >= enough).then_some(()));
-            cluster.node(leader).run();
-        }
-        cluster.wait_ready();
-        stop.store(true, Ordering::SeqCst);
+        load.during(|| {
+            for _ in 0..kills {
+                let leader = cluster.wait_ready();
+                cluster.node(leader).kill();
+                // There must be writes under each leader.
+                load.wait_more(10);
+                cluster.node(leader).run();
+            }
+            cluster.wait_ready();
+        });
         let [written, all, some] = [written, all, some].map(|thread| thread.join().expect("it ends well"));
         (written, all, some)
     });
@@ -152,7 +149,7 @@ fn the_command_prints_changes_until_it_is_asked_to_end() {
     assert_eq!(message.events[0].entry.as_ref().map(|entry| entry.value.as_str()), Some("5"));
     // The output has no reader any more, and there is nothing to write. The command must still end.
     drop(output);
-    let ended = within(Duration::from_secs(10), || child.try_wait().expect("a child")).expect("it ends by itself");
+    let ended = node::wait_end("confman watch", &mut child);
     let mut error = String::new();
     child.stderr.take().expect("its errors").read_to_string(&mut error).expect("text");
     assert_eq!((ended.code(), error.as_str()), (Some(0), ""));

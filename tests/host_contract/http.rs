@@ -1,8 +1,9 @@
-//! The HTTP server, and its guards against slow, idle, too many and invalid clients.
+//! The HTTP server, and its guards against slow, idle, too many and invalid clients. All times are virtual: see
+//! `clock.rs`.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::routing::{get, post};
@@ -16,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::task::JoinHandle;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::LONG;
 
@@ -53,6 +54,7 @@ impl Server {
     }
 
     pub async fn serve(tls: Option<PortTls>, change: impl FnOnce(&mut HttpConfig), router: Router) -> Server {
+        super::clock::step_with_the_runtime();
         let listener = listen("http.listen", "127.0.0.1:0", 64).await.unwrap();
         let address = listener.local_addr().unwrap();
         let mut config = HttpConfig {
@@ -106,7 +108,7 @@ async fn answer(stream: &mut TcpStream, body: &str) -> String {
 
 pub const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: x\r\n\r\n";
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn answers_one_request_after_another() {
     let server = Server::start(|_| {}).await;
     let mut client = server.connect().await;
@@ -122,7 +124,7 @@ async fn answers_one_request_after_another() {
     assert!(rest(client).await.ends_with("hello"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn ends_a_head_that_comes_too_slowly() {
     let server = Server::start(|config| config.header_timeout = Duration::from_millis(200)).await;
     let start = Instant::now();
@@ -153,7 +155,7 @@ async fn ends_a_head_that_comes_too_slowly() {
     assert!(rest(client).await.starts_with("HTTP/1.1 408 "));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn ends_an_idle_connection() {
     let server = Server::start(|config| config.idle_timeout = Duration::from_millis(600)).await;
     let mut client = server.connect().await;
@@ -169,7 +171,7 @@ async fn ends_an_idle_connection() {
     assert!(start.elapsed() >= Duration::from_millis(500) && start.elapsed() < LONG, "{:?}", start.elapsed());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_that_reads_for_longer_than_the_idle_timeout_gets_everything() {
     let server = Server::start(|config| config.idle_timeout = Duration::from_millis(300)).await;
     let mut client = server.connect().await;
@@ -200,7 +202,7 @@ pub fn assert_whole_problem(said: &str, status: u16, slug: &str) {
     assert!(head.contains(&format!("content-length: {}", body.len())) && head.contains("vary: Accept, "), "{said}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn answers_a_head_that_it_cannot_read_with_a_problem() {
     let server = Server::start(|_| {}).await;
     let long = format!("GET / HTTP/1.1\r\nhost: x\r\nx: {}\r\n\r\n", "a".repeat(300_000));
@@ -232,7 +234,7 @@ async fn answers_a_head_that_it_cannot_read_with_a_problem() {
     assert!(rest(client).await.ends_with("hello"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn answers_408_to_a_body_that_comes_too_slowly() {
     let server = Server::start(|config| config.body_timeout = Duration::from_millis(200)).await;
     let mut client = server.connect().await;
@@ -241,7 +243,7 @@ async fn answers_408_to_a_body_that_comes_too_slowly() {
     assert_whole_problem(&said, 408, "invalid-request");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn ends_a_client_that_does_not_read() {
     let server = Server::start(|config| {
         config.body_timeout = Duration::from_millis(200);
@@ -264,7 +266,7 @@ async fn ends_a_client_that_does_not_read() {
     drop(client);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn holds_no_more_answers_than_it_has_room_for() {
     let server = Server::start(|_| {}).await;
     let mut deaf = Vec::new();
@@ -297,7 +299,7 @@ async fn holds_no_more_answers_than_it_has_room_for() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn holds_no_more_request_bodies_than_it_has_room_for_until_they_are_answered() {
     let read = Arc::new(Semaphore::new(0));
     let is_read = read.clone();
@@ -324,7 +326,7 @@ async fn holds_no_more_request_bodies_than_it_has_room_for_until_they_are_answer
     assert_whole_problem(&rest(client).await, 503, "overloaded");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refuses_connections_beyond_the_cap_while_all_others_are_at_work() {
     let server = Server::start(|config| config.connections_max = 2).await;
     let (mut one, mut two) = (server.connect().await, server.connect().await);
@@ -342,13 +344,14 @@ async fn refuses_connections_beyond_the_cap_while_all_others_are_at_work() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn closes_who_waits_the_longest_where_there_is_no_room_for_another() {
     let server = Server::start(|config| config.connections_max = 3).await;
     let (mut first, mut second) = (server.connect().await, server.connect().await);
     for client in [&mut first, &mut second] {
         client.write_all(GET).await.unwrap();
         answer(client, "hello").await;
+        sleep(Duration::from_millis(10)).await;
     }
     let silent = server.connect().await;
     sleep(Duration::from_millis(700)).await;
@@ -367,7 +370,7 @@ async fn closes_who_waits_the_longest_where_there_is_no_room_for_another() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn is_heard_by_a_client_that_is_still_sending() {
     let server = Server::start(|_| {}).await;
     // The handler does not read the request body. The server discards a short one, and the connection stays open.
@@ -391,7 +394,7 @@ async fn is_heard_by_a_client_that_is_still_sending() {
     assert!(said.starts_with("HTTP/1.1 200 ") && said.contains("connection: close"), "{said}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_chunked_body_that_waits_for_100_continue_leaves_the_connection_open() {
     let server = Server::start(|_| {}).await;
     let mut client = server.connect().await;
@@ -404,7 +407,7 @@ async fn a_chunked_body_that_waits_for_100_continue_leaves_the_connection_open()
     answer(&mut client, "hello").await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn answers_431_to_a_head_that_is_too_long() {
     let server = Server::start(|_| {}).await;
     let mut client = server.connect().await;
@@ -418,7 +421,7 @@ async fn answers_431_to_a_head_that_is_too_long() {
     assert!(rest(client).await.starts_with("HTTP/1.1 400 "));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn finishes_what_is_in_flight_when_it_ends() {
     let mut server = Server::start(|_| {}).await;
     let (mut busy, mut idle, fresh) = (server.connect().await, server.connect().await, server.connect().await);

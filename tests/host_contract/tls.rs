@@ -5,7 +5,7 @@ use std::net::{Shutdown, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::routing::get;
@@ -19,7 +19,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
@@ -93,7 +93,7 @@ async fn ask(mut stream: impl AsyncRead + AsyncWrite + Unpin, path: &str) -> Str
     rest(stream).await
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn requests_pass_through_tls_and_plain_ones_are_told_about_it() {
     let secure = Secure::start(true, |_| {}).await;
     assert!(ask(secure.connect().await, "/").await.ends_with("hello"));
@@ -106,7 +106,7 @@ async fn requests_pass_through_tls_and_plain_ones_are_told_about_it() {
     assert!(ask(both.server.connect().await, "/").await.ends_with("hello"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_handshake_that_takes_too_long_ends() {
     let secure = Secure::start(false, |config| config.header_timeout = Duration::from_millis(200)).await;
     let start = Instant::now();
@@ -120,7 +120,7 @@ async fn a_handshake_that_takes_too_long_ends() {
     assert_whole_problem(&said, 408, "invalid-request");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_handshake_counts_as_a_connection_and_can_be_evicted() {
     let secure = Secure::start(true, |config| config.connections_max = 1).await;
     let silent = secure.server.connect().await;
@@ -129,7 +129,7 @@ async fn a_handshake_counts_as_a_connection_and_can_be_evicted() {
     assert_eq!(rest(silent).await, "");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn what_the_server_refuses_itself_is_told_through_tls() {
     let secure = Secure::start(true, |config| config.connections_max = 1).await;
     let mut malformed = secure.connect().await;
@@ -146,7 +146,7 @@ async fn what_the_server_refuses_itself_is_told_through_tls() {
     assert!(rest(busy).await.ends_with("slow"));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_client_that_does_not_read_is_given_up() {
     let secure = Secure::start(true, |config| {
         config.body_timeout = Duration::from_millis(300);
@@ -178,7 +178,7 @@ impl Drop for Running {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_response_without_an_end_ends_with_its_client() {
     let running = Arc::new(AtomicUsize::new(0));
     let count = running.clone();
@@ -219,7 +219,7 @@ async fn a_response_without_an_end_ends_with_its_client() {
     wait_for(0).await;
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_changed_certificate_is_used_and_a_broken_one_is_not() {
     let secure = Secure::start(true, |_| {}).await;
     let mut old = secure.connect().await;
@@ -242,7 +242,7 @@ async fn a_changed_certificate_is_used_and_a_broken_one_is_not() {
     assert!(rest(old).await.ends_with("hello"), "existing connections continue");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn the_names_of_a_client_reach_the_handler() {
     let secure = Secure::start(true, |_| {}).await;
     secure.certificates.issue(&["--client", "ci"]);

@@ -46,7 +46,8 @@ start() { # name
     mkdir -p "$HOST/var/lib/confman"
     # In a process group of its own, and with nothing of ours: neither the pipes nor the variables.
     # All hosts share one disk, and share it with other tests. A slow sync must not cause an election.
-    env -i PATH="$PATH" CONFMAN_RAFT_ELECTION_TIMEOUT_MIN=500ms CONFMAN_RAFT_ELECTION_TIMEOUT_MAX=1s \
+    env -i PATH="$PATH" CONFMAN_RAFT_ELECTION_TIMEOUT_MIN=2s CONFMAN_RAFT_ELECTION_TIMEOUT_MAX=3s \
+        CONFMAN_REQUESTS_READ_TIMEOUT=40s CONFMAN_REQUESTS_WRITE_TIMEOUT=40s \
         setsid sh -c "exec $(command_of "$file" ExecStart)" < /dev/null >> "$HOST/log" 2>&1 &
     echo $! > "$HOST/$1.pid"
 }
@@ -63,8 +64,8 @@ stop() { # name, signal
 name=$(basename "$0")
 case $name in
 cargo)
-    mkdir -p target/release
-    cp "$BINARY" target/release/confman
+    mkdir -p target/full
+    cp "$BINARY" target/full/confman
     ;;
 ssh)
     HOST=$HOSTS/$1

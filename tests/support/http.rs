@@ -3,14 +3,22 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman::base::{LogId, VersionVector};
 use serde_json::Value;
 use ureq::Agent;
 use ureq::http::Request;
 
+use super::{PATIENCE, SuchThat};
+
 /// A client with its own connections.
-pub struct Http(Agent);
+pub struct Http {
+    agent: Agent,
+    /// The versions of the last writes, which each read must see. `None` if reads may be stale.
+    written: Option<Arc<Mutex<VersionVector>>>,
+}
 
 /// A complete response.
 #[derive(Clone, Debug)]
@@ -31,7 +39,7 @@ pub enum Failed {
 
 impl Http {
     pub fn new() -> Http {
-        Http::with_patience(Duration::from_secs(15))
+        Http::with_patience(PATIENCE)
     }
 
     /// A client with this timeout.
@@ -43,7 +51,33 @@ impl Http {
             .max_redirects_will_error(false)
             .proxy(None)
             .build();
-        Http(config.new_agent())
+        Http { agent: config.new_agent(), written: None }
+    }
+
+    /// A client that sends the version of its last write with every read, unless the read names its own consistency.
+    pub fn with_session(self) -> Http {
+        Http { written: Some(Arc::default()), ..self }
+    }
+
+    /// The same client, whose reads return what the node has at that moment.
+    pub fn stale(&self) -> Http {
+        Http { agent: self.agent.clone(), written: None }
+    }
+
+    /// Makes later reads see a write of another client.
+    pub fn saw(&self, version: &str) {
+        if let (Some(written), Ok(version)) = (&self.written, version.parse::<LogId>()) {
+            written.lock().expect("no holder of this lock panics").extend([version]);
+        }
+    }
+
+    /// The version that a read must see.
+    fn min_version(&self, url: &str, headers: &[(&str, &str)]) -> Option<String> {
+        let has_own = url.contains("minVersion=")
+            || url.contains("consistency=")
+            || headers.iter().any(|(name, _)| name.starts_with("X-Confman-"));
+        let written = self.written.as_ref()?.lock().expect("no holder of this lock panics");
+        (url.contains("/api/v1/") && !has_own && !written.is_empty()).then(|| written.to_string())
     }
 
     pub fn get(&self, url: &str, key: Option<&str>) -> Result<Answer, Failed> {
@@ -73,12 +107,16 @@ impl Http {
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
+        let is_read = matches!(method, "GET" | "HEAD");
+        if is_read && let Some(version) = self.min_version(url, headers) {
+            request = request.header("X-Confman-Min-Version", version);
+        }
         let answer = match body {
             Some(body) => {
                 let request = request.header("Content-Type", "application/json").body(body).expect("a request");
-                self.0.run(request)
+                self.agent.run(request)
             }
-            None => self.0.run(request.body(()).expect("a request")),
+            None => self.agent.run(request.body(()).expect("a request")),
         };
         let mut answer = answer.map_err(failed)?;
         let header = |name: &ureq::http::HeaderName, value: &ureq::http::HeaderValue| {
@@ -86,7 +124,11 @@ impl Http {
         };
         let headers = answer.headers().iter().map(|(name, value)| header(name, value)).collect();
         let body = answer.body_mut().with_config().limit(64 << 20).read_to_string().map_err(failed)?;
-        Ok(Answer { status: answer.status().as_u16(), headers, body })
+        let answer = Answer { status: answer.status().as_u16(), headers, body };
+        if !is_read && answer.status < 300 {
+            self.saw(answer.header("x-confman-version"));
+        }
+        Ok(answer)
     }
 }
 
@@ -111,7 +153,19 @@ impl fmt::Debug for Failed {
     }
 }
 
+/// For `?` in a look of [`super::wait_for`].
+impl From<Failed> for String {
+    fn from(failed: Failed) -> String {
+        format!("{failed:?}")
+    }
+}
+
 impl Answer {
+    /// The response if it has one of these statuses. Otherwise its description.
+    pub fn with_status(self, statuses: &[u16]) -> Result<Answer, String> {
+        self.such_that(|answer| statuses.contains(&answer.status))
+    }
+
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error} in {:?}", self.body))
     }

@@ -4,7 +4,7 @@ use std::fs::{self, File, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use super::{binary, wait_for};
+use super::{SuchThat, binary, wait_for};
 
 pub struct Node {
     pub id: u64,
@@ -22,6 +22,12 @@ impl Node {
         let config = home.join("node.toml");
         fs::write(&config, text).expect("a configuration file");
         Node { id, url, config, data: home.join("data"), log: home.join("node.log"), process: None }
+    }
+
+    /// Changes the configuration file.
+    pub fn edit(&self, change: impl FnOnce(String) -> String) {
+        let text = fs::read_to_string(&self.config).expect("a configuration file");
+        fs::write(&self.config, change(text)).expect("a configuration file");
     }
 
     /// Starts the process, and does not wait until it is ready.
@@ -68,7 +74,13 @@ impl Node {
     /// Ends the process with SIGTERM, and returns its exit status.
     pub fn stop(&mut self) -> ExitStatus {
         signal(self.pid(), libc::SIGTERM);
-        wait_for("the node to end after SIGTERM", || self.ended())
+        self.wait_end()
+    }
+
+    /// Waits until the process has ended by itself.
+    #[track_caller]
+    pub fn wait_end(&mut self) -> ExitStatus {
+        wait_for(&format!("node {} to end", self.id), || self.ended().ok_or_else(|| self.log_text()))
     }
 
     /// The exit status, if the process ended by itself.
@@ -80,6 +92,15 @@ impl Node {
 
     pub fn log_text(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
+    }
+
+    /// Waits until the log contains a text. Returns the log.
+    #[track_caller]
+    pub fn wait_log(&self, text: &str) -> String {
+        wait_for(&format!("{text:?} in the log of node {}", self.id), || {
+            let log = self.log_text();
+            if log.contains(text) { Ok(log) } else { Err(log) }
+        })
     }
 }
 
@@ -97,6 +118,15 @@ impl Drop for Node {
     }
 }
 
+/// Waits until a process has ended.
+#[track_caller]
+pub fn wait_end(name: &str, process: &mut Child) -> ExitStatus {
+    let stat = format!("/proc/{}/stat", process.id());
+    wait_for(&format!("{name} to end"), || {
+        process.try_wait().expect("its status can be read").ok_or_else(|| fs::read_to_string(&stat).unwrap_or_default())
+    })
+}
+
 /// Sends SIGSTOP, and waits until all threads have stopped. Each thread continues until it receives the signal.
 pub fn pause(pid: u32) {
     signal(pid, libc::SIGSTOP);
@@ -107,8 +137,8 @@ pub fn pause(pid: u32) {
     };
     wait_for("the process to stand still", || {
         let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("a process has threads");
-        let mut threads = threads.map(|thread| thread.expect("a thread's folder").path());
-        threads.all(|thread| matches!(state(&thread), Some('T') | None)).then_some(())
+        let states = Vec::from_iter(threads.filter_map(|thread| state(&thread.expect("a thread's folder").path())));
+        states.such_that(|states| states.iter().all(|state| *state == 'T'))
     });
 }
 

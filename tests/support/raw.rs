@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-/// How long a response may take.
-const PATIENCE: Duration = Duration::from_secs(15);
+use super::PATIENCE;
 
 /// One connection.
 pub struct Raw {
@@ -48,6 +47,14 @@ impl Raw {
     /// Sets the timeout of later reads.
     pub fn wait_at_most(&self, patience: Duration) {
         self.stream.set_read_timeout(Some(patience)).expect("more than nothing");
+    }
+
+    /// Whether the node sends something, or closes the connection, within this time.
+    pub fn responds_within(&self, time: Duration) -> bool {
+        self.wait_at_most(time);
+        let peeked = self.stream.peek(&mut [0]);
+        self.wait_at_most(PATIENCE);
+        !peeked.is_err_and(|error| matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted))
     }
 
     /// Closes the sending side. Reads still work.

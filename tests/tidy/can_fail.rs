@@ -148,3 +148,26 @@ fn a_finding_names_file_and_line() {
     let finding = Finding { file: "src/log/wal.rs".to_owned(), line: 7, what: "do this".to_owned() };
     assert_eq!(finding.to_string(), "src/log/wal.rs:7: do this");
 }
+
+#[test]
+fn a_sleep_on_real_time_is_found_in_tests() {
+    let found = |path, text| found_in(project::check_sleeps, path, text);
+    assert_eq!(found("tests/black_box/a.rs", "use std::thread::{self, sleep};\nfn f() {\n    sleep(D);\n}"), [1, 3]);
+    assert_eq!(found("tests/black_box/a.rs", "tokio::time::sleep(D).await;\nrun(\"sleep 1\");"), [1]);
+    assert_eq!(found("tests/support/wait.rs", "std::thread::sleep(D);"), [0; 0]);
+    let paused = "#[tokio::test(start_paused = true)]\nsleep(D).await;\nthread::sleep(D);";
+    assert_eq!(found("tests/host_contract/a.rs", paused), [3]);
+    let unit = "thread::sleep(D);\n#[cfg(test)]\nmod tests {\n    thread::sleep(D);\n    sleep(D).await;\n}";
+    assert_eq!(found("src/real/pool.rs", unit), [4, 5]);
+    assert_eq!(found("src/log/wal.rs", unit), [4]);
+}
+
+#[test]
+fn a_second_program_is_found() {
+    let found = |manifest: &str, file: &str| {
+        let files = [("Cargo.toml", "[[bin]]"), ("src/main.rs", ""), ("tool/Cargo.toml", manifest), (file, "")];
+        project::check_programs(&files.map(|(path, text)| (path.to_owned(), text.to_owned()))).len()
+    };
+    assert_eq!([found("", "tool/src/main.rs"), found("", "tool/src/bin/a.rs"), found("[[bin]]", "tool/a.rs")], [1; 3]);
+    assert_eq!([found("", "tool/src/lib.rs"), found("autobins = false", "tool/src/main.rs")], [0; 2]);
+}

@@ -2,17 +2,16 @@
 //! the default timeouts of Raft. It then also limits how long a write may take; `--nocapture` shows the figures.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use confman::client::{Client, ClientConfig};
 use confman::wire::ValueType;
 use serde_json::json;
 
-use super::{ask, get, join, run};
-use crate::support::{ADMIN, CALM, Cluster, number_of, wait_for, within};
+use super::{ask, get, groups, join, run};
+use crate::support::load::{self, pace};
+use crate::support::{ADMIN, Cluster, SuchThat, number_of, wait_for, wait_up_to};
 
 /// One is taken by prefix, one by its slot (202), and one stays (62).
 const NAMESPACES: [&str; 3] = ["teams/payments", "a", "b"];
@@ -24,7 +23,7 @@ type Changes = Mutex<BTreeMap<(String, String), Vec<(String, String)>>>;
 
 #[derive(Default)]
 struct Load {
-    stop: AtomicBool,
+    writes: load::Load,
     acknowledged: Changes,
     /// By a watcher of everything, and by one for each namespace.
     watched: [Changes; 2],
@@ -35,14 +34,12 @@ struct Load {
 fn groups_are_split_and_moved_under_load_while_leaders_are_killed() {
     let keys = number_of("CONFMAN_GROUP_KEYS", 6_000);
     let is_full = keys >= 1_000_000;
-    let mut cluster = Cluster::start(3, if is_full { "" } else { CALM });
+    let mut cluster = if is_full { Cluster::start_for_failover(3, "") } else { Cluster::start(3, "") };
     for first in (0..keys).step_by(500) {
         let namespace = NAMESPACES[(first * 5 / keys / 2) as usize];
         let set = |n: u64| json!({ "set": { "namespace": namespace, "key": format!("k{n:07}"), "value": format!("{n:0100}") } });
         let txn = json!({ "ops": Vec::from_iter((first..keys.min(first + 500)).map(set)) });
-        wait_for("a transaction", || {
-            (ask(&cluster, 1, "POST txn", &[], Some(txn.clone())).status == 200).then_some(())
-        });
+        wait_for("a transaction", || ask(&cluster, 1, "POST txn", &[], Some(txn.clone())).with_status(&[200]));
     }
     let (load, runtime) = (Arc::new(Load::default()), tokio::runtime::Runtime::new().expect("a runtime"));
     let writers = runtime.block_on(begin(&cluster, &load));
@@ -58,31 +55,40 @@ fn groups_are_split_and_moved_under_load_while_leaders_are_killed() {
 
     let mut longest = Duration::ZERO;
     for (group, take) in [(1, json!({ "take": ["teams/payments"] })), (2, json!({ "slots": "128-255" }))] {
-        wait_for("a split", || (ask(&cluster, 1, "POST groups", &[], Some(take.clone())).status < 500).then_some(()));
+        wait_for("a split", || {
+            ask(&cluster, 1, "POST groups", &[], Some(take.clone())).such_that(|it| it.status < 500)
+        });
         kill_leader(&mut cluster, 0);
         report("leader of group 0 killed");
-        wait_state(&cluster, group, &["cleaning", "active"]);
+        wait_state(&cluster, &load, group, &["cleaning", "active"]);
         longest = longest.max(report(&format!("{take} prepared and switched")));
         kill_leader(&mut cluster, group);
-        wait_state(&cluster, group, &["active"]);
+        wait_state(&cluster, &load, group, &["active"]);
         report("leader of the new group killed, and sealed rows removed");
     }
     [4, 5].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
     wait_for("a move", || {
-        (ask(&cluster, 1, "POST groups/1/move", &[], Some(json!({ "voters": [3, 4, 5] }))).status < 300).then_some(())
+        ask(&cluster, 1, "POST groups/1/move", &[], Some(json!({ "voters": [3, 4, 5] })))
+            .such_that(|it| it.status < 300)
     });
     kill_leader(&mut cluster, 1);
-    wait_state(&cluster, 1, &["active"]);
+    wait_state(&cluster, &load, 1, &["active"]);
     report("two nodes added, leader killed, and group moved");
     assert_eq!(get(&cluster, 1, "groups/1").json()["voters"], json!([3, 4, 5]));
 
-    load.stop.store(true, Ordering::Relaxed);
+    load.writes.end();
     writers.into_iter().for_each(|writer| runtime.block_on(writer).expect("no write fails"));
     let acknowledged = load.acknowledged.lock().unwrap().clone();
     println!("{} writes", acknowledged.values().map(Vec::len).sum::<usize>());
+    let counts = |changes: &BTreeMap<_, Vec<_>>| Vec::from_iter(changes.values().map(Vec::len));
     for watched in &load.watched {
         wait_for("a watcher to have exactly the acknowledged writes", || {
-            (*watched.lock().unwrap() == acknowledged).then_some(())
+            let watched = watched.lock().unwrap();
+            if *watched == acknowledged {
+                Ok(())
+            } else {
+                Err(format!("{:?} of {:?}", counts(&watched), counts(&acknowledged)))
+            }
         });
     }
     for (id, ((namespace, key), writes)) in (1..=5).cycle().zip(&acknowledged) {
@@ -118,7 +124,7 @@ async fn begin(cluster: &Cluster, load: &Arc<Load>) -> Vec<tokio::task::JoinHand
     let writer = |(n, namespace): (usize, &'static str)| {
         let (client, load) = (client(n / 3), load.clone());
         tokio::spawn(async move {
-            for value in (0..).take_while(|_| !load.stop.load(Ordering::Relaxed)).map(|value: u64| value.to_string()) {
+            for value in (0..).take_while(|_| !load.writes.is_over()).map(|value: u64| value.to_string()) {
                 let began = Instant::now();
                 let entry =
                     client.set(namespace, &format!("w{n}"), &value, ValueType::String).await.expect("a write").now;
@@ -129,7 +135,8 @@ async fn begin(cluster: &Cluster, load: &Arc<Load>) -> Vec<tokio::task::JoinHand
                     .entry((entry.namespace, entry.key))
                     .or_default()
                     .push((value, entry.revision));
-                tokio::time::sleep(Duration::from_millis(20)).await;
+                load.writes.count();
+                tokio::task::spawn_blocking(pace).await.expect("a pause");
             }
         })
     };
@@ -138,22 +145,28 @@ async fn begin(cluster: &Cluster, load: &Arc<Load>) -> Vec<tokio::task::JoinHand
 
 fn kill_leader(cluster: &mut Cluster, group: u32) {
     // A second failure would cost a group its quorum.
-    let is_whole =
-        || get(cluster, 1, "groups").json()["items"].as_array()?.iter().all(|it| it["down"] == json!([])).then_some(());
-    within(STEP_TIMEOUT, is_whole).expect("all voters work");
-    let leader = wait_for("a leader", || get(cluster, 1, &format!("groups/{group}")).json()["leader"].as_u64());
+    wait_up_to(STEP_TIMEOUT, "all voters to work", || {
+        groups(cluster, 1).such_that(|groups| groups.iter().all(|it| it["down"] == json!([])))
+    });
+    let wait_leader = |cluster: &Cluster, not: Option<u64>| {
+        wait_up_to(STEP_TIMEOUT, &format!("a leader of group {group}"), || {
+            let shown = get(cluster, cluster.running()[0], &format!("groups/{group}")).json();
+            shown["leader"].as_u64().filter(|leader| Some(*leader) != not).ok_or_else(|| shown.to_string())
+        })
+    };
+    let leader = wait_leader(cluster, None);
     cluster.node(leader).kill();
-    thread::sleep(Duration::from_secs(1));
+    wait_leader(cluster, Some(leader));
     cluster.node(leader).run();
-    let ready = format!("{}/health/ready", cluster.url(leader));
-    within(STEP_TIMEOUT, || cluster.http.get(&ready, None).ok().filter(|it| it.status == 200))
-        .expect("the node returns");
+    wait_up_to(STEP_TIMEOUT, "the node to return", || cluster.ready(leader)?.with_status(&[200]));
 }
 
-fn wait_state(cluster: &Cluster, group: u32, states: &[&str]) {
-    let is_there =
-        || states.contains(&get(cluster, 1, &format!("groups/{group}")).json()["state"].as_str()?).then_some(());
-    within(STEP_TIMEOUT, is_there).unwrap_or_else(|| panic!("group {group} does not become {states:?}"));
+fn wait_state(cluster: &Cluster, load: &Load, group: u32, states: &[&str]) {
+    wait_up_to(STEP_TIMEOUT, &format!("group {group} to become {states:?}"), || {
+        get(cluster, 1, &format!("groups/{group}"))
+            .json()
+            .such_that(|it| states.iter().any(|state| it["state"] == *state))
+    });
     // The writes that have waited end within this step.
-    thread::sleep(Duration::from_millis(500));
+    load.writes.wait_more(25 * (NAMESPACES.len() * WRITERS_EACH) as u64);
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::support::browser::{Browser, read_request};
-use crate::support::{Cluster, READER, skip, wait_for};
+use crate::support::{Cluster, READER, skip};
 
 /// Much longer than a page takes, because the machine may be busy.
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -76,8 +76,8 @@ fn a_browser_watches_with_a_ticket_and_goes_on_after_a_restart() {
         cluster.set("app", "key", value);
         assert_eq!(next_change("the browser comes back")["data"]["events"][0]["entry"]["value"], value);
     }
-    let log = wait_for("a log", || Some(cluster.nodes[0].log_text()).filter(|log| !log.is_empty()));
-    assert!(!log.contains("ticket="), "a ticket is in the log");
+    let log = cluster.node(1).log_text();
+    assert!(!log.is_empty() && !log.contains("ticket="), "a ticket is in the log");
 }
 
 /// Serves one request of the page. The page itself and reports are handled here, and all other requests go to the

@@ -1,11 +1,11 @@
 //! Ten thousand watchers on one node.
 
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::stream::{Message, Stream};
 use crate::hostile::{cluster, memory, open_files_of_this_process};
-use crate::support::skip;
+use crate::support::{PATIENCE, skip};
 
 const WATCHERS: usize = 10_000;
 /// The memory that the node may use per watcher, including its connection. A debug build needs more than a release.
@@ -27,7 +27,7 @@ fn ten_thousand_hear_each_change_in_bounded_memory() {
             // Every second watcher matches none of the changes.
             let path = if number % 2 == 0 { "/api/v1/watch?namespace=app" } else { "/api/v1/watch?namespace=other" };
             let mut stream = Stream::open(cluster.url(leader), path, "").expect("a place");
-            let first = stream.next(Duration::from_secs(15)).expect("where it begins");
+            let first = stream.next(PATIENCE).expect("where it begins");
             assert!(first.data.is_none());
             stream
         })
@@ -56,7 +56,7 @@ fn ten_thousand_hear_each_change_in_bounded_memory() {
 fn hears(stream: &mut Stream, revisions: &[String]) {
     let mut heard = Vec::new();
     while heard.len() < revisions.len() {
-        if let Message { id, data: Some(_) } = stream.next(Duration::from_secs(60)).expect("it comes in time") {
+        if let Message { id, data: Some(_) } = stream.next(PATIENCE).expect("it comes in time") {
             heard.push(id);
         }
     }

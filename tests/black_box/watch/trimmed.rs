@@ -1,16 +1,16 @@
 //! Watches while history is trimmed quickly. A watcher that is too slow must receive an error, and must miss nothing
 //! else.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::OnceLock;
 use std::thread;
-use std::time::Duration;
 
 use confman::base::LogId;
 use serde_json::Value;
 
 use super::{kill_leaders, kills, write};
+use crate::support::load::{Load, pace};
 use crate::support::raw::Raw;
-use crate::support::{ADMIN, Cluster, READER};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, wait_for};
 
 /// The revision, the namespace, the key and the action.
 type Change = (LogId, String, String, String);
@@ -47,11 +47,14 @@ fn poll(url: &str, from: LogId) -> Option<(u16, Value)> {
     Some((answer.status, answer.json()))
 }
 
-/// Polls one node after the other, until `stop` is set and nothing more arrives. It pauses from time to time.
-fn hop(urls: &[String], mut from: LogId, seed: usize, stop: &AtomicBool) -> Heard {
+/// Polls one node after the other, until the load is over and it has reached the `last` write. From time to time it pauses for more
+/// writes than the history keeps. The load counts how often history was gone.
+fn hop(urls: &[String], mut from: LogId, seed: usize, load: &Load, writes: &Load, last: &OnceLock<LogId>) -> Heard {
     let mut heard = Heard::default();
     for turn in seed.. {
-        let was_over = stop.load(Ordering::Relaxed);
+        if load.is_over() && last.get().is_none_or(|last| from >= *last) {
+            break;
+        }
         match poll(&urls[turn % urls.len()], from) {
             Some((200, page)) => {
                 let events = page["events"].as_array().expect("events");
@@ -59,22 +62,21 @@ fn hop(urls: &[String], mut from: LogId, seed: usize, stop: &AtomicBool) -> Hear
                     |it: &Value| (revision(it, "revision"), text(it, "namespace"), text(it, "key"), text(it, "action"));
                 heard.changes.extend(events.iter().map(change));
                 from = revision(&page, "next");
-                if was_over && events.is_empty() {
-                    break;
-                }
             }
             Some((410, problem)) => {
                 assert_eq!(problem["type"], "https://confman/errors/compacted");
                 assert!(revision(&problem, "oldest") > from, "{problem} to a watch from {from}");
                 let current = revision(&problem, "current");
                 heard.gone.push((from, current));
+                load.count();
                 from = current;
             }
-            Some((503, _)) | None => thread::sleep(Duration::from_millis(20)),
+            Some((503, _)) | None => pace(),
             Some((status, problem)) => panic!("{status} to a watch from {from}: {problem}"),
         }
-        if turn % 50 == seed % 50 && !was_over {
-            thread::sleep(Duration::from_millis(1500));
+        if turn % 50 == seed % 50 {
+            let until = writes.done() + 300;
+            wait_for("more writes", || writes.done().such_that(|done| *done >= until || writes.is_over()));
         }
     }
     heard
@@ -105,30 +107,40 @@ fn audited(cluster: &Cluster) -> Vec<Change> {
 fn each_change_is_heard_once_or_told_to_be_gone_while_history_is_trimmed_and_leaders_are_killed() {
     let settings = "[history]\nmaxBytes = \"64KiB\"\n\
                     [storage]\nsegmentBytes = \"64KiB\"\nsnapshotLogBytes = \"128KiB\"\n[raft]\nlogEntriesKept = 10\n";
-    let mut cluster = Cluster::start(3, settings);
-    let begin: LogId = cluster.set("app", "first", "0").header("x-confman-version").parse().expect("a revision");
-    let urls: Vec<String> = cluster.nodes.iter().map(|node| node.url.clone()).collect();
-    let (written, heard) = (AtomicBool::new(false), AtomicBool::new(false));
+    let mut cluster = Cluster::start_for_failover(3, settings);
+    let set = |cluster: &Cluster, key| revision(&cluster.set("app", key, "0").json(), "revision");
+    let begin = set(&cluster, "first");
+    let urls = cluster.urls();
+    let (written, heard) = (Load::default(), Load::default());
+    let last = OnceLock::new();
     let heard = thread::scope(|scope| {
-        let (urls, written, heard) = (&urls, &written, &heard);
-        let watchers: Vec<_> = (1..=4).map(|n| scope.spawn(move || hop(urls, begin, n * 17, heard))).collect();
+        let (urls, written, heard, last) = (&urls, &written, &heard, &last);
+        let watchers: Vec<_> =
+            (1..=4).map(|n| scope.spawn(move || hop(urls, begin, n * 17, heard, written, last))).collect();
         let writers: Vec<_> = (0..3).map(|n| scope.spawn(move || write(urls, n, 2000, written))).collect();
-        kill_leaders(&mut cluster, kills());
-        written.store(true, Ordering::Relaxed);
-        writers.into_iter().for_each(|writer| writer.join().expect("a writer ends well"));
-        cluster.wait_ready();
-        cluster.wait_same_state();
-        heard.store(true, Ordering::Relaxed);
+        heard.during(|| {
+            written.during(|| {
+                kill_leaders(&mut cluster, written);
+                // Otherwise the test shows nothing.
+                wait_for("a watcher to find its history gone", || heard.done().such_that(|count| *count > 0));
+            });
+            writers.into_iter().for_each(|writer| writer.join().expect("a writer ends well"));
+            last.get_or_init(|| set(&cluster, "last"));
+            cluster.wait_ready();
+        });
         watchers.into_iter().map(|watcher| watcher.join().expect("a watcher ends well")).collect::<Vec<_>>()
     });
     let all = audited(&cluster);
     let gone: usize = heard.iter().map(|heard| heard.gone.len()).sum();
     eprintln!("{} changes, {} leaders killed, {gone} times told that history is gone", all.len(), kills());
-    assert!(gone > 0, "nobody fell behind: the test shows nothing");
+
     for mut heard in heard {
         assert!(heard.changes.is_sorted_by_key(|(at, ..)| *at), "out of order");
+        // A write with an unknown outcome may take effect after the last one.
+        let last = *last.get().expect("it was written");
+        heard.changes.retain(|(at, ..)| *at <= last);
         heard.changes.sort();
-        let due = all.iter().filter(|(at, ..)| *at > begin && !heard.is_gone(*at));
+        let due = all.iter().filter(|(at, ..)| *at > begin && *at <= last && !heard.is_gone(*at));
         assert!(heard.changes.iter().eq(due), "not each change once");
     }
 }

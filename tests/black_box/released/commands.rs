@@ -1,0 +1,120 @@
+//! The commands of a release work against a cluster of this version, and this version has all of their flags.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::process::{Command, Stdio};
+
+use confman::base::Level;
+
+use super::{Release, items, members};
+use crate::groups::{run, run_with};
+use crate::support::{ADMIN, Cluster, confman, printed};
+
+pub(super) fn its_commands_and_flags_are_all_there(release: &Release) {
+    for (command, flags) in members(&release.json("cli.json")) {
+        let arguments: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
+        let help = printed(&confman(&arguments), 0);
+        // Rows like `-o, --output <FORMAT>  Output format`.
+        let rows = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
+        let names = rows.flat_map(|row| row.split("  ").next().unwrap_or_default().split([' ', ',']));
+        let names: BTreeSet<&str> = names.filter(|name| name.starts_with('-')).collect();
+        for flag in items(flags) {
+            let flag = flag.as_str().expect("a flag");
+            assert!(names.contains(flag), "`confman {command}` no longer has {flag}:\n{help}");
+        }
+    }
+}
+
+/// Commands of all releases, each with a part of its output. `FIRST` is the first revision of `app/url`.
+const COMMANDS: &[(&str, &str)] = &[
+    ("set app url two", "version 2"),
+    ("set app limit 5 --type number", "version 1"),
+    ("get app url --consistency linearizable", "two"),
+    ("get app url --at FIRST", "one"),
+    ("list app", "limit\tnumber"),
+    ("history app url", "one"),
+    ("diff app --from FIRST", "limit"),
+    ("rollback app url FIRST", "version 3"),
+    ("txn txn.json", "version 1"),
+    ("import new.ndjson", "imported"),
+    ("export app", r#""key":"imported","type":"string","value":"from a file""#),
+    ("run --namespace app -- printenv URL", "one"),
+    ("delete app limit", "limit"),
+    ("audit app", "config.delete"),
+    ("namespaces set team --owner us --description ours", "us"),
+    ("namespaces list", "team"),
+    ("namespaces get team", "ours"),
+    ("namespaces delete team", "team"),
+    ("status", env!("CARGO_PKG_VERSION")),
+    ("cluster transfer 1", "1"),
+];
+
+/// Commands of the releases with format level 2.
+const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
+    ("set app routes[0].id a --label env:prod", "version 1"),
+    ("list app --label env:prod", "routes[0].id"),
+    ("export app --format env", "URL="),
+    ("key create ci --grant writer:app", "cfm_"),
+    ("key rotate ci", "cfm_"),
+    ("key list", "writer:app"),
+    ("key revoke ci", "revoked"),
+    ("quota set app --entries 100", "100"),
+    ("quota list", "app"),
+    ("quota delete app", "app"),
+    ("group split other", "created group 1"),
+    ("group list", "other"),
+    ("group show 1", "other"),
+    ("backup all.backup", "groups"),
+    ("bench --duration 300ms --keys 10 --connections 2", "put"),
+];
+
+pub(super) fn its_commands_work(release: &Release) {
+    let (old, cluster, folder) = (release.binary(), Cluster::start(3, ""), release.scratch.path());
+    let first = cluster.set("app", "url", "one").header("x-confman-version").to_owned();
+    let txn = r#"{"ops":[{"set":{"namespace":"app","key":"both","value":"1"}}]}"#;
+    let entry = r#"{"namespace":"app","key":"imported","type":"string","value":"from a file"}"#;
+    for (name, text) in [("txn.json", txn), ("new.ndjson", entry)] {
+        fs::write(folder.join(name), format!("{text}\n")).expect("a file");
+    }
+    let newer = if release.level >= Level(2) { COMMANDS_OF_LEVEL_2 } else { &[] };
+    for (words, expected) in COMMANDS.iter().chain(newer) {
+        // Not all commands have an option for their consistency, so they ask the leader.
+        let mut command = Command::new(&old);
+        command.args(words.replace("FIRST", &first).split(' ')).current_dir(folder);
+        command.env("CONFMAN_ADDRESS", cluster.url(cluster.wait_ready())).env("CONFMAN_KEY", ADMIN);
+        let shown = printed(&command.output().expect("the program starts"), 0);
+        assert!(shown.contains(expected), "{words}: {shown}");
+    }
+}
+
+pub(super) fn its_commands_work_on_a_split_cluster(release: &Release) {
+    let (old, cluster) = (release.binary(), Cluster::start(1, ""));
+    let old_run = |words: &str| printed(&run_with(&old, &cluster, words), 0);
+    let first = cluster.set("pay", "url", "one").header("x-confman-version").to_owned();
+    old_run("set pay url two");
+    run(&cluster, "group split pay");
+    old_run("set pay url three");
+    old_run("set shop url other");
+    for (words, expected) in [
+        ("get pay url", "three"),
+        (&format!("get pay url --at {first}"), "one"),
+        ("list pay", "three"),
+        ("history pay url", "two"),
+        (&format!("diff pay --from {first}"), "three"),
+        ("namespaces list", "shop"),
+        ("audit", "group.split"),
+        ("status", "leader"),
+    ] {
+        let shown = old_run(words);
+        assert!(shown.contains(expected), "{words}: {shown}");
+    }
+    assert_eq!(old_run("export"), run(&cluster, "export"));
+    let mut watch = Command::new(&old);
+    watch.args(["watch", "pay", "--from", &first, "--address", cluster.url(1)]).env("CONFMAN_KEY", ADMIN);
+    let mut watch = watch.stdout(Stdio::piped()).spawn().expect("it starts");
+    let lines =
+        Vec::from_iter(BufReader::new(watch.stdout.take().expect("a pipe")).lines().map_while(Result::ok).take(2));
+    watch.kill().and_then(|()| watch.wait()).expect("it ends");
+    assert!(matches!(&lines[..], [two, three] if two.ends_with("two") && three.ends_with("three")), "{lines:?}");
+}
