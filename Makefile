@@ -6,17 +6,20 @@ SHELL := /bin/bash
 
 SEED ?= 1
 SEEDS ?= 200
-# `sim` is quick to build, and `swarm` runs faster.
+# `swarm` runs seeds faster, and takes many minutes to build.
 PROFILE = sim
-sim-swarm: PROFILE = swarm
 fuzz: TIME ?= 60
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
 ORIGIN = $(if $(SCHEDULE),--schedule $(SCHEDULE),--seed $(SEED))
-# The simulator replaces the async runtime of the whole build, so it has a target folder of its own.
-SIM_BUILD = RUSTFLAGS="--cfg madsim" CARGO_TARGET_DIR=target/sim cargo build --locked -p sim-tests --example sim --profile $(PROFILE)
+ifeq ($(PROFILE),sim)
+SIM_BUILD = scripts/cargo sim build -p sim-tests --example sim
+SIM = target/sim/release/examples/sim
+else
+SIM_BUILD = cargo build --locked --profile $(PROFILE) --target-dir target/sim -p sim-tests --example sim
 SIM = target/sim/$(PROFILE)/examples/sim
+endif
 
 # Where cargo builds, which the environment or a configuration of cargo's may have elsewhere.
 TARGET = $(shell cargo metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/')
@@ -25,7 +28,7 @@ help: ## List what there is
 	@echo "make <target>:"
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-check: ## Format, clippy with warnings as errors, unit and tidy tests (under 30 s when warm)
+check: ## Format, clippy with warnings as errors, unit and tidy tests
 	@scripts/check
 
 fix: ## Rewrite files: format, and what clippy can mend by itself
@@ -53,12 +56,12 @@ dev: ## Three real nodes on this machine, with keys and a curl to copy
 	"$(TARGET)/release/confman" dev $(ARGS)
 
 bench: ## Confman beside etcd on this machine: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
-	cargo build --release --locked
-	@scripts/bench --binary "$(TARGET)/release/confman" $(ARGS)
+	cargo build --profile full --locked
+	@scripts/bench --binary "$(TARGET)/full/confman" $(ARGS)
 
 profile: ## Where a leader under load spends its time, as a flame graph: make profile [ARGS="--writes 100"]
-	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --release --locked
-	@scripts/profile --binary target/profile/release/confman $(ARGS)
+	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
+	@scripts/profile --binary target/profile/full/confman $(ARGS)
 
 sim: ## One simulated disaster: make sim SEED=42, or SCHEDULE=FILE; more with ARGS="--logs --all-laws --trace FILE"
 	@$(SIM_BUILD)
@@ -85,4 +88,4 @@ sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutan
 
 sim-night: ## Fresh seeds for as long as said, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
 	@$(SIM_BUILD)
-	@scripts/sim-night $(TIME)
+	@SIM=$(SIM) scripts/sim-night $(TIME)

@@ -1,6 +1,7 @@
 """Tests a release as its users meet it, without root, a network or Docker.
 
 - The Debian package has all its files, and lintian and systemd accept them.
+- Its program runs `confman dev` outside the repository.
 - The files for containers and Kubernetes only use settings that exist. hadolint and kubernetes-validate accept them.
 - Three nodes form a cluster with these settings. They run on this machine, with addresses instead of names.
 - The health checks of the containers notice whether a node runs.
@@ -16,6 +17,7 @@ import shutil
 import ssl
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.error
 import urllib.request
@@ -42,24 +44,24 @@ def check(root, out, version):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         # lintian takes longer than all the rest.
         [package] = glob.glob(f"{out}/*.deb")
-        linted = pool.submit(lint, root, "lintian", ["--fail-on", "error,warning", "--allow-root", package])
+        linted = pool.submit(lint, "lintian", ["--fail-on", "error,warning", "--allow-root", package])
         check_files(root, out, version)
         linted.result()
     print("dist: good")
 
 
 def check_files(root, out, version):
-    check_package(root, out)
+    check_package(out)
     for bill in glob.glob(f"{out}/*.cdx.json"):
         check_bill(bill)
     check_settings(root, out, version)
-    lint(root, "hadolint", [f"{out}/container/Dockerfile"])
-    lint(root, "kubernetes-validate", ["--strict", "--quiet", f"{out}/kubernetes/confman.yaml"])
+    lint("hadolint", [f"{out}/container/Dockerfile"])
+    lint("kubernetes-validate", ["--strict", "--quiet", f"{out}/kubernetes/confman.yaml"])
     check_containers(out)
     check_kubernetes(out)
 
 
-def check_package(root, out):
+def check_package(out):
     [package] = glob.glob(f"{out}/*.deb")
     tree = f"{out}/tree"
     run("dpkg-deb", "--raw-extract", package, tree)
@@ -68,11 +70,26 @@ def check_package(root, out):
     for script in ["postinst", "prerm", "postrm"]:
         run("sh", "-n", f"{tree}/DEBIAN/{script}")
     run(f"{tree}/usr/bin/confman", "--version")
+    check_dev(f"{tree}/usr/bin/confman")
     # systemd looks for the program, which is not installed here.
     unit = f"{tree}/usr/lib/systemd/system/confman.service"
     write(unit, read(unit).replace("/usr/bin/confman", f"{tree}/usr/bin/confman"))
-    lint(root, "systemd-analyze", ["verify", "--man=no", unit])
+    lint("systemd-analyze", ["verify", "--man=no", unit])
     shutil.rmtree(tree)
+
+
+def check_dev(program):
+    with tempfile.TemporaryDirectory(prefix="confman-dev-") as folder:
+        dev = subprocess.Popen([program, "dev", "--json", "--port", "19000"], cwd=folder, stdout=subprocess.PIPE)
+        try:
+            expect(dev.stdout.readline(), "`confman dev` of the package does not start")
+            cluster = ["--dev", f"{folder}/confman-data"]
+            run(program, "set", "demo", "greeting", "hello", *cluster)
+            read_back = run(program, "get", "demo", "greeting", "--consistency", "linearizable", *cluster)
+            expect(read_back.endswith("hello"), f"`confman dev` of the package returns {read_back!r}")
+        finally:
+            dev.terminate()
+            dev.wait()
 
 
 def check_bill(path):
@@ -183,9 +200,9 @@ class Cluster:
             run(self.binary, "set", "demo", "greeting", "hello", *options)
 
 
-def lint(root, tool, arguments):
-    """Runs a tool if it is installed, also by `.ci/run` in target/lint."""
-    program = shutil.which(tool) or shutil.which(tool, path=f"{root}/target/lint/bin")
+def lint(tool, arguments):
+    """Runs a tool if it is installed."""
+    program = shutil.which(tool)
     if not program:
         return skip(f"the packages, with {tool}: it is not installed (.ci/run installs it)")
     run(program, *arguments)

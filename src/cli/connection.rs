@@ -6,6 +6,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::profile::{self, Profile};
@@ -144,10 +145,21 @@ async fn with_note_if_slow<T>(work: impl Future<Output = T>) -> T {
     }
 }
 
+/// Runs `work` with a client. The future is boxed, so that the runtime is compiled once and not for each command.
 fn with_client<T>(
-    (config, tls): (ClientConfig, TlsFiles),
+    config: (ClientConfig, TlsFiles),
     work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
+    let mut result = None;
+    let slot = &mut result;
+    run_boxed(config, Box::new(move |client| Box::pin(async move { *slot = Some(work(client).await) })))?;
+    result.expect("the work has run to its end")
+}
+
+fn run_boxed<'a>(
+    (config, tls): (ClientConfig, TlsFiles),
+    work: Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, ()> + 'a>,
+) -> Result<(), Failure> {
     let system = |error: std::io::Error| Failure::unavailable(format!("cannot start the client: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(system)?;
     let host = if tls.is_empty() { real::client_host() } else { real::client_host_with_tls(&tls.options()) };
@@ -155,7 +167,8 @@ fn with_client<T>(
         ErrorKind::InvalidInput => Failure::invalid(error.to_string()),
         _ => system(error),
     })?;
-    runtime.block_on(async { work(Client::new(config, host)).await })
+    runtime.block_on(async { work(Client::new(config, host)).await });
+    Ok(())
 }
 
 /// Options of commands that read entries, namespaces or the audit log.

@@ -2,7 +2,7 @@
 name: confman
 
 x-node: &node
-  image: confman:0.2.0
+  image: confman:0.3.0
   build: .
   restart: on-failure
   stop_grace_period: 30s

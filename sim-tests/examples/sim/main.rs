@@ -30,6 +30,6 @@ fn main() -> std::process::ExitCode {
 
 #[cfg(not(madsim))]
 fn main() -> std::process::ExitCode {
-    eprintln!("the simulator is built with RUSTFLAGS=\"--cfg madsim\"; `make sim SEED=1` does it");
+    eprintln!("the simulator needs `--cfg madsim` in RUSTFLAGS; `make sim SEED=1` adds it");
     std::process::ExitCode::from(2)
 }

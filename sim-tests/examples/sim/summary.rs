@@ -1,7 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
 use serde::{Deserialize, Serialize};
 use sim_tests::coverage::sites::{self, Site};
 pub use sim_tests::run::HARNESS_FAILED;
@@ -102,6 +101,13 @@ impl Summary {
 
 /// The processor time that this process has used.
 fn cpu_time() -> Duration {
-    let spent = clock_gettime(ClockId::ProcessCPUTime);
-    Duration::new(spent.tv_sec.unsigned_abs(), u32::try_from(spent.tv_nsec).unwrap_or(0))
+    // madsim replaces `clock_gettime`.
+    // SAFETY: zeros are a valid `rusage`, and getrusage(2) only writes to it.
+    let usage = unsafe {
+        let mut usage: libc::rusage = std::mem::zeroed();
+        libc::getrusage(libc::RUSAGE_SELF, &raw mut usage);
+        usage
+    };
+    let time = |it: libc::timeval| Duration::from_secs(it.tv_sec as u64) + Duration::from_micros(it.tv_usec as u64);
+    time(usage.ru_utime) + time(usage.ru_stime)
 }

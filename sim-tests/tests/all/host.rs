@@ -1,5 +1,4 @@
 //! The simulated host passes the same contract tests as the real one, and a power loss has the expected effects.
-#![cfg(madsim)]
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,4 @@
 //! Opens the page of a run in a browser, and compares it with the trace.
-#![cfg(madsim)]
 
 mod browser;
 mod made_up;
@@ -12,6 +11,8 @@ use rand::RngExt;
 use serde_json::{Value, json};
 use sim_tests::explain::explain;
 use sim_tests::seed::stream;
+
+use crate::skip::skip;
 
 /// Writes the page of a trace, and checks it in a browser. `None` if no browser is installed.
 fn look(name: &str, trace: &str) -> Option<Value> {
@@ -29,15 +30,6 @@ fn look(name: &str, trace: &str) -> Option<Value> {
     assert_eq!(seen["errors"], json!([]), "{seen:#}");
     std::fs::remove_file(&page).unwrap();
     Some(seen)
-}
-
-/// Records that a test was skipped, with the reason. `make test` prints these at its end.
-fn skip(why: &str) {
-    eprintln!("skipped: {why}");
-    if let Some(file) = std::env::var_os("CONFMAN_SKIPS") {
-        let mut file = std::fs::OpenOptions::new().append(true).open(file).expect("the list of skipped tests");
-        std::io::Write::write_all(&mut file, format!("{why}\n").as_bytes()).expect("the list of skipped tests");
-    }
 }
 
 fn made_up(events: u64, nodes: u64, clients: u64) -> MadeUp {

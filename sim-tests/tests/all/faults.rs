@@ -1,12 +1,9 @@
 //! Each fault has its intended effect on a cluster of production nodes, and all laws hold. A fault or operation does
 //! not depend on the others.
-#![cfg(madsim)]
-
-mod program;
 
 use std::collections::BTreeMap;
 
-use program::{sim, text};
+use crate::program::{sim, text};
 use serde_json::Value;
 use sim_tests::schedule::{
     At, Damaged, Drawn, Expect, Fault, Knobs, Mix, Operation, Point, Schedule, StoreLoss, What, When, Where, Who,
@@ -109,6 +106,7 @@ fn calm(faults: Vec<Fault>) -> Schedule {
             log_entries_kept: 0,
             segment_bytes: 16 << 10,
             snapshot_log_bytes: 8 << 10,
+            silent_at_start: None,
             ..base.knobs.clone()
         },
         workload: Workload {
@@ -325,4 +323,18 @@ fn a_drawn_run_repeats_as_a_list_and_goes_on_without_some_of_it() {
     let few: Vec<Operation> = operations.into_iter().filter(|operation| operation.client == 2).take(9).collect();
     let (fewer, _) = holds(&drawn.listed(few.clone()));
     assert_eq!(by_id(&fewer), by_id(&few));
+}
+
+#[test]
+fn a_new_cluster_serves_at_once_unless_a_member_is_silent() {
+    let began = |silent_at_start| {
+        let mut schedule = Schedule { disturbed_ms: 1_000, ..calm(Vec::new()) };
+        schedule.knobs.silent_at_start = silent_at_start;
+        let (_, events) = holds(&schedule);
+        seconds(events.of("phase").find(|event| event["detail"] == "disturb").expect("the faults begin"))
+    };
+    assert!(began(None) < 2.0);
+    for node in [1, 3] {
+        assert!((4.0..8.0).contains(&began(Some((node, 4_000)))), "node {node}");
+    }
 }

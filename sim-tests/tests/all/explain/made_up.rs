@@ -11,6 +11,9 @@ const MS: u64 = 1_000_000;
 const BEAT: u64 = 100 * MS;
 const LAW: &str = "acknowledged writes survive, refused writes have no effect";
 
+/// When a step is due, the order in which it was added, the step, and its cause.
+type Planned = (u64, u64, Do, Option<u64>);
+
 /// The generated trace, and its counts.
 #[derive(Default)]
 pub struct MadeUp {
@@ -66,7 +69,7 @@ struct Node {
 struct Maker<'a> {
     made: MadeUp,
     draw: &'a mut dyn FnMut(u64) -> u64,
-    agenda: BinaryHeap<Reverse<(u64, u64, Do, Option<u64>)>>,
+    agenda: BinaryHeap<Reverse<Planned>>,
     added: u64,
     now: u64,
     nodes: BTreeMap<u64, Node>,

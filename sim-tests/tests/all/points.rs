@@ -1,5 +1,4 @@
 //! A fault at a point starts during that call. Everything before the point has happened, and nothing after it.
-#![cfg(madsim)]
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,12 +1,9 @@
 //! Tests of the simulator with fake nodes: a correct one passes, each bug is detected, and a seed always produces the
 //! same run.
-#![cfg(madsim)]
-
-mod pretend;
 
 use std::sync::Arc;
 
-use pretend::{Bug, Pretenders};
+use crate::pretend::{Bug, Pretenders};
 use sim_tests::laws::AfterViolation;
 use sim_tests::run::{Report, Verdict, run};
 use sim_tests::schedule::{Expect, Mix, Schedule, What, When, Where, Who, Work, atlas, generate};
@@ -20,6 +17,7 @@ fn alone(seed: u64) -> Schedule {
     schedule.knobs.limits.clear();
     // Fake nodes have only one version, so remove the upgrades.
     schedule.knobs.upgrade_after_ms = None;
+    schedule.knobs.silent_at_start = None;
     schedule.faults.retain(|fault| !matches!(fault.what, What::Upgrade | What::PutBack));
     for (fault, id) in schedule.faults.iter_mut().zip(1..) {
         fault.id = id;

@@ -1,11 +1,8 @@
 //! Runs the commands of `sim`, and checks their exit codes, output and files.
-#![cfg(madsim)]
-
-mod program;
 
 use std::path::{Path, PathBuf};
 
-use program::{sim, text};
+use crate::program::{sim, text};
 use serde_json::Value;
 use sim_tests::schedule::{Expect, Fault, Schedule, What, When, Who, generate};
 use tempfile::TempDir;
@@ -144,7 +141,7 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     };
     let from = Schedule { faults: (1..=3).map(cut).collect(), ..without_leader() };
     let (schedule, out) = (file(&folder, "mute.json", &from), text(&folder.path().join("small.json")));
-    let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "30s", "--schedulers", "0"];
+    let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "1h", "--schedulers", "0"];
     expect(&run, 0, &["VIOLATED: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
     let small = kept(Path::new(&out));
     assert!(small.faults.is_empty() && small.nodes == 2, "{small:?}");

@@ -1,0 +1,15 @@
+//! The integration tests of the simulator. They are one program, because each one would compile the node again.
+#![cfg(madsim)]
+
+mod commands;
+mod explain;
+mod faults;
+mod harness;
+mod host;
+mod points;
+mod pretend;
+mod program;
+#[path = "../../../tests/support/skip.rs"]
+mod skip;
+#[path = "../../../tests/support/wait.rs"]
+mod wait;
