@@ -67,6 +67,9 @@ def before_call(context, case, kwargs):
 @schemathesis.hook
 def filter_failure(context, failure, case, response):
     """Whether a failure counts."""
+    # A link can fill a parameter from a response. An empty one makes the path of another operation, or of none.
+    if any(value in (None, "", ".", "..") for value in (case.path_parameters or {}).values()):
+        return False
     kind = kind_of(response)
     # An answer to HEAD has no body that would say which problem it is. The same GET is judged by that.
     is_head = case.method == "HEAD"
