@@ -1,5 +1,6 @@
 //! The keys that the identity provider signs tokens with (OpenID Connect Discovery 1.0, section 4; RFC 7517).
 
+use std::collections::VecDeque;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -9,10 +10,10 @@ use jsonwebtoken::jwk::{Jwk, KeyAlgorithm, PublicKeyUse};
 use jsonwebtoken::{AlgorithmFamily, DecodingKey, Header};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
-use super::TokenError;
-use crate::base::Monotonic;
+use super::{TokenError, key_file};
+use crate::base::{Monotonic, sha256};
 use crate::config::is_safe_url;
 use crate::host::{Host, Transport};
 
@@ -23,6 +24,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 /// How many requests may wait for an unknown key. While the provider is slow, anybody can send such requests.
 const WAITING_MAX: usize = 16;
+const UNPUBLISHED_MAX: usize = 64;
+
 /// Kubernetes refuses to send its keys as `application/json`.
 const ACCEPT: &str = "application/json, application/jwk-set+json";
 
@@ -35,9 +38,19 @@ struct Inner {
     issuer: String,
     /// `None` if they were never fetched.
     known: RwLock<Option<Arc<[SigningKey]>>>,
-    /// When the last attempt to fetch them began. One task at a time makes an attempt.
-    tried_at: Mutex<Option<Monotonic>>,
+    /// One task at a time makes an attempt to fetch them.
+    attempts: Mutex<Attempts>,
     waiting: Semaphore,
+}
+
+#[derive(Default)]
+struct Attempts {
+    /// When the last one began.
+    tried_at: Option<Monotonic>,
+    /// When the last successful one began.
+    fetched_at: Option<Monotonic>,
+    /// Hashes of the latest key ids that the provider did not have, although it was asked after a token had named them.
+    unpublished: VecDeque<[u8; 32]>,
 }
 
 struct SigningKey {
@@ -66,28 +79,45 @@ impl SigningKeys {
             transport,
             issuer: issuer.to_owned(),
             known: RwLock::default(),
-            tried_at: Mutex::default(),
+            attempts: Mutex::default(),
             waiting: Semaphore::new(WAITING_MAX),
         });
         let (host, inner) = (host.clone(), Arc::downgrade(&keys));
         host.clone().spawn("oidc-keys", async move {
             while let Some(inner) = inner.upgrade() {
-                SigningKeys(inner).fetch_again().await;
+                drop(SigningKeys(inner).fetch_again().await);
                 host.sleep(REFRESH_AFTER).await;
             }
         });
         SigningKeys(keys)
     }
 
-    /// The keys that may have signed a token with this header. Fails if the provider has never responded.
-    pub async fn matching(&self, header: &Header) -> Result<Vec<DecodingKey>, TokenError> {
-        let found = self.known().iter().flat_map(|keys| matching(keys, header)).collect::<Vec<_>>();
-        if !found.is_empty() {
-            return Ok(found);
+    /// The known keys that may have signed a token with this header.
+    pub fn matching(&self, header: &Header) -> Vec<DecodingKey> {
+        self.known().map(|keys| matching(&keys, header)).unwrap_or_default()
+    }
+
+    /// Asks the provider, because no known key has signed a token. Fails if the key may be newer than the known ones.
+    pub async fn look_for(&self, header: &Header) -> Result<(), TokenError> {
+        let is_known =
+            || header.kid.is_some() && self.known().iter().flat_map(|keys| keys.iter()).any(|key| key.id == header.kid);
+        if is_known() || header.alg.family() == AlgorithmFamily::Hmac {
+            return Ok(());
         }
+        let (asked_at, id) = (self.0.host.clock.now(), header.kid.as_ref().map(|id| sha256(&[id.as_bytes()])));
         let _place = self.0.waiting.try_acquire().map_err(|_| TokenError::NoKeys)?;
-        self.fetch_again().await;
-        self.known().map(|keys| matching(&keys, header)).ok_or(TokenError::NoKeys)
+        let mut attempts = self.fetch_again().await;
+        // The check of the signature decides for a token that names no key.
+        let may_fit = header.kid.is_none() && !self.matching(header).is_empty();
+        if is_known() || may_fit || id.is_some_and(|id| attempts.unpublished.contains(&id)) {
+            return Ok(());
+        }
+        if attempts.fetched_at.is_none_or(|at| at < asked_at) {
+            return Err(TokenError::NoKeys);
+        }
+        attempts.unpublished.truncate(UNPUBLISHED_MAX - 1);
+        id.into_iter().for_each(|id| attempts.unpublished.push_front(id));
+        Ok(())
     }
 
     fn known(&self) -> Option<Arc<[SigningKey]>> {
@@ -95,23 +125,39 @@ impl SigningKeys {
     }
 
     /// Fetches the keys, unless somebody tried a moment ago. After a failure, the known ones stay.
-    async fn fetch_again(&self) {
-        let mut tried_at = self.0.tried_at.lock().await;
-        let now = self.0.host.clock.now();
-        if tried_at.is_some_and(|at| now.since(at) < RETRY_AFTER) {
-            return;
+    async fn fetch_again(&self) -> MutexGuard<'_, Attempts> {
+        let Inner { host, issuer, attempts, .. } = &*self.0;
+        let mut attempts = attempts.lock().await;
+        if attempts.tried_at.is_none()
+            && let Some(saved) = key_file::read(&*host.files, issuer).await
+        {
+            self.learn(&saved);
         }
-        *tried_at = Some(now);
+        let now = host.clock.now();
+        if attempts.tried_at.is_some_and(|at| now.since(at) < RETRY_AFTER) {
+            return attempts;
+        }
+        attempts.tried_at = Some(now);
         match self.fetch().await {
             Ok(keys) => {
                 tracing::debug!(keys = keys.len(), "fetched the keys of the identity provider");
-                *self.0.known.write().expect("no holder of this lock can panic") = Some(keys.into());
+                self.learn(&keys);
+                attempts.fetched_at = Some(now);
+                if let Err(error) = key_file::write(&*host.files, issuer, keys).await {
+                    tracing::warn!(%error, "cannot save the keys of the identity provider");
+                }
             }
             Err(error) => tracing::warn!(%error, "cannot fetch the keys of the identity provider"),
         }
+        attempts
     }
 
-    async fn fetch(&self) -> Result<Vec<SigningKey>, String> {
+    fn learn(&self, keys: &[serde_json::Value]) {
+        let keys = keys.iter().cloned().filter_map(SigningKey::read).collect();
+        *self.0.known.write().expect("no holder of this lock can panic") = Some(keys);
+    }
+
+    async fn fetch(&self) -> Result<Vec<serde_json::Value>, String> {
         let issuer = &self.0.issuer;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let Discovery { issuer: named, jwks_uri } = self.get(&url).await?;
@@ -121,8 +167,8 @@ impl SigningKeys {
         if !is_safe_url(&jwks_uri) || (issuer.starts_with("https:") && !jwks_uri.starts_with("https:")) {
             return Err(format!("{url} says that its keys are at {jwks_uri}, which is not HTTPS"));
         }
-        let KeySet { keys } = self.get(&jwks_uri).await?;
-        let keys: Vec<SigningKey> = keys.into_iter().filter_map(SigningKey::read).collect();
+        let KeySet { mut keys } = self.get(&jwks_uri).await?;
+        keys.retain(|key| SigningKey::read(key.clone()).is_some());
         if keys.is_empty() { Err(format!("{jwks_uri} has no key that can be used")) } else { Ok(keys) }
     }
 

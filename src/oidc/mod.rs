@@ -7,12 +7,14 @@
 //! |---|---|
 //! | here | the verification of a token, and the tokens that were verified recently |
 //! | `keys.rs` | the keys of the provider |
+//! | `key_file.rs` | their copy in the data directory |
 //! | `signature.rs` | signatures |
 //! | `claims.rs` | from the claims of a token to a principal and its grants |
 
 mod claims;
 #[cfg(test)]
 pub(crate) mod fake;
+mod key_file;
 mod keys;
 mod signature;
 #[cfg(test)]
@@ -23,8 +25,9 @@ use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 use std::time::Duration;
 
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Validation, decode, decode_header};
+use jsonwebtoken::{DecodingKey, Validation, decode, decode_header};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use self::claims::Claims;
 use self::keys::SigningKeys;
@@ -82,6 +85,12 @@ pub enum TokenError {
 /// Whether this has the form of a signed token (RFC 7515, section 3.1).
 pub fn is_token(secret: &[u8]) -> bool {
     secret.starts_with(b"eyJ") && secret.iter().filter(|byte| **byte == b'.').count() == 2
+}
+
+/// Providers sign other things with the same keys, like logouts (RFC 8725, section 3.11; RFC 9068, section 2.1).
+fn is_for_access(typ: &str) -> bool {
+    let typ = typ.to_ascii_lowercase();
+    ["jwt", "at+jwt", "jose"].contains(&typ.strip_prefix("application/").unwrap_or(&typ))
 }
 
 impl Rules {
@@ -161,29 +170,40 @@ impl IdentityProvider {
     async fn verify(&self, token: &str) -> Result<Claims, TokenError> {
         let invalid = |why: &str| TokenError::Invalid(why.to_owned());
         let header = decode_header(token).map_err(|_| invalid("it is not signed in a way that is supported"))?;
+        if !header.typ.as_deref().is_none_or(is_for_access) {
+            return Err(invalid("its header typ says that it is neither an access token nor an ID token"));
+        }
         let mut validation = Validation::new(header.alg);
         validation.validate_exp = false;
         validation.set_required_spec_claims(&["exp", "iss", "aud"]);
         validation.set_issuer(&[&self.config.issuer]);
         validation.set_audience(&[&self.config.audience]);
-        let mut failure = invalid("the identity provider does not publish the key that signed it");
-        for key in self.keys.matching(&header).await? {
-            match decode::<Claims>(token, &key, &validation) {
-                Ok(data) => return Ok(data.claims),
-                Err(error) => {
-                    failure = TokenError::Invalid(match error.kind() {
-                        ErrorKind::InvalidSignature => "its signature is wrong".to_owned(),
-                        ErrorKind::InvalidIssuer => format!("its issuer is not {}", self.config.issuer),
-                        ErrorKind::InvalidAudience => format!("its audience is not {}", self.config.audience),
-                        ErrorKind::MissingRequiredClaim(claim) => format!("it has no valid claim {claim}"),
-                        _ => "it is damaged, or has an extension that is not supported".to_owned(),
-                    });
-                    if !matches!(error.kind(), ErrorKind::InvalidSignature) {
-                        break;
-                    }
-                }
-            }
+        let decode_with = |keys: Vec<DecodingKey>| {
+            let mut results = keys.into_iter().map(|key| decode::<Claims>(token, &key, &validation));
+            results
+                .find(|result| !result.as_ref().is_err_and(|error| matches!(error.kind(), ErrorKind::InvalidSignature)))
+        };
+        let mut decoded = decode_with(self.keys.matching(&header));
+        if decoded.is_none() {
+            self.keys.look_for(&header).await?;
+            decoded = decode_with(self.keys.matching(&header));
         }
-        Err(failure)
+        match decoded {
+            // A logout token need not have a type (OpenID Connect Back-Channel Logout 1.0, section 2.4).
+            Some(Ok(data)) if data.claims.get("events").is_some_and(Value::is_object) => {
+                Err(invalid("it reports an event, like a logout"))
+            }
+            Some(Ok(data)) => Ok(data.claims),
+            Some(Err(error)) => Err(TokenError::Invalid(match error.kind() {
+                ErrorKind::InvalidIssuer => format!("its issuer is not {}", self.config.issuer),
+                ErrorKind::InvalidAudience => format!("its audience is not {}", self.config.audience),
+                ErrorKind::MissingRequiredClaim(claim) => format!("it has no valid claim {claim}"),
+                _ => "it is damaged, or has an extension that is not supported".to_owned(),
+            })),
+            None if self.keys.matching(&header).is_empty() => {
+                Err(invalid("the identity provider does not publish the key that signed it"))
+            }
+            None => Err(invalid("its signature is wrong")),
+        }
     }
 }

@@ -95,8 +95,9 @@ async fn new_keys_are_fetched_when_they_are_used() {
     assert_eq!(provider.requests(), 2);
 
     provider.change_key();
+    tokio::time::advance(Duration::from_millis(1)).await;
     let second = token("b");
-    assert!(verify(&node, &second).await.is_err(), "it has asked a moment ago");
+    assert_eq!(verify(&node, &second).await, Err(TokenError::NoKeys), "it has asked a moment ago");
     tokio::time::advance(Duration::from_secs(10)).await;
     assert!(verify(&node, &second).await.is_ok());
     assert_eq!(provider.requests(), 4);
@@ -104,7 +105,10 @@ async fn new_keys_are_fetched_when_they_are_used() {
     // A token of the withdrawn key is verified again after five minutes.
     assert!(verify(&node, &first).await.is_ok());
     tokio::time::advance(Duration::from_secs(300)).await;
-    assert!(verify(&node, &first).await.is_err());
+    for _ in 0..2 {
+        assert!(matches!(verify(&node, &first).await, Err(TokenError::Invalid(_))));
+        tokio::time::advance(Duration::from_secs(1)).await;
+    }
 
     // The known keys stay while the provider is down.
     provider.set_down(true);
@@ -166,4 +170,29 @@ async fn signatures_of_other_programs_are_verified() {
         let why = verify(&node, &changed).await.expect_err("a changed signature").to_string();
         assert_eq!(why, "its signature is wrong", "{algorithm}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_tokens_for_access_are_accepted() {
+    let (_fake, provider, node) = start();
+    let good = claims("a", &["ops"], NOW + 600);
+    for (typ, is_accepted) in [("JWT", true), ("application/at+JWT", true), ("logout+jwt", false), ("dpop+jwt", false)]
+    {
+        let token = provider.signed(&json!({"alg": "EdDSA", "kid": "key-0", "typ": typ}), &good);
+        assert_eq!(verify(&node, &token).await.is_ok(), is_accepted, "{typ}");
+    }
+    assert!(verify(&node, &provider.token(&with(good, "events", json!({"logout": {}})))).await.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_keys_outlast_a_restart_but_not_a_change_of_the_issuer() {
+    let (fake, provider, node) = start();
+    let token = provider.token(&claims("a", &["ops"], NOW + 600));
+    assert!(verify(&node, &token).await.is_ok());
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    provider.set_down(true);
+    let restarted = |config| IdentityProvider::new(&fake.host, Arc::new(provider.clone()), config);
+    assert!(verify(&restarted(config()), &token).await.is_ok());
+    let other = OidcConfig { issuer: "https://login.test/other".to_owned(), ..config() };
+    assert_eq!(verify(&restarted(other), &token).await, Err(TokenError::NoKeys));
 }
