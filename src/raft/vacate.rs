@@ -27,17 +27,17 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         view.registry().groups.iter().filter(|(_, state)| state.involves(node)).map(|(group, _)| *group).collect()
     }
 
-    /// Whether a group has a quorum with this node, and none without it. Its removal would end that group for good.
+    /// Whether a group has no quorum without this node. Its removal could end that group for good.
     async fn keeps_a_group_alive(&self, node: NodeId) -> Result<bool, ChangeError> {
-        let responding = self.responding(&self.base()?.nodes.into_keys().collect()).await?;
+        let mut others = self.responding(&self.base()?.nodes.into_keys().collect()).await?;
+        others.remove(&node);
         Ok(self.apply.view().registry().groups.values().any(|GroupState { members, .. }| {
-            let alive = &members.voters & &responding;
-            alive.contains(&node) && alive.len() == members.voters.len() / 2 + 1
+            members.voters.contains(&node) && (&members.voters & &others).len() <= members.voters.len() / 2
         }))
     }
 
-    /// Refuses to vacate a node if one of its groups has no quorum. That group would lose the node much later, after the
-    /// request has failed. Of the nodes in `asked`, those in `responding` have just responded.
+    /// Refuses to vacate a node if one of its groups has no quorum, even by force: the group may need this node to get
+    /// one again. Of the nodes in `asked`, those in `responding` have just responded.
     async fn check_groups(
         &self,
         node: NodeId,
@@ -56,7 +56,8 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 let down = Vec::from_iter(voters.difference(&responding).map(NodeId::to_string)).join(", ");
                 return conflict(format!(
                     "node {node} cannot leave group {group}, which has no quorum. These voters do not respond: {down}. \
-                     Start them and try again, or restore a backup if they are lost"
+                     Start them and try again. Force does not help, because the group would be lost for good: restore \
+                     a backup if they are lost"
                 ));
             }
         }
@@ -87,9 +88,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             return Ok(());
         }
         let responding = self.check_quorum(&base, &target, force).await?;
-        if !force {
-            self.check_groups(node, &(&base.target_voters(None, None) | &target), &responding).await?;
-        }
+        self.check_groups(node, &(&base.target_voters(None, None) | &target), &responding).await?;
         if node == self.node {
             return self.delegate_to_one_of(&remaining & &responding).await.map(drop);
         }
