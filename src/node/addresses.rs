@@ -75,8 +75,8 @@ enum ProbeResult {
     Moved,
     /// The member responds at its old address.
     Copy,
-    /// The member responds neither at its old address nor at the new one. The caller is admitted, but is not called at
-    /// the new address.
+    /// The member responds neither at its old address nor at the new one. The caller is refused: it may be an old copy,
+    /// while the member is down.
     Unreachable,
 }
 
@@ -147,6 +147,14 @@ impl AddressBook {
             let _ = self.wake.try_send(());
         }
         match claim.found {
+            Some((ProbeResult::Unreachable, _)) => {
+                let message = format!(
+                    "node {node} responds neither at {known_address} nor at its new address {}: correct its \
+                     peer.address, or open its firewall",
+                    claimed.peer
+                );
+                Err(Refusal::new(RefusalCode::NotAdmitted, message))
+            }
             Some(_) => Ok(()),
             None => {
                 let message = format!(
@@ -279,7 +287,13 @@ impl AddressUpdater {
             Err(ProbeError::Call(PeerError::Refused(refusal))) if !is_from_another_node(refusal.code) => return None,
             Ok(_) | Err(_) => {}
         }
-        Some(if self.is_at(node, member, &claimed.peer).await { ProbeResult::Moved } else { ProbeResult::Unreachable })
+        let is_there = match probe_at(&self.host, &self.peers, node, &claimed.peer).await {
+            Ok(response) => response.storage == member.storage,
+            // If this node has moved too, each of the two waits for its probe of the other.
+            Err(ProbeError::Call(PeerError::Refused(refusal))) => refusal.code == RefusalCode::NotAdmitted,
+            Err(_) => false,
+        };
+        Some(if is_there { ProbeResult::Moved } else { ProbeResult::Unreachable })
     }
 
     /// Searches for members that do not respond. They may have moved while the nodes that know it were not reachable.
@@ -381,7 +395,7 @@ fn log_result(node: NodeId, member: &Member, claimed: &Addresses, found: ProbeRe
             member = node,
             was_at,
             reported = now_at,
-            "a member cannot be reached at the address that it reports: check its peer.address and its firewall"
+            "a member cannot be reached at the address that it reports, and is refused: check its peer.address and its firewall"
         ),
     }
 }
@@ -436,6 +450,8 @@ mod tests {
         address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Copy));
         tokio::time::sleep(PROBE_PAUSE).await;
         assert_eq!(admit(), Err(RefusalCode::NotAdmitted), "the copy was found long ago");
+        address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Unreachable));
+        assert_eq!(admit(), Err(RefusalCode::NotAdmitted), "it responds at neither address");
         address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Moved));
         assert_eq!(admit(), Ok(()));
     }
