@@ -10,7 +10,7 @@ use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
 use crate::base::{GroupId, LogId, SessionToken, WallTime};
 use crate::model::{Applied, Credential, Outcome, Write};
 
-/// How far the time of a session may be ahead of this node's clock.
+/// A session that is further ahead of this node's clock and of all log times is from another cluster.
 const SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
 /// The resolution of log time.
 const TIME_STEP: Duration = Duration::from_millis(1);
@@ -84,21 +84,27 @@ impl Groups {
                 return Ok(true);
             }
         }
-        let is_credible = || session.time <= heard.get().max(clock.wall().after(SESSION_AHEAD_MAX));
-        if !is_credible() {
-            // The clock of a leader may be that far ahead. Its response has its log time.
+        let known = || heard.get().max(clock.wall());
+        if session.time > known() {
+            // The clock of a leader may be ahead. Its response has its log time.
             self.catch_up().await?;
             let (registry, newest) = (self.registry(), Wanted { linearizable: true, ..Wanted::default() });
-            let heads = join_all(registry.ids().map(|group| self.head(group, &newest))).await;
-            if !is_credible() {
-                return if heads.iter().all(Result::is_ok) { Ok(false) } else { Err(WriteError::NoLeader) };
+            let seen = registry.ids().filter(|group| session.versions.get(*group).is_some());
+            let heads = join_all(seen.map(|group| self.head(group, &newest))).await;
+            if session.time > known() && heads.iter().any(Result::is_err) {
+                return Err(WriteError::NoLeader);
+            }
+            if session.time > heard.get().max(clock.wall().after(SESSION_AHEAD_MAX)) {
+                return Ok(false);
             }
         }
-        if session.time >= clock.wall().max(heard.get()) {
+        // No node has stamped a later time, so the session has not seen one. It would change the time for all clients.
+        let time = session.time.min(known());
+        if time >= known() {
             // Otherwise a chain of quick writes would advance log time faster than the clocks.
             self.host().sleep(TIME_STEP).await;
         }
-        heard.raise(session.time.after(TIME_STEP));
+        heard.raise(time.after(TIME_STEP));
         Ok(true)
     }
 
