@@ -105,8 +105,8 @@ impl Groups {
     ) -> Result<(VersionVector, AuditAnswer, WallTime), ReadError> {
         let (query, registry) = (Query::Audit { namespace: namespace.as_ref() }.encode(), self.registry());
         let owner = namespace.as_ref().map(|namespace| registry.routes.group_of(namespace));
-        let groups =
-            Vec::from_iter(registry.ids().filter(|it| *it == GroupId::MAIN || owner.is_none_or(|owner| owner == *it)));
+        let mut groups = self.listed_groups("", &grants);
+        groups.retain(|it| *it == GroupId::MAIN || owner.is_none_or(|owner| owner == *it));
         let cursor = self.main.open_cursor(page.cursor, &query)?;
         if let Some(cursor) = &cursor {
             self.main.view_with(cursor.revision, self.main.read_deadline()).await?;

@@ -100,7 +100,6 @@ impl Groups {
         if let Some(oldest) = view.floor().filter(|oldest| after < oldest.index) {
             return Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() });
         }
-        let owner = filter.namespace.as_ref().map(|namespace| view.registry().routes.group_of(namespace));
         let swept = BTreeMap::from_iter(swept_after(&view, after));
         let (own_filter, others) = (filter.clone(), swept.clone());
         let read = move || {
@@ -114,7 +113,7 @@ impl Groups {
         let ChangedPage { mut revisions, mut upto } =
             self.host().offload(Work::Read, read).await.map_err(Ended::Failed)?;
         for (group, birth) in swept {
-            if owner.is_some_and(|owner| owner != group) {
+            if !super::lists::is_watched(&self.registry(), &filter, group) {
                 continue;
             }
             let page = match self.changes(group, after, filter.clone()).await? {

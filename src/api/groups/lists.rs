@@ -3,7 +3,6 @@
 //! A list shows each group at the same log time. A change has a later log time than its causes, in whichever group, so
 //! the list never has a change without its causes.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
@@ -12,11 +11,11 @@ use serde::{Deserialize, Serialize};
 use super::replica::Question;
 use super::{Groups, Wanted};
 use crate::api::cursor::{Cursor, Position, Query};
-use crate::api::{ApiHandle, Moment, PageRequest, ReadError};
+use crate::api::{ApiHandle, Filter, Moment, PageRequest, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::{NamespacePage, namespace_bytes};
-use crate::model::{Grants, Namespace, NamespaceState, QuotaState};
+use crate::model::{Grants, Namespace, NamespaceState, QuotaState, Registry};
 
 /// A page of the namespaces of one group.
 #[derive(Clone, Serialize, Deserialize)]
@@ -45,14 +44,14 @@ impl ApiHandle {
 
 impl Groups {
     /// Group 0, and the groups that can have a readable namespace with this prefix. A list needs no others.
-    fn listed_groups(&self, prefix: &str, grants: &Grants) -> Vec<GroupId> {
+    pub(super) fn listed_groups(&self, prefix: &str, grants: &Grants) -> Vec<GroupId> {
         let registry = self.registry();
         let matching = registry.routes.groups_with_prefix(prefix);
-        let readable = BTreeSet::from_iter(grants.iter().flat_map(|grant| match &grant.prefix {
-            Some(top) => registry.routes.groups_under(top),
-            None => registry.ids().collect(),
-        }));
-        registry.ids().filter(|it| *it == GroupId::MAIN || (matching.contains(it) && readable.contains(it))).collect()
+
+        registry
+            .ids()
+            .filter(|it| *it == GroupId::MAIN || (matching.contains(it) && is_readable(&registry, grants, *it)))
+            .collect()
     }
 
     /// The log time of the last change in any of these groups.
@@ -113,6 +112,22 @@ impl Groups {
         let mut quotas = Vec::from_iter(shares.into_iter().flat_map(|(_, quotas)| quotas));
         quotas.sort_by(|one, other| one.prefix.cmp(&other.prefix));
         Ok((revisions, quotas))
+    }
+}
+
+/// Whether the group can have a namespace that these grants allow to read.
+pub(super) fn is_readable(registry: &Registry, grants: &Grants, group: GroupId) -> bool {
+    grants
+        .iter()
+        .any(|grant| grant.prefix.as_ref().is_none_or(|top| registry.routes.groups_under(top).contains(&group)))
+}
+
+/// Whether a watch can have changes in the group.
+pub(super) fn is_watched(registry: &Registry, filter: &Filter, group: GroupId) -> bool {
+    match (&filter.namespace, &filter.grants) {
+        (Some(namespace), _) => registry.routes.group_of(namespace) == group,
+        (None, Some(grants)) => group == GroupId::MAIN || is_readable(registry, grants, group),
+        (None, None) => true,
     }
 }
 

@@ -16,6 +16,7 @@ use futures_util::future::{Either, select};
 use tokio::sync::futures::OwnedNotified;
 use tokio::sync::oneshot;
 
+use super::lists::is_watched;
 use super::{Groups, Wanted};
 use crate::api::{Filter, ReadAnswer, ReadError, Watcher};
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
@@ -270,7 +271,7 @@ impl GroupWatcher {
     }
 
     fn concerns(&self, group: GroupId) -> bool {
-        self.filter.namespace.as_ref().is_none_or(|namespace| self.registry.routes.group_of(namespace) == group)
+        is_watched(&self.registry, &self.filter, group)
     }
 
     /// Adds the groups whose splits the watcher of group 0 has reached. To be called after each of its steps.
@@ -282,7 +283,7 @@ impl GroupWatcher {
             return;
         }
         for (&group, &GroupState { birth, .. }) in &self.registry.clone().groups {
-            if !self.concerns(group) || self.parts.iter().any(|part| part.group == group) {
+            if self.parts.iter().any(|part| part.group == group) || !self.concerns(group) {
                 continue;
             }
             match self.parts.iter_mut().find(|part| part.group == GroupId::MAIN) {
