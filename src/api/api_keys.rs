@@ -15,10 +15,14 @@ const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 const ADVANCE_WAIT: Duration = Duration::from_secs(5);
 
 impl ApiHandle {
-    /// The API key of the cluster that has this secret, if the secret is valid.
+    /// The API key of the cluster that has this secret, if the secret is known to be valid.
     pub fn api_key(&self, secret: &SecretHash) -> Option<Arc<ApiKeyState>> {
         let view = self.shared.backend.state.view();
-        view.api_keys().authenticate(secret, view.log_time()).cloned()
+        let key = view.api_keys().authenticate(secret, view.log_time())?;
+        // Without a leader, log time stands still.
+        let may_have_ended =
+            !key.accepts(secret, self.shared.host.clock.wall()) && self.shared.backend.status.borrow().leader.is_none();
+        (!may_have_ended).then(|| key.clone())
     }
 
     /// All API keys of the cluster.
