@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, IF_MATCH, IF_NONE_MATCH};
-use http::{Method, Request, Response};
+use http::{Method, Request, Response, StatusCode};
 use rand::RngExt;
 
 use super::settings::{Consistency, Credentials};
@@ -212,18 +212,27 @@ impl Client {
             format!("{base}{source}: {why}")
         };
         for _ in 0..=REDIRECTS_MAX {
-            let request = match self.request(operation, &path) {
+            let key = self.key();
+            let request = match self.request(operation, &path, key.as_ref()) {
                 Ok(request) => request,
                 Err(error) => return Attempt::Done(Err(error)),
             };
             let outcome = self.send(&base, request, operation).await;
             if let Ok(response) = &outcome {
                 self.learn_version(response);
+                // Another key may have another principal, for which the idempotency key is new.
+                if response.status() == StatusCode::UNAUTHORIZED && operation.in_doubt.is_none() && self.renew_key(key)
+                {
+                    continue;
+                }
             }
             match judge(call.kind, operation.in_doubt.is_some(), &base, &outcome) {
                 Verdict::Done => {
                     self.prefer(&base);
                     self.remember_leader(call, &base);
+                    if call.kind.is_write() {
+                        self.session(|session| session.written_to = Some(base.clone()));
+                    }
                     let unavailable = |error: SendError| Error::Unavailable { why: error.to_string() };
                     return Attempt::Done(outcome.map_err(unavailable));
                 }
@@ -256,6 +265,18 @@ impl Client {
         self.avoid(&base);
         let why = with_address(&first, "redirect loop between nodes".to_owned());
         Attempt::Retry { why, after: None, in_doubt: false, from_node: false }
+    }
+
+    fn key(&self) -> Option<String> {
+        self.session(|session| session.renewed_key.clone()).or_else(|| self.inner.config.key.clone())
+    }
+
+    /// Returns whether there is another key than the one that was refused.
+    fn renew_key(&self, refused: Option<String>) -> bool {
+        let renewed = self.inner.config.renew_key.as_ref().and_then(|renew| renew());
+        let Some(renewed) = renewed.filter(|key| Some(key) != refused.as_ref()) else { return false };
+        self.session(|session| session.renewed_key = Some(renewed));
+        true
     }
 
     /// Path and query for the first node. Its timeout is shorter than that of the client, so that the client gets its
@@ -329,14 +350,14 @@ impl Client {
         outcome
     }
 
-    fn request(&self, operation: &Operation<'_>, path: &str) -> Result<Request<Bytes>, Error> {
+    fn request(&self, operation: &Operation<'_>, path: &str, key: Option<&String>) -> Result<Request<Bytes>, Error> {
         let (config, call) = (&self.inner.config, operation.call);
         let request = Request::builder().method(call.method.clone()).uri(path);
         let mut request = request.header(X_REQUEST_ID, operation.request_id.as_str());
         if let Some(key) = &operation.idempotency_key {
             request = request.header(IDEMPOTENCY_KEY, key);
         }
-        if let Some(key) = &config.key {
+        if let Some(key) = key {
             // Followers redirect clients with X-API-Key, and forward requests with Authorization: many clients drop
             // that header when they follow a redirect.
             let (name, value) = match config.credentials {

@@ -115,6 +115,10 @@ struct Session {
     leaders: BTreeMap<String, String>,
     /// The newest version of each Raft group in a response. The next read of the session must not be older.
     seen: SessionToken,
+    /// The API key, if it has changed.
+    renewed_key: Option<String>,
+    /// The node that has taken the last write.
+    written_to: Option<String>,
 }
 
 impl Client {
@@ -131,6 +135,11 @@ impl Client {
         let seen = self.session(|session| session.seen.clone());
         (!seen.versions.is_empty())
             .then(|| if seen.time == WallTime(0) { seen.versions.to_string() } else { seen.to_string() })
+    }
+
+    /// The base URL of the node that has taken the last write or cluster change of this client or its clones.
+    pub fn written_to(&self) -> Option<String> {
+        self.session(|session| session.written_to.clone())
     }
 
     /// Makes later reads of this session show at least this version. A version comes from [`Client::version`], a

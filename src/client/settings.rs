@@ -1,4 +1,6 @@
 use std::fmt;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The default timeout of an operation, including retries.
@@ -12,11 +14,15 @@ pub struct ClientConfig {
     /// Base URLs.
     pub(super) addresses: Vec<String>,
     pub(super) key: Option<String>,
+    pub(super) renew_key: Option<RenewKey>,
     pub(super) credentials: Credentials,
     pub(super) consistency: Consistency,
     pub(super) timeout: Duration,
     pub(super) connect_timeout: Duration,
 }
+
+/// See [`ClientConfig::with_key_renewal`].
+type RenewKey = Arc<dyn Fn() -> Option<String> + Send + Sync + RefUnwindSafe>;
 
 /// The consistency of reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,6 +73,7 @@ impl ClientConfig {
         Ok(ClientConfig {
             addresses: parsed,
             key: None,
+            renew_key: None,
             credentials: Credentials::ApiKey,
             consistency: Consistency::default(),
             timeout: TIMEOUT,
@@ -77,6 +84,15 @@ impl ClientConfig {
     /// The API key.
     pub fn with_key(self, key: impl Into<String>) -> ClientConfig {
         ClientConfig { key: Some(key.into()), ..self }
+    }
+
+    /// After a 401, the client calls this, for example to read a file again. If it returns another key, the client
+    /// repeats the request, and uses that key from then on.
+    pub fn with_key_renewal(
+        self,
+        renew: impl Fn() -> Option<String> + Send + Sync + RefUnwindSafe + 'static,
+    ) -> ClientConfig {
+        ClientConfig { renew_key: Some(Arc::new(renew)), ..self }
     }
 
     /// Sends the API key as `Authorization: Bearer`. With `requests.followerWrites = "auto"`, followers then forward
