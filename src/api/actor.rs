@@ -73,6 +73,9 @@ pub(super) struct Shared {
     /// The time of the last complete backup, in Unix milliseconds, or 0.
     pub last_backup: AtomicU64,
     pub backups: Arc<Semaphore>,
+    pub open_backup_at: OnceLock<super::OpenBackupAt>,
+    /// The highest share of a quota that is used, as the bits of an `f64`.
+    pub quota_used: AtomicU64,
     pub watches: Hub,
     pub tickets: Tickets,
     pub log_time: LogTime,
@@ -132,6 +135,8 @@ impl ApiHandle {
             write_times: Durations::default(),
             tracer,
             last_backup: AtomicU64::new(0),
+            open_backup_at: OnceLock::new(),
+            quota_used: AtomicU64::new(0),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
             watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),

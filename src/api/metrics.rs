@@ -2,13 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use super::actor::ApiHandle;
 use super::cluster::{AlarmKind, Readiness};
 use crate::base::LogId;
 use crate::metrics::{Metrics, Report};
+use crate::model::{Grants, QuotaState, Role};
 use crate::raft::{RaftRole, RaftStatus, Standing};
+
+/// How long a scrape waits for the stores.
+const QUOTAS_WAIT: Duration = Duration::from_millis(500);
 
 impl ApiHandle {
     /// Registers the metrics of this node and its Raft groups.
@@ -19,8 +25,42 @@ impl ApiHandle {
             api.report_node(report, &status)?;
             api.report_raft(report, &status)?;
             api.report_groups(report)?;
+            api.report_tenants(report)?;
             api.report_alarms(report, &status)
         });
+    }
+
+    /// Reads the quotas of all replicas for the next report. If a store is slow, the last result stays.
+    pub async fn measure_quotas(&self) {
+        let (host, everything) = (&self.shared.host, Arc::new(Grants::everywhere(Role::Reader)));
+        let deadline = host.clock.now().after(QUOTAS_WAIT);
+        let mut highest = 0.0_f64;
+        for api in Vec::from_iter(self.all_replicas()) {
+            let Some(quotas) = host.until(deadline, api.quotas(everything.clone())).await else { return };
+            for QuotaState { limits, used, .. } in quotas.map(|quotas| quotas.value).unwrap_or_default() {
+                // A limit of 0 is meant to be reached.
+                let share = |used: u64, limit: Option<u64>| {
+                    limit.filter(|limit| *limit > 0).map_or(0.0, |limit| used as f64 / limit as f64)
+                };
+                highest = highest.max(share(used.entries, limits.entries)).max(share(used.bytes, limits.bytes));
+            }
+        }
+        self.shared.quota_used.store(highest.to_bits(), Ordering::Relaxed);
+    }
+
+    fn report_tenants(&self, report: &mut Report<'_>) -> fmt::Result {
+        let view = self.shared.backend.state.view();
+        let next = view.api_keys().iter().filter_map(|key| key.expires_at).filter(|end| *end > view.log_time()).min();
+        report.gauge(
+            "confman_api_key_expiry_timestamp_seconds",
+            "When the next API key of the cluster expires, as Unix time. 0 if none does.",
+            next.unwrap_or_default().0 as f64 / 1000.0,
+        )?;
+        report.gauge(
+            "confman_quota_used_ratio",
+            "The highest share of a quota that is used, in the groups on this node.",
+            f64::from_bits(self.shared.quota_used.load(Ordering::Relaxed)),
+        )
     }
 
     /// The replicas on this node, with that of group 0.

@@ -39,7 +39,7 @@ mod write;
 
 pub use actor::{ApiHandle, Identity};
 pub use backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
-pub use backup::Backup;
+pub use backup::{Backup, OpenBackupAt};
 pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };

@@ -1,20 +1,21 @@
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use super::checked::CheckedView;
+use super::cuts::Cuts;
 use super::install::{self, RowSource};
 use super::machine::{Committed, Failed, Loaded, Machine};
 use super::open::{self, OpenStore, StoreSet, Unusable};
 use super::pointer::Pointer;
+use super::published::{self, Published, SnapshotView, lock};
 use super::waiters::Waiters;
-use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, Fork, SnapshotMetaParts, Stopped, scrub};
+use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, Fork, Stopped, scrub};
 use crate::base::{GroupId, LogId, LogIndex, WallTime};
-use crate::host::{Host, KeyRange, StoreError, StoreView, Work};
+use crate::host::{Host, StoreError, Work};
 use crate::keys::meta::Summary;
-use crate::keys::{CurrentRows, StateView, Views, everything};
+use crate::keys::{CurrentRows, StateView, Views};
 use crate::model::Applied;
 
 /// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
@@ -72,6 +73,7 @@ impl ApplyHandle {
             alarm: None,
             failed: None,
             catching_up_to: None,
+            cuts: Cuts::new(),
         };
         host.spawn("apply", actor.run());
         host.spawn("scrub", scrub::run(host.clone(), handle.weak()));
@@ -109,7 +111,7 @@ impl ApplyHandle {
         self.time_waiters.until(time).await
     }
 
-    /// Applies the next log entries: all of them, or none if the store fails. Returns after the commit. After
+    /// Applies the next log entries, and returns after the commit. If the store fails, only the first ones may be. After
     /// [`ApplyError::NotCommitted`], call [`ApplyHandle::reopen`]. Any other error is final, and the node must stop.
     ///
     /// # Panics
@@ -144,20 +146,17 @@ impl ApplyHandle {
     /// A view to build a snapshot from, with its metadata. The view must be scanned once and forward. It fails at the
     /// end if its rows do not match its state hash, because a snapshot replaces the log and the store, on this node and
     /// on others.
-    pub fn snapshot_view(&self) -> Result<(SnapshotMetaParts, Arc<dyn StoreView>, KeyRange), ApplyError> {
-        let (view, membership) = {
-            let published = lock(&self.published);
-            if published.store.is_none() {
-                return Err(if self.inbox.is_closed() { ApplyError::Stopped } else { ApplyError::Reopening });
-            }
-            (published.state.clone(), published.membership.clone())
-        };
-        let last = view.applied().ok_or(ApplyError::Empty)?;
-        let (membership_at, membership) = membership.ok_or(ApplyError::Empty)?;
-        let store = view.store_name().to_owned();
-        let damage = Arc::new(OnceLock::new());
-        let checked = CheckedView::new(self.group, &view, damage.clone());
-        Ok((SnapshotMetaParts { last, membership_at, membership, store, damage }, Arc::new(checked), everything()))
+    pub fn snapshot_view(&self) -> Result<SnapshotView, ApplyError> {
+        match published::snapshot_view(&self.published) {
+            Err(ApplyError::Reopening) if self.inbox.is_closed() => Err(ApplyError::Stopped),
+            taken => taken.map(|(_, view)| view),
+        }
+    }
+
+    /// Like [`ApplyHandle::snapshot_view`], of the last state before log time passes `time`. If it has passed already,
+    /// this is a later state: so the state is returned too.
+    pub async fn snapshot_view_at(&self, time: WallTime) -> Result<(StateView, SnapshotView), ApplyError> {
+        self.ask(|reply| Msg::Cut { time, reply }).await?
     }
 
     /// Writes the state to disk. Otherwise the next start may have to apply the last log entries again, or to install a
@@ -265,25 +264,13 @@ enum Msg {
         group: GroupId,
         reply: oneshot::Sender<Option<Fork>>,
     },
+    Cut {
+        time: WallTime,
+        reply: oneshot::Sender<Result<(StateView, SnapshotView), ApplyError>>,
+    },
     Stop {
         reply: oneshot::Sender<()>,
     },
-}
-
-/// State that handles read without a message. Replaced after each commit. The lock is held only for a moment.
-struct Published {
-    state: StateView,
-    /// `None` if the store is closed. Then `state` contains only what is in memory.
-    store: Option<Arc<OpenStore>>,
-    membership: Option<(LogId, Bytes)>,
-    listener: Option<Listener>,
-}
-
-/// See [`ApplyHandle::listen`].
-type Listener = Box<dyn FnMut(&Summary) + Send>;
-
-fn lock(published: &Mutex<Published>) -> MutexGuard<'_, Published> {
-    published.lock().expect("nothing panics while it holds this lock")
 }
 
 struct Actor {
@@ -306,6 +293,7 @@ struct Actor {
     failed: Option<ApplyError>,
     /// The last entry that was published before the store was reopened. No older state is published.
     catching_up_to: Option<LogId>,
+    cuts: Cuts<Result<(StateView, SnapshotView), ApplyError>>,
 }
 
 impl Drop for Actor {
@@ -321,7 +309,12 @@ impl Actor {
         while let Some(msg) = self.inbox.recv().await {
             // The request is executed even if nobody waits for the reply.
             match msg {
-                Msg::Apply { batch, reply } => drop(reply.send(self.apply(batch).await)),
+                Msg::Apply { batch, reply } => drop(reply.send(self.apply_with_cuts(batch).await)),
+                Msg::Cut { time, reply } => {
+                    self.cuts.add(time, reply);
+                    let log_time = self.status.borrow().log_time;
+                    self.cuts.serve_before(log_time, || published::snapshot_view(&self.published));
+                }
                 Msg::Install { last, membership, rows, reply } => {
                     drop(reply.send(self.install(last, &membership, rows).await));
                 }
@@ -381,6 +374,16 @@ impl Actor {
 
     fn machine(&self) -> &Machine {
         self.machine.as_ref().expect("it is back after each job")
+    }
+
+    async fn apply_with_cuts(&mut self, mut batch: Vec<ApplyEntry>) -> Result<Vec<Applied>, ApplyError> {
+        let mut applied = Vec::new();
+        while let Some((position, time)) = self.cuts.next_in(&batch) {
+            applied.extend(self.apply(batch.drain(..position).collect()).await?);
+            self.cuts.serve_before(time, || published::snapshot_view(&self.published));
+        }
+        applied.extend(self.apply(batch).await?);
+        Ok(applied)
     }
 
     async fn apply(&mut self, batch: Vec<ApplyEntry>) -> Result<Vec<Applied>, ApplyError> {

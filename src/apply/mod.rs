@@ -11,6 +11,7 @@
 
 mod actor;
 mod checked;
+mod cuts;
 mod disk_space;
 mod error;
 mod fork;
@@ -20,6 +21,7 @@ mod machine;
 mod open;
 mod overlay;
 mod pointer;
+mod published;
 mod scrub;
 mod sweep;
 mod trim;
@@ -39,4 +41,5 @@ pub use open::remove_stores;
 #[cfg(test)]
 pub(crate) use overlay::apply_one;
 pub use pointer::current_store;
+pub use published::SnapshotView;
 pub use types::{ApplyEntry, ApplyPayload, ApplySettings, ApplyStatus, SnapshotMetaParts};

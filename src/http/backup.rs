@@ -31,12 +31,20 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         "The backup. The version is its revision.",
         &[Media { media_type: MEDIA_TYPE, schema: |_| Schema::default() }],
     )
-    .with(&[Header {
-        name: "Content-Disposition",
-        description: "A name for the file.",
-        example: "attachment; filename=\"confman-5-57.backup\"",
-        required: true,
-    }])],
+    .with(&[
+        Header {
+            name: "Content-Disposition",
+            description: "A name for the file.",
+            example: "attachment; filename=\"confman-5-57.backup\"",
+            required: true,
+        },
+        Header {
+            name: "X-Confman-Warning",
+            description: "With several Raft groups: why they are not at one moment, if they are not.",
+            example: "the groups are not at one moment",
+            required: false,
+        },
+    ])],
     problems: &[Slug::StorageFull],
     ..reads("/api/v1/backup", Access::Everything(Role::Admin), |s, c| Box::pin(get(s, c)))
 }];
@@ -54,6 +62,10 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     tracing::info!(request_id = call.context.request_id.as_str(), actor = call.caller().principal, %revision, "a backup is taken");
     let name = format!("attachment; filename=\"confman-{}-{}.backup\"", revision.term, revision.index);
     let mut response = shape::empty(StatusCode::OK, Some(revision));
+    if let Some(warning) = &backup.warning {
+        tracing::warn!(%revision, "{warning}");
+        response.headers_mut().insert("x-confman-warning", HeaderValue::from_str(warning).expect("a warning is ASCII"));
+    }
     *response.body_mut() = Body::from_stream(stream::try_unfold(backup, next));
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(MEDIA_TYPE));

@@ -32,6 +32,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 pub(super) async fn get(state: HttpState, _: Call) -> Result<Response, Problem> {
+    state.api().measure_quotas().await;
     let metrics = state.metrics().clone();
     Ok(respond(state.host().offload(Work::Compute, move || metrics.text()).await))
 }

@@ -6,9 +6,9 @@ use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, stream};
 
-use crate::api::{OpenBackup, ReadError};
-use crate::apply::{ApplyError, ApplyHandle};
-use crate::host::{Files, Host};
+use crate::api::{OpenBackup, OpenBackupAt, ReadError};
+use crate::apply::{ApplyError, ApplyHandle, SnapshotView};
+use crate::host::{Files, Host, Work};
 use crate::log::{SnapshotMeta, Snapshots};
 use crate::raft::GroupStorage;
 
@@ -20,6 +20,22 @@ pub(super) fn opener(host: &Host, stores: &GroupStorage, reserve_bytes: u64) -> 
     })
 }
 
+pub(super) fn opener_at(host: &Host, stores: &GroupStorage, reserve_bytes: u64) -> OpenBackupAt {
+    let (host, apply, snapshots) = (host.clone(), stores.apply.clone(), stores.snapshots.clone());
+    Box::new(move |time| {
+        let (host, apply, snapshots) = (host.clone(), apply.clone(), snapshots.clone());
+        Box::pin(async move {
+            let (state, taken) = apply.snapshot_view_at(time).await.map_err(unreadable)?;
+            let last_change = host.offload(Work::Read, move || state.audit_before(None, None, 1)).await?.pop();
+            if last_change.is_some_and(|event| event.timestamp > time) {
+                return Err(ReadError::Compacted { oldest: taken.0.last, current: taken.0.last });
+            }
+            let (meta, bytes) = copy(host.files.clone(), apply, snapshots, taken, reserve_bytes).await?;
+            Ok((meta.last, bytes))
+        })
+    })
+}
+
 /// The applied state, as the bytes of a snapshot file.
 pub(super) async fn open(
     files: Arc<dyn Files>,
@@ -27,10 +43,24 @@ pub(super) async fn open(
     snapshots: Snapshots,
     reserve_bytes: u64,
 ) -> Result<(SnapshotMeta, BoxStream<'static, Result<Bytes, String>>), ReadError> {
-    let (parts, view, range) = apply.snapshot_view().map_err(|error| match error {
+    let taken = apply.snapshot_view().map_err(unreadable)?;
+    copy(files, apply, snapshots, taken, reserve_bytes).await
+}
+
+fn unreadable(error: ApplyError) -> ReadError {
+    match error {
         ApplyError::Reopening => ReadError::StoreClosed,
         error => ReadError::Failed(error.to_string()),
-    })?;
+    }
+}
+
+async fn copy(
+    files: Arc<dyn Files>,
+    apply: ApplyHandle,
+    snapshots: Snapshots,
+    (parts, view, range): SnapshotView,
+    reserve_bytes: u64,
+) -> Result<(SnapshotMeta, BoxStream<'static, Result<Bytes, String>>), ReadError> {
     let meta = SnapshotMeta { last: parts.last, membership: parts.membership.clone() };
     let copy = match snapshots.copy(&meta, view, range, reserve_bytes).await {
         Ok(copy) => copy,

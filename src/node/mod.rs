@@ -5,6 +5,7 @@
 //! | `mod` | the order in which a node starts |
 //! | `storage` | opens store, log and snapshots, and checks that they match |
 //! | `restore` | creates a new cluster from a backup |
+//! | `salvage` | makes a backup from the data directories of stopped nodes |
 //! | `identity` | the cluster and the node that a data directory belongs to |
 //! | `guard` | decides which nodes may connect |
 //! | `addresses` | members whose addresses change |
@@ -26,6 +27,7 @@ pub mod restore;
 #[cfg(test)]
 mod restore_tests;
 mod retention;
+pub mod salvage;
 mod service;
 mod startup;
 mod storage;
@@ -298,7 +300,9 @@ fn start_api(
         open_backup: backup::opener(host, stores, config.storage.reserve_bytes),
         peers: Arc::new(peers.clone()),
     };
-    ApiHandle::start(host, &config.requests, who, backend)
+    let api = ApiHandle::start(host, &config.requests, who, backend);
+    api.set_backup_at(backup::opener_at(host, stores, config.storage.reserve_bytes));
+    api
 }
 
 /// Runs `transfer` when `finish` has ended, or after [`FINISH_TIMEOUT`]. Returns when both have ended, so that each

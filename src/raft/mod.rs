@@ -65,6 +65,7 @@ pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
 pub use server::RaftServer;
 pub use start::{GroupStorage, RaftSettings, start};
+pub use state_machine::apply_log;
 pub use status::{Member, RaftRole, RaftStatus, Standing};
 pub use stored::{MembershipContent, VoteContent, membership_of_one, read_membership, read_vote, vote_for_itself};
 pub use types::{Types, Vote, log_id_of};

@@ -138,6 +138,16 @@ impl<R: AsyncRuntime> StateMachine<R> {
     }
 }
 
+/// Brings the state up to a log entry, without consensus. For a replica that does not run.
+pub async fn apply_log<R: AsyncRuntime>(host: &Host, storage: &GroupStorage, last: LogIndex) -> Result<(), ApplyError> {
+    let machine = StateMachine::<R>::new(host.clone(), 0, storage.clone());
+    let applied = storage.apply.status().applied;
+    if let Some(snapshot) = storage.snapshots.current().filter(|snapshot| Some(snapshot.meta().last) > applied) {
+        machine.install_rows(&snapshot, &Arc::default()).await?;
+    }
+    machine.replay(last.next(), last).await.map(drop)
+}
+
 fn bad_snapshot(snapshot: &SnapshotFile, error: &LogError) -> ApplyError {
     ApplyError::BadSnapshot { last: snapshot.meta().last, what: error.to_string() }
 }

@@ -43,21 +43,6 @@ impl Groups {
         self.ask(group, &Wanted { timeout, ..Wanted::default() }, Question::Relay(request)).await
     }
 
-    /// Begins a backup of each group that was split off up to this revision of group 0, all at the same time. The rows
-    /// of later groups are still in the section of group 0.
-    pub(in crate::api) async fn backup_sections(
-        &self,
-        main: LogId,
-        wanted: &Wanted,
-    ) -> Result<Vec<ByteStream>, ReadError> {
-        if self.splits() == 0 {
-            return Ok(Vec::new());
-        }
-        let registry = self.registry();
-        let groups = registry.groups.iter().filter(|(_, state)| state.birth.index <= main.index);
-        try_join_all(groups.map(|(group, _)| self.open(*group, wanted, Question::Backup))).await
-    }
-
     /// How far a node is with its first replica of a group. `None` if it does not respond.
     pub async fn readied(&self, node: NodeId, group: GroupId) -> Option<Readied> {
         self.call(node, group, GroupRequest::Readied, PING_INTERVAL).await.ok()
@@ -88,7 +73,12 @@ impl Groups {
         try_join_all(groups.iter().copied().map(ask)).await
     }
 
-    async fn open(&self, group: GroupId, wanted: &Wanted, question: Question) -> Result<ByteStream, ReadError> {
+    pub(super) async fn open(
+        &self,
+        group: GroupId,
+        wanted: &Wanted,
+        question: Question,
+    ) -> Result<ByteStream, ReadError> {
         let Freshness { min_version, linearizable, timeout, .. } = wanted.of(group);
         let is_first = self.local(group).is_none() && !self.with_row(group, |row| row.knows_seen);
         // A backup must be possible without a quorum.

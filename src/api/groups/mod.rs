@@ -10,10 +10,12 @@
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
 //! | `lists`, `audit` | reads over several groups |
+//! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
 //! | `status` | the state of the groups, for operators |
 
 mod audit;
+mod backup;
 mod changes;
 mod gateway;
 mod lists;

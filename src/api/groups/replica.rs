@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::audit::AuditQuery;
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
-use super::{Groups, Readied, Wanted};
+use super::{Groups, Readied};
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
@@ -77,6 +77,8 @@ pub(super) enum Question {
     Verify,
     /// The bytes of a snapshot file.
     Backup,
+    /// The same at a log time. Nodes of version 0.2.0 do not know it.
+    BackupAt(WallTime),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -179,11 +181,14 @@ impl Groups {
                 let first = if verification.broken.is_some() { first.unwrap_or_default() } else { first? };
                 forward::encode(&(verification, first))
             }
-            Question::Backup => {
-                let next = |mut backup: Backup| async move { Ok(backup.next().await?.map(|bytes| (bytes, backup))) };
-                return Ok(stream::try_unfold(api.backup(&Wanted::default()).await?, next).boxed());
-            }
+            Question::Backup => return api.section(None).await.map(bytes_of),
+            Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),
         };
         Ok(stream::iter([Ok(bytes)]).boxed())
     }
+}
+
+fn bytes_of(backup: Backup) -> ByteStream {
+    stream::try_unfold(backup, |mut backup| async move { Ok(backup.next().await?.map(|bytes| (bytes, backup))) })
+        .boxed()
 }

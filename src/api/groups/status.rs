@@ -29,6 +29,15 @@ pub struct GroupView {
     pub down: BTreeSet<NodeId>,
 }
 
+impl GroupView {
+    /// Whether the group cannot take writes until more voters respond. While a node knows a leader, a missing report
+    /// may only be late.
+    pub fn lacks_majority(&self) -> bool {
+        let is_running = !self.voters.is_empty() && self.phase != Some(Phase::Preparing);
+        is_running && self.leader.is_none() && self.down.len() * 2 >= self.voters.len()
+    }
+}
+
 impl Groups {
     /// All groups, with one that is being prepared.
     pub fn describe(&self, members: &[MemberView]) -> Vec<GroupView> {

@@ -1,0 +1,88 @@
+//! A backup of all groups at one log time. A change has a later log time than its causes, in whichever group, so the
+//! backup never has a change without its causes.
+//!
+//! A replica can keep its state at a time only if it is asked before it applies a later change. So while clients write,
+//! the time must be a little in the future.
+
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::future::{Either, join, join_all, select};
+
+use super::replica::Question;
+use super::{Groups, Wanted};
+use crate::api::{Backup, ReadError};
+use crate::base::{GroupId, WallTime};
+
+/// How far the time of each attempt is ahead, in milliseconds.
+const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];
+
+/// The release whose nodes have groups, but cannot keep their state at a time.
+const VERSION_WITHOUT_CUTS: &str = "0.2.";
+
+impl Groups {
+    /// See [`ApiHandle::backup`](crate::api::ApiHandle::backup).
+    pub(in crate::api) async fn backup(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
+        let mut last_error = ReadError::Overloaded;
+        for margin in MARGINS_MS.map(Duration::from_millis) {
+            let (splits, uncut) = (self.splits(), self.groups_without_cut().await);
+            let time = self.table().heard.get().after(margin);
+            // The clocks of the leaders may be behind log time, which then hardly advances.
+            let passing = async {
+                self.host().sleep(margin).await;
+                self.table().heard.raise(time);
+            };
+            let sections = match select(pin!(self.sections(time, &uncut, wanted)), pin!(passing)).await {
+                Either::Left((sections, _)) => sections,
+                Either::Right(((), sections)) => sections.await,
+            };
+            match sections {
+                // The section of group 0 may lack the rows of the new group.
+                Ok(_) if self.splits() != splits => {}
+                Err(ReadError::Compacted { .. }) => {}
+                // The group may have lost its majority a moment ago.
+                Err(error @ ReadError::GroupUnavailable(_)) if last_error == ReadError::Overloaded => {
+                    last_error = error
+                }
+                sections => return sections,
+            }
+        }
+        Err(last_error)
+    }
+
+    /// The groups that cannot reach a log time. A backup must be possible without a majority, and during an upgrade.
+    async fn groups_without_cut(&self) -> BTreeSet<GroupId> {
+        let members = self.main.ask_members().await;
+        let is_old = |node| {
+            let report =
+                members.iter().find(|member| member.node == node).and_then(|member| member.report.as_ref().ok());
+            report.is_some_and(|report| report.version.starts_with(VERSION_WITHOUT_CUTS))
+        };
+        let groups = self.describe(&members).into_iter();
+        let uncut = groups.filter(|it| {
+            it.lacks_majority() || (self.local(it.group).is_none() && it.voters.iter().copied().any(is_old))
+        });
+        uncut.map(|it| it.group).collect()
+    }
+
+    async fn sections(&self, time: WallTime, uncut: &BTreeSet<GroupId>, wanted: &Wanted) -> Result<Backup, ReadError> {
+        let (registry, at) = (self.registry(), |group| (!uncut.contains(&group)).then_some(time));
+        let others = registry
+            .groups
+            .keys()
+            .map(|&group| self.open(group, wanted, at(group).map_or(Question::Backup, Question::BackupAt)));
+        // All requests run to their end. A replica would keep a section that nobody has received for a long time.
+        let (main, others) = join(self.main.section(at(GroupId::MAIN)), join_all(others)).await;
+        let others = others.into_iter().collect::<Result<_, _>>();
+        let mut backup = main?.followed_by(others?);
+        if !uncut.is_empty() {
+            let groups = Vec::from_iter(uncut.iter().map(GroupId::to_string)).join(", ");
+            backup.warning = Some(format!(
+                "the groups are not at one moment, so the backup may have a write without an earlier one of another \
+                 group. These groups have no majority, or a node of version 0.2.0: {groups}"
+            ));
+        }
+        Ok(backup)
+    }
+}
