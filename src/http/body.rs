@@ -19,27 +19,12 @@ pub(super) async fn json<T: DeserializeOwned + Send + 'static>(
     body: Body,
     example: &'static str,
 ) -> Result<T, Problem> {
-    json_into(host, headers, body, example, Ok).await
-}
-
-/// Reads a JSON object, and converts it with `into`.
-pub(super) async fn json_into<T: DeserializeOwned, U: Send + 'static>(
-    host: &Host,
-    headers: &HeaderMap,
-    body: Body,
-    example: &'static str,
-    into: impl FnOnce(T) -> Result<U, Problem> + Send + 'static,
-) -> Result<U, Problem> {
     if !is(headers, "application/json")? {
         return Err(of_other_type(headers));
     }
     let bytes = read(headers, body).await?;
-    let length = bytes.len();
-    let read = move || {
-        let asked = parse(&bytes);
-        into(asked.map_err(|error| Problem::invalid(format!("invalid body: {error}. Send one like {example}")))?)
-    };
-    host.compute(length, read).await
+    let parsed = host.compute(bytes.len(), move || parse(&bytes)).await;
+    parsed.map_err(|error| Problem::invalid(format!("invalid body: {error}. Send one like {example}")))
 }
 
 /// Whether the body is plain text, not JSON.

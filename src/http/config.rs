@@ -248,7 +248,8 @@ pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Proble
         checked(SetRequest { value, ..SetRequest::default() })?
     } else {
         let example = r#"{"value":"...","type":"string"}"#;
-        body::json_into(state.host(), &call.headers, call.body, example, checked).await?
+        let set: SetRequest = body::json(state.host(), &call.headers, call.body, example).await?;
+        state.host().compute(set.value_type.check_cost(&set.value), move || checked(set)).await?
     };
     let op = Op::Set { namespace, key, content };
     let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;

@@ -40,7 +40,14 @@ const EXAMPLE: &str = r#"{"compare":[{"namespace":"a","key":"k","revision":"5:42
 pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
     let check: CheckValue = if call.query.is_true("duplicates")? { ValueType::check } else { ValueType::check_new };
-    let txn = body::json_into(state.host(), &call.headers, call.body, EXAMPLE, move |asked| txn(asked, check)).await?;
+    let asked: TxnRequest = body::json(state.host(), &call.headers, call.body, EXAMPLE).await?;
+    let costs = asked.ops.iter().map(|op| match op {
+        wire::TxnOp::Set { value, value_type, .. } | wire::TxnOp::SetLabelled { value, value_type, .. } => {
+            value_type.check_cost(value)
+        }
+        wire::TxnOp::Delete { .. } => 0,
+    });
+    let txn = state.host().compute(costs.sum(), move || txn(asked, check)).await?;
     // The response needs only the names, not the values.
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();

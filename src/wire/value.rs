@@ -85,7 +85,12 @@ impl ValueType {
         }
     }
 
-    /// The same for a value that somebody writes anew: no object or mapping in it has a key twice. Several parsers
+    /// The time that a check takes, as the number of bytes that can be copied and hashed in that time.
+    pub fn check_cost(self, value: &str) -> usize {
+        value.len() * if self == ValueType::Yaml { 64 } else { 1 }
+    }
+
+    /// Like [`ValueType::check`], for a value that is written anew: no object or mapping in it has a key twice. Several parsers
     /// refuse that, and others take the first or the last of them. Entries of earlier days may have it.
     pub fn check_new(self, value: &str) -> Result<(), InvalidValue> {
         match self {

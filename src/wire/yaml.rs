@@ -1,5 +1,7 @@
 //! YAML as widely used parsers read it.
 
+mod brackets;
+
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -7,28 +9,31 @@ use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 
 use super::InvalidValue;
 
-/// Deeper than people indent.
-const INDENTATION: &str = "                                                                ";
-/// So many bytes are parsed again at most, beyond which a text is held to the letter of YAML.
-const PARSED_AGAIN_MAX: usize = 16 << 20;
+/// The parser copies the prefix of a `%TAG` directive for each use.
+const TAG_DIRECTIVE_BYTES_MAX: usize = 256;
 
 /// The text as our parser reads it, or where it is wrong.
 ///
 /// YAML 1.2 wants the lines of a list in brackets deeper than its key, the closing bracket too. PyYAML and others do
 /// not, and many files have it at the key's column. Within brackets indentation means nothing, so it can be added
-/// there; the parser says where.
+/// there.
 pub fn parseable_yaml(text: &str) -> Result<Cow<'_, str>, InvalidValue> {
-    let (mut parsed, mut left) = (Cow::Borrowed(text), PARSED_AGAIN_MAX);
-    loop {
-        let Some(error) = Parser::new_from_str(&parsed).find_map(Result::err) else { return Ok(parsed) };
-        // It says the first only within brackets: elsewhere less indentation ends what was before.
-        let is_indentation = matches!(error.info(), "invalid indentation" | "invalid indentation in flow construct");
-        left = left.saturating_sub(parsed.len());
-        if !is_indentation || left == 0 {
-            return Err(invalid(text, &parsed, *error.marker(), error.info().to_owned()));
-        }
-        let line_start = parsed.split_inclusive('\n').take(error.marker().line() - 1).map(str::len).sum();
-        parsed.to_mut().insert_str(line_start, INDENTATION);
+    let is_long_directive =
+        |line: &str| line.len() > TAG_DIRECTIVE_BYTES_MAX && line.trim_start_matches('\u{feff}').starts_with("%TAG");
+    if let Some(index) = text.split('\n').position(|line| line.split('\r').any(is_long_directive)) {
+        let what = format!("a %TAG directive has more than {TAG_DIRECTIVE_BYTES_MAX} bytes");
+        return Err(InvalidValue { line: index + 1, column: 1, what });
+    }
+    let first_error = |text: &str| Parser::new_from_str(text).find_map(Result::err);
+    let Some(error) = first_error(text) else { return Ok(Cow::Borrowed(text)) };
+    // It says the first only within brackets: elsewhere less indentation ends what was before.
+    let is_indentation = matches!(error.info(), "invalid indentation" | "invalid indentation in flow construct");
+    let Some(indented) = is_indentation.then(|| brackets::indent(text)).flatten() else {
+        return Err(invalid(text, text, *error.marker(), error.info().to_owned()));
+    };
+    match first_error(&indented) {
+        Some(error) => Err(invalid(text, &indented, *error.marker(), error.info().to_owned())),
+        None => Ok(Cow::Owned(indented)),
     }
 }
 
@@ -133,10 +138,16 @@ mod tests {
     }
 
     #[test]
-    fn it_takes_no_more_time_than_the_text_is_worth() {
-        let text = format!("a: [\n{}]\n", "x,\n".repeat(100_000));
-        let begun = std::time::Instant::now();
-        let _ = parseable_yaml(&text);
-        assert!(begun.elapsed().as_secs() < 30, "{:?}", begun.elapsed());
+    fn a_long_list_is_indented_in_one_pass() {
+        let text = format!("a: [\n{}]\n", "x,\n".repeat(20_000));
+        assert_eq!(parseable_yaml(&text).map(|parsed| parsed.len()), Ok(text.len() + 20_001));
+    }
+
+    #[test]
+    fn nothing_grows_out_of_proportion() {
+        let deep = format!("{}a: [\n{}]\n", " ".repeat(5_000), "x,\n".repeat(5_000));
+        assert_eq!(parseable_yaml(&deep).map_err(|error| error.line), Err(2));
+        let tags = format!("# a\n%TAG ! tag:{}\n---\n[!a b]\n", "x".repeat(300));
+        assert_eq!(parseable_yaml(&tags).map_err(|error| error.line), Err(2));
     }
 }
