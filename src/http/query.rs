@@ -19,8 +19,9 @@ pub(super) const HOP: Parameter = in_query(
 
 pub(super) const LIMIT: Parameter = in_query(
     "limit",
-    || json!({ "type": "integer", "minimum": 1, "maximum": PAGE_ITEMS_MAX, "default": PAGE_ITEMS_DEFAULT }),
-    "The maximum number of items on the page.",
+    // Generated clients would always send a `default`, also where a file is requested.
+    || json!({ "type": "integer", "minimum": 1, "maximum": PAGE_ITEMS_MAX, "examples": [PAGE_ITEMS_DEFAULT] }),
+    "The maximum number of items on the page, by default 50.",
 );
 
 pub(super) const CURSOR: Parameter = in_query(

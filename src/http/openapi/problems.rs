@@ -80,7 +80,8 @@ pub(super) fn problems_of(endpoint: &Endpoint) -> BTreeMap<u16, Vec<Slug>> {
     by_status
 }
 
-/// The response with this status, for all its problems.
+/// The response with this status. It has an example of each of its problems. They share one schema, because generators
+/// of clients would make a type for each narrower one.
 pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let own: &[Header] = match status {
         307 => &[LOCATION],
@@ -93,17 +94,17 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     if status == 412 {
         headers["ETag"] = json!({ "$ref": "#/components/headers/CurrentETag" });
     }
-    let types: Vec<String> = slugs.iter().map(|slug| format!("{}{slug}", wire::TYPE_BASE)).collect();
+
     let example = |slug: &Slug| {
         (slug.to_string(), json!({ "$ref": format!("#/components/examples/{}", example_name(status, *slug)) }))
     };
     let examples: Map<String, Value> = slugs.iter().map(example).collect();
     let meanings: Vec<String> = slugs.iter().map(|slug| format!("`{slug}`: {}", meaning(status, *slug))).collect();
-    let schema = json!({ "allOf": [reference("Problem"), { "properties": { "type": { "enum": types } } }] });
+
     json!({
         "description": meanings.join(" "),
         "headers": headers,
-        "content": { PROBLEM_CONTENT_TYPE: { "schema": schema, "examples": examples } }
+        "content": { PROBLEM_CONTENT_TYPE: { "schema": reference("Problem"), "examples": examples } }
     })
 }
 

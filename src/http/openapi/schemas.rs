@@ -37,8 +37,11 @@ impl Schemas {
             endpoint.body.iter().for_each(|media| drop((media.schema)(&mut requests)));
             endpoint.answers.iter().flat_map(|it| it.content).for_each(|media| drop((media.schema)(&mut answers)));
         }
-        all.extend(requests.take_definitions(true));
+        let mut of_requests = requests.take_definitions(true);
+        of_requests.values_mut().for_each(describe_defaults);
+        all.extend(of_requests);
         all.extend(answers.take_definitions(true));
+        name_variants(&mut all);
         Schemas { all, generator: answers }
     }
 
@@ -142,6 +145,39 @@ fn join_names(schema: &mut Map<String, Value>) {
         ("enum".into(), names.into()),
         ("description".into(), description.into()),
     ]);
+}
+
+/// Moves the defaults of members to their descriptions. Generators of clients take a member with a default for one that
+/// is always there.
+fn describe_defaults(schema: &mut Value) {
+    let members = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    for member in members.filter_map(Value::as_object_mut) {
+        if let Some(default) = member.remove("default") {
+            let description = member.get("description").and_then(Value::as_str).unwrap_or_default();
+            member.insert("description".to_owned(), format!("{description} By default {default}.").trim().into());
+            member.entry("examples").or_insert(json!([default]));
+        }
+    }
+    let members = schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flat_map(Map::values_mut);
+    members.for_each(describe_defaults);
+    schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten().for_each(describe_defaults);
+}
+
+/// Gives the variants of an enum with data, and their data, names like `TxnOpSet` and `TxnOpSetData`. Generators of clients
+/// drop variants without a name.
+fn name_variants(all: &mut Map<String, Value>) {
+    let mut named = Map::new();
+    for (name, schema) in all.iter_mut() {
+        for variant in schema.get_mut("oneOf").and_then(Value::as_array_mut).into_iter().flatten() {
+            let Some(tag) = variant["required"][0].as_str().map(str::to_owned) else { continue };
+            let variant_name = format!("{name}{}{}", tag[..1].to_uppercase(), &tag[1..]);
+            let data_name = format!("{variant_name}Data");
+            let data = std::mem::replace(&mut variant["properties"][&tag], reference(&data_name));
+            let whole = std::mem::replace(variant, reference(&variant_name));
+            named.extend([(data_name, data), (variant_name, whole)]);
+        }
+    }
+    all.extend(named);
 }
 
 /// An optional member may be absent, but not null.

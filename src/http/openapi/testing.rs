@@ -77,10 +77,17 @@ pub fn contradiction(line: &str, sent: &Sent<'_>, came: &Came<'_>) -> Option<Str
     };
     let place = format!("/paths/{}/{method}", escaped(template));
     let of_body = body(&format!("{place}/responses/{status}"), response, &method, came);
-    let of_answer = of_body.or_else(|| headers(response, came));
+    let of_answer = of_body.or_else(|| problem(response, came)).or_else(|| headers(response, came));
     let is_good = came.status.is_success();
     of_answer
         .or_else(|| is_good.then(|| request(&place, operation, &parameters(template, &canonical, uri, sent), sent))?)
+}
+
+/// A response documents its problems with an example of each.
+fn problem(response: &Value, came: &Came<'_>) -> Option<String> {
+    let examples = response["content"][crate::wire::PROBLEM_CONTENT_TYPE]["examples"].as_object()?;
+    let slug = serde_json::from_str::<crate::wire::Problem>(came.body).ok()?.slug()?;
+    (!examples.contains_key(slug.as_str())).then(|| format!("{slug} is not documented: {}", came.body))
 }
 
 /// The parameters of a request as they were sent: place, name and value.

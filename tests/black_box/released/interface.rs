@@ -143,7 +143,14 @@ impl<'a> Comparison<'a> {
     fn content(&mut self, side: Side, at: &str, old: &'a Value, new: &'a Value) {
         for (media, content) in members(&old["content"]) {
             self.part(&format!("{at}, {media}"), content, &new["content"][media], |this, at, old, new| {
-                this.schema(side, at, &old["schema"], &new["schema"]);
+                if media != "application/problem+json" {
+                    return this.schema(side, at, &old["schema"], &new["schema"]);
+                }
+                // The releases narrow the shared schema to the problems that have examples.
+                this.schema(side, at, &old["schema"]["allOf"][0], &new["schema"]);
+                for (slug, _) in members(&old["examples"]).filter(|(slug, _)| new["examples"][slug].is_null()) {
+                    this.found(at, &format!("no longer {slug}"));
+                }
             });
         }
     }
