@@ -145,7 +145,12 @@ async fn identity_of(files: &dyn Files, report: &mut Report) -> Option<IdentityR
         Ok(Some(found)) => {
             Some(IdentityReport { cluster: found.cluster, node: found.node.0, storage: found.storage.to_string() })
         }
-        Ok(None) => None,
+        Ok(None) => {
+            if files.list(LOG_DIR).await.is_ok_and(|segments| !segments.is_empty()) {
+                report.damaged("identity", None, IdentityError::Missing.to_string());
+            }
+            None
+        }
         Err(IdentityError::Damaged(what)) => {
             report.damaged("identity", None, what);
             None
@@ -178,7 +183,11 @@ fn store<R: AsyncRuntime>(group: GroupId, name: String, files: StoreFiles, repor
         }
     }
     // An empty store is valid: nothing was applied yet.
-    let state = if check.is_empty() { None } else { Some(check.finish::<R>(&file, report)) };
+    if check.is_empty() {
+        report.note(&file, None, "the store is empty. The next start fills it from snapshot and log");
+        return StoreReport { name, bytes, state: None };
+    }
+    let state = Some(check.finish::<R>(&file, report));
     StoreReport { name, bytes, state }
 }
 
