@@ -66,9 +66,9 @@ const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// Half of the range is reserved.
 const NODE_MAX: u64 = u64::MAX / 2;
-/// The default log filter. Below `error`, openraft logs for its developers, for example a warning for each heartbeat
-/// that a dead follower misses, 20 per second.
-pub const LOG_DEFAULT: &str = "info,openraft=error,fjall=warn,lsm_tree=warn";
+/// The default log filter. openraft logs for its developers: a warning for each heartbeat that a dead follower misses,
+/// and errors when a replica stops because its group has moved. The node itself logs what stops consensus.
+pub const LOG_DEFAULT: &str = "info,openraft=off,fjall=warn,lsm_tree=warn";
 
 use Fallback::{Other, Required, Value};
 

@@ -466,7 +466,7 @@ fn effective_settings_have_their_source_and_no_secrets() {
         cluster = "prod" # node.toml:1
         node = 1 # --node
         dataDir = "data" # node.toml:3
-        log = "info,openraft=error,fjall=warn,lsm_tree=warn" # default
+        log = "info,openraft=off,fjall=warn,lsm_tree=warn" # default
         http.listen = "127.0.0.1:2" # CONFMAN_HTTP_LISTEN
         http.url = "http://127.0.0.1:7400" # from [[members]]
         http.connectionsMax = 10000 # default

@@ -133,10 +133,7 @@ impl Shared {
                 self.fetch_next_changes(budget).await;
             } else if let Err(error) = read {
                 // The watchers miss nothing: they get the changes once the store can be read again.
-                tracing::error!(
-                    %error,
-                    "cannot read new changes for watchers: trying again"
-                );
+                tracing::warn!(%error, "cannot read new changes for watchers: trying again");
                 self.host.sleep(RETRY_PAUSE).await;
                 continue;
             }
