@@ -18,7 +18,7 @@ pub use level::Level;
 pub use packed::{PackedRows, RowRef};
 pub use session::{SessionToken, VersionVector};
 pub use sha256::sha256;
-pub use text::{NotText, text};
+pub use text::{NotText, text, with_short_quotes};
 pub use time::{HeardTime, Monotonic, SteadyTime, WallTime};
 pub use trace::TraceContext;
 pub use versioned::encode_versioned;

@@ -35,9 +35,60 @@ fn is_utf16(bytes: &[u8]) -> bool {
     }
 }
 
+/// A message in which each quotation has at most a line of text. Parsers quote all of what they did not expect.
+pub fn with_short_quotes(message: &str) -> String {
+    let (mut short, mut rest) = (String::new(), message);
+    while let Some(open) = rest.find(['"', '`']) {
+        let (quote, quoted) = (rest.as_bytes()[open], &rest[open + 1..]);
+        let mut is_escaped = false;
+        let closes = |byte: u8| {
+            let was_escaped = std::mem::take(&mut is_escaped);
+            is_escaped = !was_escaped && quote == b'"' && byte == b'\\';
+            !was_escaped && byte == quote
+        };
+        let Some(close) = quoted.bytes().position(closes) else { break };
+        // Backticks also quote the commands that a message recommends.
+        let chars_max = if quote == b'"' { 100 } else { 200 };
+        short.push_str(&rest[..=open]);
+        match quoted[..close].char_indices().nth(chars_max) {
+            Some((cut, _)) => short.extend([&quoted[..cut], "…"]),
+            None => short.push_str(&quoted[..close]),
+        }
+        short.push(quote.into());
+        rest = &quoted[close + 1..];
+    }
+    short.push_str(rest);
+    // Text without quotes, or with quotes of its own.
+    if short.len() > MESSAGE_BYTES_MAX {
+        let kept = MESSAGE_BYTES_MAX / 4;
+        short.replace_range(short.floor_char_boundary(kept)..short.ceil_char_boundary(short.len() - kept), " … ");
+    }
+    short
+}
+
+/// More than the longest key, or the errors of five nodes, need.
+const MESSAGE_BYTES_MAX: usize = 1600;
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_message_quotes_at_most_a_line() {
+        let long = "ä".repeat(5_000);
+        for kept in ["", "no \"quote", r#"invalid "a\"b": run `confman x`"#] {
+            assert_eq!(with_short_quotes(kept), kept);
+        }
+        assert_eq!(with_short_quotes(&format!("key \"{long}\" twice")), format!("key \"{}…\" twice", "ä".repeat(100)));
+        for message in [
+            format!("field `{long}`: remove it"),
+            format!("{long}: remove it"),
+            format!("{}: remove it", "``".repeat(9_000)),
+        ] {
+            let short = with_short_quotes(&message);
+            assert!(short.len() < 900 && short.ends_with(": remove it"), "{short}");
+        }
+    }
 
     #[test]
     fn a_byte_order_mark_is_skipped_and_other_encodings_are_named() {

@@ -1,8 +1,8 @@
 //! `confman backup`: writes the state of a running cluster at one revision to a file.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 
-use super::Failure;
 use super::connection::{ConnectionOptions, Endpoints};
-use super::offline;
+use super::offline::{self, Seekable};
+use super::{Failure, output};
 use crate::inspect::{Report, SnapshotReport};
 use crate::real::{self, ClientTls};
 
@@ -27,7 +27,7 @@ const REFUSAL_BYTES_MAX: usize = 64 << 10;
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct Arguments {
-    /// The file to write. It is created only when the backup is complete and verified.
+    /// The file to write, or - for standard output. Nothing is written to it until the backup is complete and verified.
     file: PathBuf,
     /// Overwrite an existing file.
     #[arg(long)]
@@ -37,7 +37,9 @@ pub(super) struct Arguments {
 }
 
 const AFTER_HELP: &str = "\
-Example: confman backup /backups/prod-$(date +%F).backup --address http://10.0.0.1:7400
+Examples:
+  confman backup /backups/prod-$(date +%F).backup --address http://10.0.0.1:7400
+  confman backup - | gzip > prod.backup.gz
 
 Requires an admin key. Any running node can create a backup. --timeout applies to the start of the transfer only. The
 backup contains the state of one revision: all values, the history and the audit log. The cluster accepts writes in the
@@ -47,8 +49,16 @@ cluster from it.";
 pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { file, force, connection } = arguments;
     let (endpoints, output) = (connection.endpoints(START_TIMEOUT)?, connection.format()?);
-    refuse_to_overwrite(&file, force)?;
-    let partial = PartialFile::create(&file)?;
+    let is_stdout = file == Path::new("-") || is_same_file(&file, Path::new("/dev/stdout"));
+    if is_stdout && io::stdout().is_terminal() {
+        return Err(
+            Failure::invalid("a backup is not written to a terminal").advise("Redirect the output, or name a file")
+        );
+    }
+    let spool = (is_stdout || offline::is_stream(&file)).then(Seekable::temporary).transpose()?;
+    let target = spool.as_ref().map_or(&file, |spool| &spool.path);
+    refuse_to_overwrite(target, force)?;
+    let partial = PartialFile::create(target)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::failed(format!("cannot start the transfer: {error}")))?;
     let revision = runtime.block_on(receive(&endpoints, &partial))?;
@@ -58,9 +68,30 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
         let what = format!("the node announced revision {revision}, but sent revision {}", backup.last);
         return Err(Failure::failed(what).advise("No file was written. Try again"));
     }
-    refuse_to_overwrite(&file, force)?;
-    partial.keep(&file)?;
-    offline::print_backup(&SnapshotReport { file: file.display().to_string(), ..backup }, output, "")
+    let summary = offline::summary(&SnapshotReport { file: file.display().to_string(), ..backup }, output);
+    if spool.is_none() {
+        refuse_to_overwrite(&file, force)?;
+        partial.keep(&file)?;
+        return offline::print(&summary);
+    }
+    let pass_on = || {
+        let mut out: Box<dyn Write> =
+            if is_stdout { Box::new(io::stdout()) } else { Box::new(OpenOptions::new().write(true).open(&file)?) };
+        io::copy(&mut File::open(&partial.path)?, &mut out)?;
+        out.flush()
+    };
+    pass_on()
+        .map_err(|error| Failure::failed(format!("cannot write all of the backup to {}: {error}", file.display())))?;
+    if is_stdout {
+        output::remark(summary.trim_end());
+        return Ok(());
+    }
+    offline::print(&summary)
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let id = |path: &Path| path.metadata().ok().map(|found| (found.dev(), found.ino()));
+    id(one).is_some() && id(one) == id(other)
 }
 
 fn refuse_to_overwrite(file: &Path, force: bool) -> Result<(), Failure> {
@@ -123,6 +154,9 @@ async fn request_from(
 async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Result<String, Failure> {
     let revision = response.headers().get("x-confman-version").and_then(|value| value.to_str().ok());
     let revision = revision.unwrap_or_default().to_owned();
+    if let Some(warning) = response.headers().get("x-confman-warning") {
+        output::remark(&format!("warning: {}", String::from_utf8_lossy(warning.as_bytes())));
+    }
     let mut out = &partial.file;
     loop {
         match tokio::time::timeout(IDLE_TIMEOUT, response.body_mut().frame()).await {

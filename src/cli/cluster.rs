@@ -1,6 +1,5 @@
 //! `confman cluster`: changes the members and the leader.
 
-use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -151,7 +150,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
                 removal.note();
                 // The node is removed, even if this request fails.
                 if let Ok(Ok(groups)) = tokio::time::timeout(GROUPS_TIMEOUT, client.groups()).await {
-                    super::group::too_small(&groups).for_each(|warning| eprintln!("{warning}"));
+                    super::group::too_small(&groups).for_each(|warning| output::remark(&warning));
                 }
                 Ok(())
             })?;
@@ -192,15 +191,11 @@ impl Removal {
     }
 
     fn confirm(&self, what: &str, yes: bool) -> Result<(), Failure> {
-        if yes || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-            return Ok(());
+        if yes {
+            Ok(())
+        } else {
+            output::confirm(&format!("{what} {}? {} voters remain.", self.node, self.voters_left))
         }
-        // If stderr is closed, the answer is empty: no confirmation.
-        let _ = write!(io::stderr(), "{what} {}? {} voters remain. [y/N] ", self.node, self.voters_left);
-        let mut answer = String::new();
-        io::stdin().read_line(&mut answer).map_err(|error| Failure::invalid(format!("no confirmation: {error}")))?;
-        let agrees = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
-        if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
     }
 }
 
@@ -216,7 +211,9 @@ fn change_members(
     let changed = connection.run_within(TIMEOUT, async |client| {
         let mut changed = request(&client).await?;
         if changed.pending {
-            eprintln!("node {node} is catching up. You can stop this command: the leader completes the change");
+            output::remark(&format!(
+                "node {node} is catching up. You can stop this command: the leader completes the change"
+            ));
         }
         while changed.pending {
             tokio::time::sleep(POLL_INTERVAL).await;

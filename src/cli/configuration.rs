@@ -2,14 +2,15 @@
 //! result.
 
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use clap::{CommandFactory, Subcommand};
 
 use super::serve::Tls;
-use super::{Failure, connection, input, output};
+use super::{Failure, connection, input, logging, offline, output};
 use crate::config::{self, ConfigError, Loaded, NodeConfig, Sources};
+use crate::node::identity;
+use crate::real;
 
 /// The configuration options of `serve` and `config check`.
 #[derive(clap::Args, Clone)]
@@ -122,16 +123,34 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::Check(arguments) => {
             let loaded = arguments.load()?;
-            Tls::open(&loaded.node)?;
+            check(&loaded)?;
             output::print(&describe(&loaded))?;
             for variable in &loaded.ignored {
-                // If stderr is closed, the command has still done its work.
-                let _ = writeln!(std::io::stderr(), "note: {variable} is not a setting, and is ignored");
+                output::remark(&format!("note: {variable} is not a setting, and is ignored"));
             }
             Ok(())
         }
         Command::Reference => output::print(&config::reference()),
     }
+}
+
+/// Finds what would make the node, or connections to it, fail later.
+fn check(Loaded { node: config, log, .. }: &Loaded) -> Result<(), Failure> {
+    logging::filter(log)?;
+    let (errors, doubts): (Vec<_>, Vec<_>) = Tls::open(config)?.check(config).into_iter().partition(|it| it.is_certain);
+    let mut warnings = Vec::from_iter(doubts.into_iter().map(|finding| finding.what));
+    // Only warnings: the file may be meant for another machine.
+    let folder = config.data_dir.display();
+    if config.data_dir.is_file() {
+        warnings.push(format!("dataDir: {folder} is a file"));
+    } else if let Ok(Some(owner)) = offline::block_on(identity::look(&*real::read_only_folder(&config.data_dir)))?
+        && (&owner.cluster, owner.node) != (&config.cluster, config.node)
+    {
+        warnings.push(format!("dataDir: {folder} belongs to node {} of cluster {:?}", owner.node, owner.cluster));
+    }
+    warnings.iter().for_each(|warning| output::remark(&format!("warning: {warning}")));
+    let errors = Vec::from_iter(errors.into_iter().map(|finding| finding.what));
+    if errors.is_empty() { Ok(()) } else { Err(Failure::invalid(errors.join("\n"))) }
 }
 
 /// One line for each setting: its value and where it comes from.

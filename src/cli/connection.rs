@@ -9,7 +9,8 @@ use clap::ValueEnum;
 use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 
-use super::profile::{self, Profile};
+use super::profile::Profile;
+use super::target::{ClusterChoice, Target};
 use super::{Failure, dev, input, output, problem_text};
 use crate::client::{Client, ClientConfig, Consistency, Error};
 use crate::config::parse_duration;
@@ -18,25 +19,21 @@ use crate::real::{self, ClientTls, TlsOptions};
 /// Environment variables for the options of client commands. An empty variable counts as unset.
 pub(super) const VARIABLES: &[&str] =
     &[ADDRESS, KEY, KEY_FILE, CA, CLIENT_CERT, CLIENT_KEY, DEV, PROFILE, TIMEOUT, OUTPUT];
-const ADDRESS: &str = "CONFMAN_ADDRESS";
+pub(super) const ADDRESS: &str = "CONFMAN_ADDRESS";
 const KEY: &str = "CONFMAN_KEY";
 const KEY_FILE: &str = "CONFMAN_KEY_FILE";
 const CA: &str = "CONFMAN_CA";
 const CLIENT_CERT: &str = "CONFMAN_CLIENT_CERT";
 const CLIENT_KEY: &str = "CONFMAN_CLIENT_KEY";
-const DEV: &str = "CONFMAN_DEV";
-const PROFILE: &str = "CONFMAN_PROFILE";
+pub(super) const DEV: &str = "CONFMAN_DEV";
+pub(super) const PROFILE: &str = "CONFMAN_PROFILE";
 const TIMEOUT: &str = "CONFMAN_TIMEOUT";
 const OUTPUT: &str = "CONFMAN_OUTPUT";
 
-/// The default address of `confman serve`.
-const ADDRESS_DEFAULT: &str = "http://127.0.0.1:7400";
 /// After this time without a response, the command says that it is still trying.
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 /// The default of `--timeout`.
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
-/// The default folder of `confman dev`.
-const DEV_DEFAULT: &str = "confman-data";
 
 #[derive(clap::Args, Default)]
 #[command(next_help_heading = "Connection options")]
@@ -147,19 +144,34 @@ async fn with_note_if_slow<T>(work: impl Future<Output = T>) -> T {
 
 /// Runs `work` with a client. The future is boxed, so that the runtime is compiled once and not for each command.
 fn with_client<T>(
-    config: (ClientConfig, TlsFiles),
+    endpoints: Endpoints,
+    consistency: Consistency,
     work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let mut result = None;
     let slot = &mut result;
-    run_boxed(config, Box::new(move |client| Box::pin(async move { *slot = Some(work(client).await) })))?;
+    run_boxed(
+        endpoints,
+        consistency,
+        Box::new(move |client| Box::pin(async move { *slot = Some(work(client).await) })),
+    )?;
     result.expect("the work has run to its end")
 }
 
 fn run_boxed<'a>(
-    (config, tls): (ClientConfig, TlsFiles),
+    Endpoints { addresses, key, key_file, tls, timeout, target }: Endpoints,
+    consistency: Consistency,
     work: Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, ()> + 'a>,
 ) -> Result<(), Failure> {
+    let config = ClientConfig::new(addresses).map_err(|error| Failure::invalid(error.to_string()))?;
+    let mut config = config.with_timeout(timeout).with_consistency(consistency);
+    if let Some(key) = key {
+        config = config.with_key(key);
+    }
+    // A pipe cannot be read again.
+    if let Some(file) = key_file.filter(|file| file.is_file()) {
+        config = config.with_key_renewal(move || read_key(&file).ok());
+    }
     let system = |error: std::io::Error| Failure::unavailable(format!("cannot start the client: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(system)?;
     let host = if tls.is_empty() { real::client_host() } else { real::client_host_with_tls(&tls.options()) };
@@ -167,7 +179,13 @@ fn run_boxed<'a>(
         ErrorKind::InvalidInput => Failure::invalid(error.to_string()),
         _ => system(error),
     })?;
-    runtime.block_on(async { work(Client::new(config, host)).await });
+    runtime.block_on(async {
+        let client = Client::new(config, host);
+        work(client.clone()).await;
+        if let Some(node) = client.written_to() {
+            target.tell_of_write(&node);
+        }
+    });
     Ok(())
 }
 
@@ -202,7 +220,7 @@ impl WriteOptions {
 
     /// Runs `write` with a client that has the idempotency key.
     pub fn run<T>(&self, write: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
-        self.connection.run(async |client| match &self.idempotency_key {
+        self.connection.run_linearizable(async |client| match &self.idempotency_key {
             Some(key) => with_note_if_slow(write(client.with_idempotency_key(key))).await,
             None => with_note_if_slow(write(client)).await,
         })
@@ -242,8 +260,7 @@ impl ReadOptions {
             Mode::Eventual => Consistency::Session,
             Mode::Linearizable => Consistency::Linearizable,
         };
-        let (config, tls) = self.connection.config(TIMEOUT_DEFAULT)?;
-        with_client((config.with_consistency(consistency), tls), async |client| {
+        with_client(self.connection.endpoints(TIMEOUT_DEFAULT)?, consistency, async |client| {
             if let Some(version) = &self.min_version {
                 client.seen(version)?;
             }
@@ -257,8 +274,11 @@ pub(super) struct Endpoints {
     pub addresses: Vec<String>,
     /// Not needed with a client certificate.
     pub key: Option<String>,
+    /// Where the key is from.
+    key_file: Option<PathBuf>,
     pub tls: TlsFiles,
     pub timeout: Duration,
+    target: Target,
 }
 
 /// The output format.
@@ -286,8 +306,7 @@ impl ConnectionOptions {
     /// Like [`ConnectionOptions::run`], with linearizable reads: for commands that write what depends on what they have
     /// read.
     pub fn run_linearizable<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
-        let (config, tls) = self.config(TIMEOUT_DEFAULT)?;
-        with_client((config.with_consistency(Consistency::Linearizable), tls), work)
+        with_client(self.endpoints(TIMEOUT_DEFAULT)?, Consistency::Linearizable, work)
     }
 
     /// Like [`ConnectionOptions::run`], with another default timeout.
@@ -296,32 +315,26 @@ impl ConnectionOptions {
         timeout: Duration,
         work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        with_client(self.config(timeout)?, work)
-    }
-
-    fn config(&self, timeout: Duration) -> Result<(ClientConfig, TlsFiles), Failure> {
-        let Endpoints { addresses, key, tls, timeout } = self.endpoints(timeout)?;
-        let config = ClientConfig::new(addresses).map_err(|error| Failure::invalid(error.to_string()))?;
-        let config = config.with_timeout(timeout);
-        Ok((if let Some(key) = key { config.with_key(key) } else { config }, tls))
+        with_client(self.endpoints(timeout)?, Consistency::default(), work)
     }
 
     /// The addresses, API key and timeout, also for requests that do not use the client.
     pub fn endpoints(&self, timeout: Duration) -> Result<Endpoints, Failure> {
-        let (addresses, own_key, own_tls) = match self.cluster()? {
+        let target = self.target()?;
+        let (addresses, own_key, own_tls) = match target.choice.clone() {
             ClusterChoice::Addresses(addresses) => (addresses, None, TlsFiles::default()),
             ClusterChoice::Dev(folder) => {
                 let dev::Access { addresses, admin_key, authority } = dev::access(&folder)?;
                 (addresses, Some(admin_key), TlsFiles { ca: authority, ..TlsFiles::default() })
             }
             // CONFMAN_KEY may belong to another cluster, and must not be sent to this one.
-            ClusterChoice::Profile(Profile { addresses, key, tls })
+            ClusterChoice::Profile(_, Profile { addresses, key, tls })
                 if self.key.is_none() && self.key_file.is_none() =>
             {
                 let tls = self.tls.or_environment(&tls);
-                return Ok(Endpoints { addresses, key, tls, timeout: self.timeout(timeout)? });
+                return Ok(Endpoints { addresses, key, key_file: None, tls, timeout: self.timeout(timeout)?, target });
             }
-            ClusterChoice::Profile(Profile { addresses, tls, .. }) => (addresses, None, tls),
+            ClusterChoice::Profile(_, Profile { addresses, tls, .. }) => (addresses, None, tls),
         };
         let tls = self.tls.or_environment(&own_tls);
         let addresses: Vec<String> = addresses.iter().map(|address| address.trim().to_owned()).collect();
@@ -332,36 +345,12 @@ impl ConnectionOptions {
                  name its folder with --dev",
             ));
         }
-        Ok(Endpoints { addresses, key, tls, timeout: self.timeout(timeout)? })
+        let key_file = key_file(self.key_file.as_deref()).filter(|_| self.key.is_none());
+        Ok(Endpoints { addresses, key, key_file, tls, timeout: self.timeout(timeout)?, target })
     }
 
-    /// The cluster to use. Precedence: options, environment variables, a `confman dev` folder, the profile of the last
-    /// login, the default address.
-    fn cluster(&self) -> Result<ClusterChoice, Failure> {
-        let profile = |name: &str| profile::find(Some(name)).map(|found| found.map(ClusterChoice::Profile));
-        let flag = match (&self.dev, &self.profile) {
-            _ if !self.address.is_empty() => Some(ClusterChoice::Addresses(self.address.clone())),
-            (Some(folder), _) => Some(ClusterChoice::Dev(folder.clone())),
-            (None, Some(name)) => profile(name)?,
-            (None, None) => None,
-        };
-        if let Some(named) = flag {
-            return Ok(named);
-        }
-        if let Some(addresses) = variable(ADDRESS) {
-            return Ok(ClusterChoice::Addresses(addresses.split(',').map(str::to_owned).collect()));
-        }
-        if let Some(folder) = variable(DEV) {
-            return Ok(ClusterChoice::Dev(folder.into()));
-        }
-        if let Some(named) = variable(PROFILE).map(|name| profile(&name)).transpose()?.flatten() {
-            return Ok(named);
-        }
-        if Path::new(DEV_DEFAULT).join("dev.json").exists() {
-            return Ok(ClusterChoice::Dev(DEV_DEFAULT.into()));
-        }
-        let current = profile::find(None)?.map(ClusterChoice::Profile);
-        Ok(current.unwrap_or_else(|| ClusterChoice::Addresses(vec![ADDRESS_DEFAULT.to_owned()])))
+    fn target(&self) -> Result<Target, Failure> {
+        Target::choose(&self.address, self.dev.as_deref(), self.profile.as_deref())
     }
 
     /// The API key. The options `--key` and `--key-file` override both variables.
@@ -394,25 +383,17 @@ impl ConnectionOptions {
     }
 }
 
-/// How the cluster of a command was chosen.
-enum ClusterChoice {
-    Addresses(Vec<String>),
-    /// The folder of a `confman dev` cluster.
-    Dev(PathBuf),
-    Profile(Profile),
-}
-
 /// The API key from this file, or from the environment.
 pub(super) fn given_key(file: Option<&Path>) -> Result<Option<String>, Failure> {
-    match (file, variable(KEY), variable(KEY_FILE)) {
-        (Some(file), ..) => read_key(file).map(Some),
-        (None, Some(key), _) => Ok(Some(key)),
-        (None, None, Some(file)) => read_key(Path::new(&file)).map(Some),
-        (None, None, None) => Ok(None),
-    }
+    key_file(file).map_or_else(|| Ok(variable(KEY)), |file| read_key(&file).map(Some))
 }
 
-fn variable(name: &str) -> Option<String> {
+/// The file with the API key: this one, or that of the environment unless it has the key itself.
+fn key_file(given: Option<&Path>) -> Option<PathBuf> {
+    given.map(Path::to_owned).or_else(|| variable(KEY_FILE).filter(|_| variable(KEY).is_none()).map(PathBuf::from))
+}
+
+pub(super) fn variable(name: &str) -> Option<String> {
     // `CONFMAN_KEY=$(cat FILE)` may leave a carriage return.
     let text = std::env::var(name).ok()?.trim_end_matches(['\r', '\n']).to_owned();
     Some(text).filter(|text| !text.is_empty())
@@ -449,6 +430,7 @@ impl From<Error> for Failure {
             Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
                 failure.advise("Name the file with the authority of the cluster with --ca or CONFMAN_CA")
             }
+            Error::Unavailable { why } if why.contains("certificate") => failure.advise("Nothing was changed"),
             Error::Unavailable { .. } => failure.advise(
                 "Nothing was changed. Check that the nodes are running, and that --address or CONFMAN_ADDRESS has \
                  their http.listen addresses",

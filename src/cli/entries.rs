@@ -50,9 +50,10 @@ pub(super) struct Set {
     /// The value, or - to read it from standard input. Put -- before a value that looks like an option.
     #[arg(allow_negative_numbers = true)]
     value: String,
-    /// The type of the value. A value that does not parse as its type is refused.
-    #[arg(long = "type", value_name = "TYPE", value_enum, default_value = "string")]
-    value_type: ValueType,
+    /// The type of the value. A value that does not parse as its type is refused [default: the type of the entry if the
+    /// value parses as it, otherwise string].
+    #[arg(long = "type", value_name = "TYPE", value_enum)]
+    value_type: Option<ValueType>,
     /// Set a label. Can be repeated. The entry then has only these labels; without this option it keeps those it has.
     #[arg(long = "label", value_name = "NAME:VALUE")]
     labels: Vec<String>,
@@ -210,20 +211,38 @@ pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
 pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     let Set { namespace, key, value, value_type, labels, no_labels, options } = arguments;
     let format = options.format()?;
-    let value = match (value.as_str(), value_type) {
+    let is_piped = value == "-";
+    let value = if is_piped { input::stdin_of_request()? } else { value.clone() };
+    let typed = |value_type| match value_type {
         // The output of another command ends with a line break.
-        ("-", ValueType::Number | ValueType::Boolean) => input::stdin_of_request()?.trim().to_owned(),
-        ("-", _) => input::stdin_of_request()?,
-        (value, _) => value.to_owned(),
+        ValueType::Number | ValueType::Boolean if is_piped => value.trim(),
+        _ => &value,
     };
     let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
-    let new = SetRequest { value, value_type: *value_type, labels };
-    let written = options.run(async |client| Ok(client.set_entry(namespace, key, &new).await?))?;
+    let (written, lost_type) = options.run(async |client| {
+        let (value_type, lost_type) = match value_type {
+            Some(given) => (*given, None),
+            None => match current_type(&client, namespace, key).await? {
+                current if current.check_new(typed(current)).is_ok() => (current, None),
+                current => (ValueType::String, Some(current)),
+            },
+        };
+        let new = SetRequest { value: typed(value_type).to_owned(), value_type, labels };
+        Ok((client.set_entry(namespace, key, &new).await?, lost_type))
+    })?;
+    if let Some(lost) = lost_type.map(ValueType::as_str) {
+        output::note(&format!("the type changed from {lost} to string, because the value does not parse as {lost}"));
+    }
     let did = if written.created { "created" } else { "updated" };
     let Entry { version, revision, .. } = &written.now;
     let text = format!("{did} {namespace}/{key}: version {version}, revision {revision}\n");
     output::print_result(format, &written.now, &text)
+}
+
+/// The type of an entry. That of a new entry is string.
+async fn current_type(client: &Client, namespace: &str, key: &str) -> Result<ValueType, Failure> {
+    Ok(client.get(namespace, key).await?.map(|entry| entry.value_type).unwrap_or_default())
 }
 
 fn parse_label(text: &str) -> Result<(String, String), Failure> {

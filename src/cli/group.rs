@@ -65,6 +65,9 @@ enum Command {
         /// Only show what would move, and which past transactions would be refused now.
         #[arg(long)]
         dry_run: bool,
+        /// Do not ask for confirmation. Without a terminal, the command never asks.
+        #[arg(long, short)]
+        yes: bool,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -100,15 +103,23 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 connection.run(async |client| client.group(*group).await.map_err(|error| failure(*group, error)))?;
             output::print_result(format, &group, &details(&group))
         }
-        Command::Split { prefixes, slots, dry_run, connection } => {
+        Command::Split { prefixes, slots, dry_run, yes, connection } => {
             let (format, prefixes, slots) =
                 (connection.format()?, Vec::from_iter(prefixes.iter().map(String::as_str)), slots.as_deref());
             if *dry_run {
-                let preview = connection
-                    .run_within(TIMEOUT, async |client| Ok(client.preview_split(&prefixes, slots).await?))?;
+                let preview =
+                    connection.run_within(TIMEOUT, async |client| preview(&client, &prefixes, slots).await)?;
                 return output::print_result(format, &preview, &describe(&preview));
             }
             let group = connection.run_within(TIMEOUT, async |client| {
+                output::remark(
+                    describe(&preview(&client, &prefixes, slots).await?)
+                        .replacen("would move", "the split moves", 1)
+                        .trim_end(),
+                );
+                if !yes {
+                    output::confirm("split? This cannot be undone.")?;
+                }
                 wait(&client, client.split(&prefixes, slots).await?, |group| {
                     matches!(&*group.state, "active" | "moving")
                 })
@@ -142,6 +153,24 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
+/// What a split would move. Warns about each prefix without a namespace, which may be misspelt.
+async fn preview(client: &Client, prefixes: &[&str], slots: Option<&str>) -> Result<SplitPreview, Failure> {
+    let preview = client.preview_split(prefixes, slots).await?;
+    for prefix in prefixes {
+        // A group that is down must not prevent the split of others.
+        let below = client.namespaces(&format!("{prefix}/")).with_page_size(1).next_page().await;
+        if below.is_ok_and(|page| page.is_none_or(|page| page.items.is_empty()))
+            && matches!(client.namespace(prefix).await, Ok(None))
+        {
+            output::remark(&format!("warning: there is no namespace {prefix}, and none below it"));
+        }
+    }
+    if prefixes.is_empty() && preview.namespaces == 0 {
+        output::remark("warning: no namespace has one of these slots");
+    }
+    Ok(preview)
+}
+
 fn failure(group: u32, error: Error) -> Failure {
     if error.slug() != Some(Slug::NotFound) {
         return error.into();
@@ -156,12 +185,15 @@ async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> boo
         if told != group.state {
             let hint =
                 if told.is_empty() { ". You can stop this command: the cluster completes the change" } else { "" };
-            eprintln!("group {} is {}{hint}", group.group, group.state);
+            output::remark(&format!("group {} is {}{hint}", group.group, group.state));
             told.clone_from(&group.state);
         }
         leaderless_polls = if group.leader.is_none() && group.state != "preparing" { leaderless_polls + 1 } else { 0 };
         if leaderless_polls == LEADERLESS_POLLS {
-            eprintln!("{}. The change waits for a majority. If that is lost, restore a backup", failures(&group));
+            output::remark(&format!(
+                "{}. The change waits for a majority. If that is lost, restore a backup",
+                failures(&group)
+            ));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         match client.group(group.group).await {

@@ -5,16 +5,16 @@ use std::path::{Path, PathBuf};
 
 use super::Failure;
 use super::connection::Format;
-use super::offline::{self, damage_line, put_line};
+use super::offline::{self, Seekable, damage_line, put_line};
 use super::output::count;
 use crate::base::LogId;
 use crate::inspect::{self, Damage, DirectoryReport, LogReport, Report, SegmentReport, StateReport, StoreFiles};
-use crate::real::{self, OpenError, StoreDamage};
+use crate::real::{self, StoreDamage};
 
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct Arguments {
-    /// A data directory, or one file: a backup, a snapshot, a segment of the log.
+    /// A data directory, or one file: a backup, a snapshot, a segment of the log. - is standard input.
     path: PathBuf,
     /// Output format.
     #[arg(long, value_enum, default_value = "text")]
@@ -37,7 +37,7 @@ Exit codes: 0 no errors, 1 errors found, 2 cannot be read.";
 
 pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { path, output } = arguments;
-    let report = if path.is_dir() { check_directory(&path)? } else { offline::check_file(&path)? };
+    let report = if path.is_dir() { check_directory(&path)? } else { offline::check_file(&Seekable::of(&path)?.path)? };
     match output {
         Format::Json => offline::print(&offline::json(&report))?,
         Format::Text => offline::print(&text_of(&report))?,
@@ -50,13 +50,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
 }
 
 fn check_directory(path: &Path) -> Result<Report, Failure> {
-    let files = real::read_only_data_dir(path).map_err(|error| match error {
-        OpenError::DataDirLocked { dir, .. } => {
-            Failure::invalid(format!("the data directory {} is in use by another confman process", dir.display()))
-                .advise("Stop the node first. Do not copy the directory while the node runs: the copy can look damaged")
-        }
-        other => Failure::invalid(other.to_string()),
-    })?;
+    let files = offline::data_dir(path)?;
     let copies = std::env::temp_dir();
     let open_store = async |name: &str| {
         let checked = real::check_store(path, name, &copies);
@@ -141,7 +135,7 @@ fn put_replica(text: &mut String, dir: &DirectoryReport) {
         put_line(text, "bytes", &store.bytes.to_string());
         match &store.state {
             Some(state) => put_state(text, state),
-            None => put_line(text, "rows", "unreadable"),
+            None => put_line(text, "rows", "none that can be read"),
         }
     }
     if let Some(restore) = &dir.restore {

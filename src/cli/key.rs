@@ -68,7 +68,7 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Revoke an API key of the cluster.
+    /// Revoke an API key of the cluster, and name the keys that it has created.
     Revoke {
         /// The name of the key.
         name: String,
@@ -140,17 +140,47 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Revoke { name, connection } => {
             let format = connection.format()?;
-            let revoked = connection.run(async |client| Ok(client.revoke_api_key(name).await?))?;
+            let (revoked, created) = connection.run_linearizable(async |client| {
+                let before = client.api_keys().await?;
+                let revoked = client.revoke_api_key(name).await?;
+                // The key may have created others meanwhile. This fails if it is the key of this command.
+                let after = client.api_keys().await.unwrap_or_else(|_| before.clone());
+                Ok((revoked, created_by(before.iter().find(|key| key.name == *name), &after)))
+            })?;
             let not_found = || Failure::not_found(format!("API key not found: {name}"));
             let revision = revoked.ok_or_else(not_found)?.revision;
             let text = format!("revoked API key {name}: revision {revision}\n");
-            output::print_result(format, &serde_json::json!({ "name": name, "revision": revision }), &text)
+            let mut result = serde_json::json!({ "name": name, "revision": revision });
+            if !created.is_empty() {
+                output::note(&format!(
+                    "these keys stay valid, and {name} or one of them has created them: {}",
+                    created.join(", ")
+                ));
+                result["createdKeys"] = created.into();
+            }
+            output::print_result(format, &result, &text)
         }
         Command::New { name, principal, role } => {
             let key = secrets::api_key()?;
             output::print(&describe(&key, name, principal.as_deref(), *role))
         }
     }
+}
+
+/// The names of the keys that the principal of a key has created since the key exists, and of those that they created.
+fn created_by(key: Option<&ApiKey>, all: &[ApiKey]) -> Vec<String> {
+    let (mut found, mut next) = (Vec::from_iter(key), 0);
+    while let Some(creator) = found.get(next).copied() {
+        for other in
+            all.iter().filter(|other| other.created_by == creator.principal && other.created_at >= creator.created_at)
+        {
+            if found.iter().all(|known| known.name != other.name) {
+                found.push(other);
+            }
+        }
+        next += 1;
+    }
+    found.into_iter().skip(1).map(|key| key.name.clone()).collect()
 }
 
 /// Prints the secret alone, so that a script can store it.

@@ -38,7 +38,7 @@ impl Logging {
     }
 }
 
-fn filter(log: &str) -> Result<EnvFilter, Failure> {
+pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {
     // A single level applies to Confman only; the levels of libraries stay unchanged.
     let text = match log.parse::<tracing::Level>() {
         Ok(_) => LOG_DEFAULT.replacen("info", log, 1),

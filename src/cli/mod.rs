@@ -6,6 +6,7 @@
 //! | `serve.rs` | `confman serve`: runs one node |
 //! | `configuration.rs` | loads the configuration of a node; `confman config` |
 //! | `connection.rs` | the options that all client commands share: cluster, API key, consistency, output format |
+//! | `target.rs` | which cluster a command goes to |
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
 //! | `entries.rs` | commands for entries; their options, columns and export lines |
 //! | `history.rs`, `txn.rs`, `audit.rs`, `namespaces.rs`, `status.rs`, `cluster.rs` | other client commands |
@@ -18,6 +19,7 @@
 //! | `dev/` | `confman dev`: a local cluster of child processes |
 //! | `backup.rs`, `restore.rs`, `inspect.rs` | `confman backup`, `restore` and `inspect` |
 //! | `offline.rs` | what those three share |
+//! | `salvage.rs` | a backup from data directories, for `restore` |
 //! | `key.rs`, `secrets.rs` | `confman key`; random keys, secrets and names |
 //! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
 //! | `completions.rs` | `confman completions` |
@@ -56,22 +58,23 @@ mod quota;
 mod restart;
 mod restore;
 mod run;
+mod salvage;
 mod secrets;
 mod serve;
 mod signals;
 mod source;
 mod status;
+mod target;
 mod tls;
 mod txn;
 mod watch;
 
 use std::fmt;
-use std::io::Write;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::base::Level;
+use crate::base::{Level, with_short_quotes};
 
 /// A distributed configuration service.
 #[derive(Parser)]
@@ -177,7 +180,17 @@ enum Command {
 pub fn main(commit: Option<&str>) -> ExitCode {
     let mut command = Arguments::command().version(version(commit));
     let arguments = order::move_options_after_command(&command, std::env::args_os().collect());
-    let matches = command.clone().get_matches_from(arguments);
+    let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
+        // clap quotes an argument as it is.
+        let shown = arguments.iter().map(|argument| output::harmless(&argument.to_string_lossy()));
+        command
+            .clone()
+            .try_get_matches_from(shown)
+            .err()
+            .filter(|other| other.kind() == error.kind())
+            .unwrap_or(error)
+            .exit()
+    });
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
     let outcome = match arguments.command {
         Command::Get(arguments) => entries::get(&arguments),
@@ -216,7 +229,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             // If stderr is closed, the exit code still reports the failure.
-            let _ = writeln!(std::io::stderr(), "{failure}");
+            output::remark(&failure.to_string());
             ExitCode::from(failure.exit_code)
         }
     }
@@ -276,7 +289,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (n, line) in self.what.lines().enumerate() {
             let line_break = if n == 0 { "" } else { "\n" };
-            write!(f, "{line_break}error: {line}")?;
+            write!(f, "{line_break}error: {}", with_short_quotes(line))?;
         }
         match &self.advice {
             Some(advice) => write!(f, "\n  {advice}"),

@@ -122,7 +122,7 @@ pub(super) fn not_found(namespace: &str) -> Failure {
 
 fn show(namespace: Namespace, format: Format) -> Result<(), Failure> {
     let text = Screen::stdout().table(HEADING, &[row(namespace.clone())]);
-    output::print_result(format, &namespace, &text)
+    output::print_painted_result(format, &namespace, &text)
 }
 
 fn row(namespace: Namespace) -> Vec<Cell> {

@@ -1,27 +1,86 @@
 //! What `backup`, `restore` and `inspect` share: checking files, and printing the result.
 
 use std::fmt::Write as _;
-use std::path::Path;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::Failure;
 use super::connection::Format;
+use crate::host::Files;
 use crate::inspect::{self, Damage, Report, SnapshotReport};
-use crate::real;
+use crate::real::{self, OpenError, TemporaryFolder};
 
 pub(super) use super::output::print;
 
 /// Runs file operations on this thread.
 pub(super) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
         .build()
         .map_err(|error| Failure::failed(format!("cannot start the runtime: {error}")))?;
     Ok(runtime.block_on(work))
 }
 
+/// A file that can be read several times.
+pub(super) struct Seekable {
+    pub path: PathBuf,
+    _folder: Option<TemporaryFolder>,
+}
+
+impl Seekable {
+    /// The file itself. Standard input (`-`) and pipes are copied to a temporary file.
+    pub fn of(path: &Path) -> Result<Seekable, Failure> {
+        if !is_stream(path) {
+            return Ok(Seekable { path: path.to_owned(), _folder: None });
+        }
+        let copy = Seekable::temporary()?;
+        let spool = || {
+            let mut source: Box<dyn Read> =
+                if path == "-" { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
+            io::copy(&mut source, &mut File::create(&copy.path)?)
+        };
+        spool().map_err(|error| {
+            Failure::invalid(format!("cannot copy {} to {}: {error}", path.display(), copy.path.display()))
+        })?;
+        Ok(copy)
+    }
+
+    /// A file that does not exist yet, and that is deleted when this is dropped.
+    pub fn temporary() -> Result<Seekable, Failure> {
+        let folder = temporary_folder()?;
+        Ok(Seekable { path: folder.path().join("backup"), _folder: Some(folder) })
+    }
+}
+
+pub(super) fn temporary_folder() -> Result<TemporaryFolder, Failure> {
+    TemporaryFolder::new(&std::env::temp_dir()).map_err(|error| {
+        Failure::failed(format!("cannot create a temporary folder: {error}"))
+            .advise("Set TMPDIR to a folder with enough space")
+    })
+}
+
+/// Whether the path is `-`, a pipe or a device.
+pub(super) fn is_stream(path: &Path) -> bool {
+    path == "-" || path.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir())
+}
+
+/// Locks the data directory of a stopped node, for reading.
+pub(super) fn data_dir(path: &Path) -> Result<Arc<dyn Files>, Failure> {
+    real::read_only_data_dir(path).map_err(|error| match error {
+        OpenError::DataDirLocked { dir, .. } => {
+            Failure::invalid(format!("the data directory {} is in use by another confman process", dir.display()))
+                .advise("Stop the node first. Do not copy the directory while the node runs: the copy can look damaged")
+        }
+        other => Failure::invalid(other.to_string()),
+    })
+}
+
 /// Reads and checks one file. Fails only if the file cannot be read at all.
 pub(super) fn check_file(path: &Path) -> Result<Report, Failure> {
     let unreadable = |why: &dyn std::fmt::Display| Failure::invalid(format!("cannot read {}: {why}", path.display()));
-    std::fs::File::open(path).map_err(|error| unreadable(&error))?;
+    File::open(path).map_err(|error| unreadable(&error))?;
     let Some(name) = path.file_name().and_then(|name| name.to_str()) else {
         return Err(unreadable(&"not a file name"));
     };
@@ -33,10 +92,10 @@ pub(super) fn check_file(path: &Path) -> Result<Report, Failure> {
     block_on(inspect::file::<real::Runtime>(&*files, name))
 }
 
-/// Prints the summary of a backup.
-pub(super) fn print_backup(backup: &SnapshotReport, output: Format, next_steps: &str) -> Result<(), Failure> {
+/// The summary of a backup.
+pub(super) fn summary(backup: &SnapshotReport, output: Format) -> String {
     match output {
-        Format::Json => print(&json(backup)),
+        Format::Json => json(backup),
         Format::Text => {
             let mut text = String::new();
             put_line(&mut text, "backup", &backup.file);
@@ -53,8 +112,7 @@ pub(super) fn print_backup(backup: &SnapshotReport, output: Format, next_steps: 
             put_line(&mut text, "audit events", &events.to_string());
             put_line(&mut text, "bytes", &backup.bytes.to_string());
             put_line(&mut text, "sha256", &backup.sha256);
-            text.push_str(next_steps);
-            print(&text)
+            text
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Output on stdout: a table with a heading on a terminal; otherwise, for other programs, complete cells separated by
 //! tabs.
 
+use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 
 use serde::Serialize;
@@ -9,6 +10,7 @@ use serde::de::DeserializeOwned;
 use super::Failure;
 use super::connection::Format;
 use crate::base::limits::PAGE_ITEMS_MAX;
+use crate::base::with_short_quotes;
 use crate::client::{Error, Pages};
 
 /// Exit code: standard output cannot be written (`EX_IOERR` of sysexits.h).
@@ -19,10 +21,38 @@ const CELL_CHARS_MAX: usize = 60;
 /// Writes all of the text to stdout. If the reader has closed the pipe, the process exits with 0: use this only for
 /// commands that have nothing left to do but print.
 pub(super) fn print(text: &str) -> Result<(), Failure> {
+    print_painted(&for_stdout(text))
+}
+
+/// Like [`print()`], for the text of a [`Screen`], which may have colours.
+pub(super) fn print_painted(text: &str) -> Result<(), Failure> {
     match write(text) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => std::process::exit(0),
         written => written.map_err(unwritable),
     }
+}
+
+/// Programs get the text as it is.
+fn for_stdout(text: &str) -> Cow<'_, str> {
+    if io::stdout().is_terminal() { harmless(text).into() } else { text.into() }
+}
+
+/// Escapes the characters that a terminal would execute, or that would reorder the text. JSON stays valid.
+pub(super) fn harmless(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
+        let is_layout = matches!(c, '\n' | '\t') || text[at..].starts_with("\r\n");
+        if is_command(c) && !is_layout {
+            shown += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            shown.push(c);
+        }
+    }
+    shown
+}
+
+fn is_command(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 fn write(text: &str) -> io::Result<()> {
@@ -68,7 +98,7 @@ impl ProgressLines {
 
     pub fn print(&mut self, text: &str) {
         if self.error.is_none() {
-            self.error = write(text).err();
+            self.error = write(&for_stdout(text)).err();
         }
     }
 
@@ -81,9 +111,27 @@ impl ProgressLines {
     }
 }
 
-/// Prints a remark on stderr, ignoring write errors.
+/// Prints a line on stderr, ignoring write errors.
+pub(super) fn remark(text: &str) {
+    let _ = writeln!(io::stderr(), "{}", harmless(text));
+}
+
+/// A [`remark`] that names this program.
 pub(super) fn note(text: &str) {
-    let _ = writeln!(io::stderr(), "confman: {text}");
+    remark(&format!("confman: {}", with_short_quotes(text)));
+}
+
+/// Asks whether to go on, if a person is there to answer.
+pub(super) fn confirm(question: &str) -> Result<(), Failure> {
+    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Ok(());
+    }
+    // If stderr is closed, the answer is empty: no confirmation.
+    let _ = write!(io::stderr(), "{} [y/N] ", harmless(question));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).map_err(|error| Failure::invalid(format!("no confirmation: {error}")))?;
+    let agrees = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
+    if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
 }
 
 /// A number with its noun: `1 change`, `2 changes`.
@@ -142,6 +190,14 @@ pub(super) fn print_result(format: Format, value: &impl Serialize, text: &str) -
     }
 }
 
+/// Like [`print_result`], for the text of a [`Screen`].
+pub(super) fn print_painted_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+    match format {
+        Format::Json => print_json(value),
+        Format::Text => print_painted(text),
+    }
+}
+
 /// A list that is printed page by page: as a table, or as a JSON array with one line per item.
 pub(super) struct Listing {
     screen: Screen,
@@ -168,7 +224,7 @@ impl Listing {
             }
             Format::Text => {
                 let rows: Vec<_> = items.into_iter().map(row).collect();
-                print(&self.screen.table(if is_first { self.heading } else { &[] }, &rows))
+                print_painted(&self.screen.table(if is_first { self.heading } else { &[] }, &rows))
             }
         }
     }
@@ -233,9 +289,10 @@ impl Screen {
     }
 
     pub fn paint(self, text: &str, tone: Tone) -> String {
+        let text = if self.is_terminal { harmless(text) } else { text.to_owned() };
         let code = match tone {
-            Tone::Plain => return text.to_owned(),
-            _ if !self.colours => return text.to_owned(),
+            Tone::Plain => return text,
+            _ if !self.colours => return text,
             Tone::Heading => "1",
             Tone::Good => "32",
             Tone::Bad => "31",
@@ -318,6 +375,12 @@ mod tests {
     use expect_test::expect;
 
     use super::*;
+
+    #[test]
+    fn text_cannot_command_a_terminal() {
+        assert_eq!(harmless("a\tä\r\nb\n"), "a\tä\r\nb\n");
+        assert_eq!(harmless("\x1b[2J\r\u{9b}\u{202e}"), r"\u001b[2J\u000d\u009b\u202e");
+    }
 
     fn rows() -> Vec<Vec<Cell>> {
         vec![

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::connection::{self, ConnectionOptions, TlsFiles};
+use super::target::{ClusterChoice, Target};
 use super::{Failure, input, output};
 
 /// The default name of a profile.
@@ -115,13 +116,13 @@ fn unknown(name: &str, profiles: &Profiles) -> Failure {
         .advise("Create it with `confman login NAME --address URL`")
 }
 
-/// The profile with this name. Without a name, the profile in use, if there is one.
-pub(super) fn find(name: Option<&str>) -> Result<Option<Profile>, Failure> {
+/// A profile with its name. Without a name, the profile in use, if there is one.
+pub(super) fn find(name: Option<&str>) -> Result<Option<(String, Profile)>, Failure> {
     let Some(path) = Profiles::path() else { return Ok(None) };
     let profiles = Profiles::read(&path)?;
     let Some(wanted) = name.or(profiles.current.as_deref()) else { return Ok(None) };
     match profiles.profiles.get(wanted) {
-        Some(profile) => Ok(Some(profile.clone())),
+        Some(profile) => Ok(Some((wanted.to_owned(), profile.clone()))),
         None if name.is_none() => Ok(None),
         None => Err(Failure { exit_code: 2, ..unknown(wanted, &profiles) }),
     }
@@ -161,6 +162,13 @@ pub(super) fn login(arguments: &Login) -> Result<(), Failure> {
     profiles.profiles.insert(name.clone(), profile);
     profiles.current = Some(name.clone());
     profiles.write(&path)?;
+    match Target::choose(&[], None, None).map(|target| target.choice) {
+        Ok(ClusterChoice::Profile(used, _)) if used == *name => {}
+        Ok(other) => output::note(&format!(
+            "with this folder and environment, commands still go to {other}, unless they have --profile {name}"
+        )),
+        Err(_) => {}
+    }
     output::print(&format!("using cluster {} (profile {name})\n", cluster.cluster))
 }
 

@@ -74,7 +74,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let limits = SetQuotaRequest { max_entries: *entries, max_bytes: *bytes };
             let quota = connection.run(async |client| Ok(client.set_quota(namespace, &limits).await?))?;
             let text = Screen::stdout().table(HEADING, &[row(quota.clone())]);
-            output::print_result(format, &quota, &text)
+            output::print_painted_result(format, &quota, &text)
         }
         Command::Delete { namespace, connection } => {
             let format = connection.format()?;

@@ -1,24 +1,31 @@
-//! `confman restore`: creates the data directory of the first node of a new cluster from a backup.
+//! `confman restore`: creates the data directory of the first node of a new cluster from a backup, or from what
+//! is left of a cluster.
 
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::Failure;
 use super::connection::Format;
-use super::offline::{self, damage_line};
+use super::offline::{self, Seekable, damage_line};
+use super::{Failure, output, salvage};
 use crate::inspect::SnapshotReport;
 use crate::node::restore;
+use crate::node::salvage::Entries;
 use crate::real;
 
-/// The lock file. A data directory with only this file counts as empty: a node that failed to start leaves it.
-const LOCK_FILE: &str = "LOCK";
+/// A data directory with only these counts as empty. A node that failed to start leaves its lock file, and a new volume
+/// has the other.
+const IGNORED: [&str; 2] = ["LOCK", "lost+found"];
 
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct Arguments {
-    /// The backup, or a snapshot from the data directory of a node.
-    file: PathBuf,
+    /// The backup, or - for standard input; a snapshot; or the data directories of stopped nodes.
+    #[arg(value_name = "FILE|DIR", required = true)]
+    file: Vec<PathBuf>,
+    /// From data directories: also apply the last log entries, which are not known to be committed.
+    #[arg(long)]
+    with_uncommitted: bool,
     /// The data directory of the new node. It must be empty or not exist.
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
@@ -28,16 +35,32 @@ pub(super) struct Arguments {
 }
 
 const AFTER_HELP: &str = "\
-Example: confman restore prod.backup --data /var/lib/confman
+Examples:
+  confman restore prod.backup --data /var/lib/confman
+  confman restore /var/lib/confman --data /var/lib/confman-restored
 
 Needs no running node. The next `confman serve` with this data directory starts a new cluster of one node, with the
 entries, history, audit log and revisions of the backup. Nodes of the old cluster are not members of the new one. Add
-more nodes with `confman cluster add`, each with an empty data directory.";
+more nodes with `confman cluster add`, each with an empty data directory.
+
+If a majority is lost, name the data directory of a remaining node instead of a backup, or several: the newest replica
+of each Raft group is used. They are copied to a temporary folder (TMPDIR), and not changed.";
 
 pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
-    let Arguments { file, data, output } = arguments;
-    let backup = check(&file)?;
+    let Arguments { file: sources, with_uncommitted, data, output } = arguments;
     must_be_empty(&data)?;
+    let (seekable, missing) = match &sources[..] {
+        _ if sources.iter().all(|source| source.is_dir()) => {
+            let (made, entries) =
+                (Seekable::temporary()?, if with_uncommitted { Entries::All } else { Entries::Committed });
+            let missing = salvage::backup_of(&sources, entries, &made.path)?;
+            (made, missing)
+        }
+        [file] if !with_uncommitted => (Seekable::of(file)?, Vec::new()),
+        _ => return Err(Failure::invalid("several sources, and --with-uncommitted, need data directories")),
+    };
+    let file = &seekable.path;
+    let backup = check(file, &sources[0])?;
     let failed = |error: &dyn std::fmt::Display| {
         Failure::failed(error.to_string())
             .advise(format!("Nothing was restored. Remove {} before you try again", data.display()))
@@ -58,11 +81,13 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
          add ID --peer HOST:PORT --url URL`\n",
         data.display()
     );
-    offline::print_backup(&SnapshotReport { file: file.display().to_string(), ..backup }, output, &next_steps)
+    missing.iter().for_each(|sentence| output::remark(sentence));
+    let summary = offline::summary(&SnapshotReport { file: sources[0].display().to_string(), ..backup }, output);
+    offline::print(&if output == Format::Text { summary + &next_steps } else { summary })
 }
 
 /// Checks the whole backup before anything is written.
-fn check(file: &Path) -> Result<SnapshotReport, Failure> {
+fn check(file: &Path, name: &Path) -> Result<SnapshotReport, Failure> {
     let report = offline::check_file(file)?;
     match report.snapshot {
         Some(found) if report.damage.is_empty() => Ok(found),
@@ -70,7 +95,7 @@ fn check(file: &Path) -> Result<SnapshotReport, Failure> {
             let lines: Vec<String> = report.damage.iter().map(damage_line).collect();
             Err(Failure::failed(lines.join("\n")).advise("Nothing was restored. Use another backup"))
         }
-        _ => Err(Failure::invalid(format!("{} is not a backup", file.display()))),
+        _ => Err(Failure::invalid(format!("{} is not a backup", name.display()))),
     }
 }
 
@@ -82,7 +107,7 @@ fn must_be_empty(data: &Path) -> Result<(), Failure> {
     };
     let mut names: Vec<String> = listing
         .filter_map(|entry| Some(entry.ok()?.file_name().to_string_lossy().into_owned()))
-        .filter(|name| name != LOCK_FILE)
+        .filter(|name| !IGNORED.contains(&name.as_str()))
         .collect();
     names.sort();
     if names.is_empty() {

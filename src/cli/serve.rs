@@ -2,6 +2,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use futures_util::future::{self, Either};
 
@@ -12,7 +13,7 @@ use super::signals::{self, Request, Signals};
 use crate::config::{Loaded, NodeConfig, TlsConfig, Unencrypted};
 use crate::host::{Host, Transport};
 use crate::node::{Node, StartError, Startup};
-use crate::real::{self, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
+use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -46,7 +47,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals).await
     });
     // The remaining tasks have been told to stop, or are no longer needed.
-    runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
 }
 
@@ -69,11 +70,23 @@ impl Tls {
         let peer = peer.map(|port| PeerTls { port, connects: config.peer.connects_with_tls });
         let to_identity_provider = config.oidc.as_ref().map(|oidc| {
             let options = TlsOptions { authority: oidc.authority.clone(), ..TlsOptions::default() };
-            real::client_host_with_tls(&options).map(|client| client.transport)
+            real::transport_by_proxy(&options)
         });
         let to_identity_provider =
             to_identity_provider.transpose().map_err(|error| Failure::invalid(error.to_string()))?;
         Ok(Tls { http, peer, to_identity_provider })
+    }
+
+    /// What would make handshakes fail.
+    pub fn check(&self, config: &NodeConfig) -> Vec<Finding> {
+        let host = |address: &str| Some(address.parse::<http::Uri>().ok()?.host()?.to_owned());
+        let for_clients = host(&config.http.url).filter(|_| config.http.url.starts_with("https://"));
+        let mut findings = Vec::from_iter(self.http.iter().flat_map(|port| port.check(for_clients.as_deref())));
+        findings.extend(self.peer.iter().flat_map(|peer| peer.port.check(host(&config.peer.address).as_deref())));
+        if config.oidc.as_ref().is_some_and(|oidc| oidc.authority.is_none() && oidc.issuer.starts_with("https://")) {
+            findings.extend(real::check_system_authorities());
+        }
+        findings
     }
 
     fn ports(&self) -> impl Iterator<Item = &PortTls> {
@@ -122,11 +135,10 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     let config = reloader.loaded.node.clone();
     let failed = |error: &dyn std::fmt::Display| Failure::failed(error.to_string());
     // The port is checked first, because it fails fast.
-    let http =
-        real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await.map_err(|error| failed(&error))?;
+    let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
     let (client_tls, peer_tls) = (reloader.tls.http.clone(), reloader.tls.peer.clone());
     let (host, peers) =
-        RealHost::open(&config.data_dir, &config.peer.listen, peer_tls).await.map_err(|error| failed(&error))?;
+        once_released(async || RealHost::open(&config.data_dir, &config.peer.listen, peer_tls.clone()).await).await?;
     for port in reloader.tls.ports() {
         tokio::spawn(port.clone().follow_files());
     }
@@ -140,6 +152,9 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
         "starting"
     );
     warn_if_unencrypted(&config);
+    for Finding { what, .. } in reloader.tls.check(&config) {
+        tracing::warn!("{what}");
+    }
     let mut http_config = config.http.clone();
     let connections_max = real::connections_within_file_limit(http_config.connections_max);
     if connections_max < http_config.connections_max {
@@ -152,6 +167,9 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     }
     let startup = Startup::new(&host, config.storage.reserve_bytes);
     real::register_process_metrics(startup.metrics());
+    real::watch_runtime(startup.metrics());
+    let provider_authority = config.oidc.as_ref().and_then(|oidc| oidc.authority.as_deref());
+    real::register_expiry_metrics(startup.metrics(), reloader.tls.ports().cloned().collect(), provider_authority);
     let startup = match &config.monitoring.traces {
         Some(traces) => {
             let node = [
@@ -198,6 +216,23 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
         tracing::info!("stopped");
     }
     Ok(())
+}
+
+/// How long a start waits for a port or for the data directory, and how often it tries.
+const RELEASE_WAIT: Duration = Duration::from_secs(3);
+const RELEASE_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Opens what an earlier process may still hold. After `kill -9`, the system needs a moment to end it.
+async fn once_released<T>(open: impl AsyncFn() -> Result<T, OpenError>) -> Result<T, Failure> {
+    let begun = Instant::now();
+    loop {
+        match open().await {
+            Err(OpenError::PortTaken { .. } | OpenError::DataDirLocked { .. }) if begun.elapsed() < RELEASE_WAIT => {
+                tokio::time::sleep(RELEASE_INTERVAL).await;
+            }
+            opened => return opened.map_err(|error| Failure::failed(error.to_string())),
+        }
+    }
 }
 
 fn warn_if_unencrypted(config: &NodeConfig) {

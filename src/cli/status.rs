@@ -1,9 +1,11 @@
 //! `confman status`: the nodes of the cluster and their state.
 
+use serde::Serialize;
+
 use super::Failure;
-use super::connection::ConnectionOptions;
+use super::connection::{ConnectionOptions, Format};
 use super::output::{self, Cell, Screen, Tone, plain};
-use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats};
+use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Warning};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -26,27 +28,35 @@ Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.connection.format()?;
     let cluster = arguments.connection.run(async |client| Ok(client.cluster().await?))?;
-    output::print_result(format, &cluster, &describe(&cluster, Screen::stdout()))
+    match format {
+        Format::Text => output::print_painted(&describe(&cluster, Screen::stdout())),
+        Format::Json => output::print_json(&Status::of(cluster)),
+    }
 }
 
-fn describe(cluster: &Cluster, screen: Screen) -> String {
-    let mut text = String::new();
-    if screen.is_terminal() {
-        text += &format!("cluster {}, seen by node {}\n\n", cluster.cluster, cluster.node);
+/// The JSON of the command. Its alarms include the warnings of the node, so that a script has one list to check.
+#[derive(Serialize)]
+struct Status {
+    cluster: String,
+    node: u64,
+    nodes: Vec<ClusterNode>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    formats: Option<Formats>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<Group>,
+    alarms: Vec<Warning>,
+}
+
+impl Status {
+    fn of(status: Cluster) -> Status {
+        let alarms = alarms(&status).collect();
+        let Cluster { cluster, node, nodes, formats, groups, .. } = status;
+        Status { cluster, node, nodes, formats, groups, alarms }
     }
-    let rows: Vec<_> = cluster.nodes.iter().map(row).collect();
-    text += &screen.table(&["NODE", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "ADDRESS"], &rows);
-    if let Some(upgrade) = cluster.formats.as_ref().and_then(upgrade) {
-        text += &format!("{upgrade}\n");
-    }
-    if !cluster.groups.is_empty() {
-        text += &format!("the table shows group 0 of {} groups: see `confman group list`\n", cluster.groups.len());
-    }
-    for warning in unencrypted(&cluster.nodes).into_iter().chain(super::group::warnings(&cluster.groups)) {
-        text += &screen.paint(&warning, Tone::Bad);
-        text.push('\n');
-    }
-    for Alarm { kind, nodes, detail } in &cluster.alarms {
+}
+
+fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    let named = cluster.alarms.iter().cloned().map(|Alarm { kind, nodes, detail }| {
         let kind = match kind {
             AlarmKind::StateHashMismatch => "state-hash-mismatch",
             AlarmKind::StateDamaged => "state-damaged",
@@ -55,6 +65,29 @@ fn describe(cluster: &Cluster, screen: Screen) -> String {
             AlarmKind::ClocksDiffer => "clocks-differ",
             AlarmKind::NotAMember => "not-a-member",
         };
+        Warning { kind: kind.to_owned(), nodes, detail }
+    });
+    named.chain(cluster.warnings.iter().cloned())
+}
+
+fn describe(cluster: &Cluster, screen: Screen) -> String {
+    let mut text = String::new();
+    if screen.is_terminal() {
+        text += &screen.paint(&format!("cluster {}, seen by node {}\n\n", cluster.cluster, cluster.node), Tone::Plain);
+    }
+    let rows: Vec<_> = cluster.nodes.iter().map(row).collect();
+    text += &screen.table(&["NODE", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "ADDRESS"], &rows);
+    if let Some(upgrade) = cluster.formats.as_ref().and_then(upgrade) {
+        text += &screen.paint(&format!("{upgrade}\n"), Tone::Plain);
+    }
+    if !cluster.groups.is_empty() {
+        text += &format!("the table shows group 0 of {} groups: see `confman group list`\n", cluster.groups.len());
+    }
+    for warning in unencrypted(&cluster.nodes).into_iter().chain(super::group::warnings(&cluster.groups)) {
+        text += &screen.paint(&warning, Tone::Bad);
+        text.push('\n');
+    }
+    for Warning { kind, nodes, detail } in alarms(cluster) {
         let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
         text += &screen.paint(&format!("alarm: {kind}, nodes {}: {detail}", nodes.join(", ")), Tone::Bad);
         text.push('\n');
@@ -97,8 +130,13 @@ fn row(node: &ClusterNode) -> Vec<Cell> {
         let missing = ("unreachable".to_owned(), Tone::Bad);
         return vec![number, missing, nothing(), nothing(), nothing(), nothing(), plain(&node.url)];
     };
-    let role_tone = if group.role == "leader" { Tone::Good } else { Tone::Plain };
-    let state = if group.caught_up { "" } else { ", catching up" };
+    let (state, role_tone) = match (&*group.role, group.leader) {
+        _ if !group.caught_up => (", catching up", Tone::Plain),
+        // It keeps its role until it hears of another leader.
+        ("leader", None) => (", no majority", Tone::Bad),
+        ("leader", _) => ("", Tone::Good),
+        _ => ("", Tone::Plain),
+    };
     vec![
         number,
         (format!("{}{state}", group.role), role_tone),

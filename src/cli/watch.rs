@@ -1,6 +1,5 @@
 //! `confman watch`.
 
-use std::io::{self, Write};
 use std::pin::pin;
 
 use futures_util::future::{Either, select};
@@ -57,7 +56,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Either::Right((end, _)) => matches!(end, Either::Left(_)),
         };
         if by_signal {
-            note(&format!("resume with: --from {}", watch.position()));
+            output::remark(&format!("resume with: --from {}", watch.position()));
         }
         Ok(())
     })
@@ -86,7 +85,7 @@ async fn print(watch: &mut Watch, format: Format) -> Result<std::convert::Infall
             Err(Error::Unavailable { why }) => {
                 // Printed once per outage.
                 if !std::mem::replace(&mut is_reported, true) {
-                    note(&format!("no node responds, waiting to resume after {}: {why}", watch.position()));
+                    output::remark(&format!("no node responds, waiting to resume after {}: {why}", watch.position()));
                 }
                 continue;
             }
@@ -115,9 +114,4 @@ fn table(message: WatchMessage) -> String {
         [event.revision, action.to_owned(), event.namespace, event.key, value].map(plain).to_vec()
     };
     Screen::stdout().table(&[], &message.events.into_iter().map(row).collect::<Vec<_>>())
-}
-
-/// Prints a line on stderr, ignoring write errors.
-fn note(text: &str) {
-    let _ = writeln!(io::stderr(), "{text}");
 }

@@ -27,7 +27,7 @@ use rand::rngs::StdRng;
 pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 pub use traces::{Span, SpanKind, Traces};
 pub use transport::{ClientHost, Connection, SendError, Transport};
-pub use visitor::{AnyVisitor, CertificateNames, PartBytes, Visitor};
+pub use visitor::{AnyVisitor, CertificateExpiry, CertificateNames, PartBytes, Visitor};
 pub use workers::{Work, Workers};
 
 use crate::base::{Monotonic, WallTime};

@@ -28,4 +28,9 @@ pub enum SpanKind {
 pub trait Traces: Send + Sync {
     /// Never waits: spans are dropped if too many are waiting. `now` is the time of the clock that the spans are from.
     fn export(&self, spans: Vec<Span>, now: Monotonic);
+
+    /// How many spans have not reached the system.
+    fn dropped(&self) -> u64 {
+        0
+    }
 }

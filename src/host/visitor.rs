@@ -1,5 +1,7 @@
 use std::sync::Arc;
 
+use crate::base::WallTime;
+
 /// The connection that a request came from. The server passes it to the handler, as an [`AnyVisitor`] in the extensions
 /// of the request.
 pub trait Visitor: Send + Sync {
@@ -13,6 +15,10 @@ pub trait Visitor: Send + Sync {
 /// server has verified the certificate.
 #[derive(Clone)]
 pub struct CertificateNames(pub Arc<[String]>);
+
+/// The last moment at which that certificate is valid. A connection can last longer.
+#[derive(Clone, Copy)]
+pub struct CertificateExpiry(pub WallTime);
 
 /// See [`Visitor`].
 #[derive(Clone)]

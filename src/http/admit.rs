@@ -20,7 +20,7 @@ use super::write::IDEMPOTENCY_KEY;
 use super::{HttpState, accept, body, read, session, tickets};
 use crate::api::Wanted;
 use crate::base::{GroupId, NodeId, SessionToken};
-use crate::host::AnyVisitor;
+use crate::host::{AnyVisitor, CertificateExpiry};
 use crate::model::{InvalidName, Key, Namespace, Role};
 
 /// An admitted request.
@@ -128,7 +128,7 @@ async fn pass(
         _ if ticket.is_some() || is_opened => None,
         access => {
             let caller = match certified(&state, &parts) {
-                Some(caller) => caller,
+                Some(caller) => state.must_know(&caller).map(|()| caller)?,
                 None => state.authenticate(&parts.headers).await?,
             };
             // Only authenticated requests count. Otherwise anybody could use up the rate of a principal.
@@ -230,7 +230,8 @@ fn certified(state: &HttpState, parts: &Parts) -> Option<Arc<Caller>> {
     if auth::has_credentials(&parts.headers) || (is_from_page && !is_own) {
         return None;
     }
-    state.keys().of_certificate(names)
+    let until = parts.extensions.get().map(|CertificateExpiry(time)| *time);
+    state.keys().of_certificate(names).map(|caller| Arc::new(Caller { until, ..Caller::clone(&caller) }))
 }
 
 /// Refuses conditions and idempotency keys that the endpoint does not support, because the client relies on them.

@@ -18,6 +18,9 @@ use crate::wire::{self, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, RotateApi
 
 const KEYS: &str = "/api/v1/keys";
 const KEY: &str = "/api/v1/keys/{name}";
+/// The author of what the nodes themselves write.
+const OWN_PRINCIPAL: &str = "confman";
+
 const MANAGES: Access = Access::Somewhere(Role::Admin);
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
@@ -101,9 +104,8 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     });
     let secret = Secret::new(&state);
     let new = NewApiKey { name, principal, grants, expires_at: expires_at.transpose()?, secret: secret.hash };
-    if new.principal != new.name.as_str() && call.caller().grants.require(Role::Admin, None).is_err() {
-        let detail = "choosing a principal requires admin on everything: omit it, and the name of the key is used";
-        return Err(Problem::new(Slug::Forbidden, detail));
+    if call.caller().grants.require(Role::Admin, None).is_err() {
+        may_have_principal(&state, &call.caller().grants, &new).await?;
     }
     let applied = change(&state, call, Op::CreateApiKey(Box::new(new))).await?;
     match applied.outcome {
@@ -115,6 +117,27 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         }
         _ => Err(Problem::internal("the creation of an API key had an outcome of another operation")),
     }
+}
+
+/// A principal is an author, and has idempotency keys and a rate. The admin of a prefix must not get that of others.
+async fn may_have_principal(state: &HttpState, grants: &Grants, new: &NewApiKey) -> Result<(), Problem> {
+    if new.principal != new.name.as_str() {
+        let detail = "choosing a principal requires admin on everything: omit it, and the name of the key is used";
+        return Err(Problem::new(Slug::Forbidden, detail));
+    }
+    state.groups().catch_up().await?;
+    let keys = state.api().api_keys()?;
+    let is_foreign = |key: &ApiKeyState| {
+        key.principal == new.principal && key.name != new.name && grants.require_management(&key.grants).is_err()
+    };
+    let is_used = new.principal == OWN_PRINCIPAL
+        || state.keys().has_principal(&new.principal)
+        || keys.value.iter().any(|key| is_foreign(key));
+    if is_used {
+        let detail = "nothing was written: this name is the principal of another API key. Use another name";
+        return Err(Problem::new(Slug::ApiKeyExists, detail).version(keys.applied));
+    }
+    Ok(())
 }
 
 async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {

@@ -11,7 +11,7 @@ use subtle::ConstantTimeEq;
 use super::HttpState;
 use super::problem::{Problem, no_leader};
 use crate::api::{Freshness, ReadError};
-use crate::base::sha256;
+use crate::base::{WallTime, sha256};
 use crate::config::{self, ApiKey, certificate_digest};
 use crate::host::CertificateNames;
 use crate::model::{ApiKeyName, ApiKeyState, Credential, Grants, Missing, Namespace, Role, SecretHash};
@@ -80,6 +80,10 @@ impl KeyRing {
         names.0.iter().find_map(|name| self.find(&certificate_digest(name)))
     }
 
+    pub(super) fn has_principal(&self, principal: &str) -> bool {
+        self.current().iter().any(|(key, _)| key.principal == principal)
+    }
+
     /// Whether a request has credentials, and all are of these keys.
     pub(super) fn knows(&self, headers: &HeaderMap) -> bool {
         let is_known = |secret: Option<&[u8]>| secret.is_some_and(|secret| self.find(&hash_of(secret)).is_some());
@@ -98,6 +102,8 @@ pub(super) struct Caller {
     pub principal: String,
     pub grants: Arc<Grants>,
     pub proof: Proof,
+    /// When the client certificate expires, if that is what the request came with.
+    pub until: Option<WallTime>,
 }
 
 /// What a request came with.
@@ -118,16 +124,21 @@ impl Caller {
             config::Role::Admin => Role::Admin,
         };
         let proof = Proof::KeyInFile { name: name.clone(), sha256: *sha256 };
-        Caller { principal: principal.clone(), grants: Arc::new(Grants::everywhere(role)), proof }
+        Caller { principal: principal.clone(), grants: Arc::new(Grants::everywhere(role)), proof, until: None }
     }
 
     fn of_cluster(key: &ApiKeyState, sha256: &SecretHash) -> Caller {
         let proof = Proof::KeyInCluster { name: key.name.clone(), sha256: *sha256 };
-        Caller { principal: key.principal.clone(), grants: Arc::new(key.grants.clone()), proof }
+        Caller { principal: key.principal.clone(), grants: Arc::new(key.grants.clone()), proof, until: None }
     }
 
     pub fn of_token(session: Session) -> Caller {
-        Caller { principal: session.principal.clone(), grants: session.grants.clone(), proof: Proof::Token(session) }
+        Caller {
+            principal: session.principal.clone(),
+            grants: session.grants.clone(),
+            proof: Proof::Token(session),
+            until: None,
+        }
     }
 
     pub fn has_key_in_cluster(&self) -> bool {
@@ -219,7 +230,9 @@ impl HttpState {
         let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT), ..Freshness::default() };
         match self.api().fresh(&freshness).await {
             Ok(()) => Ok(self.find_key(sha256)),
-            Err(ReadError::NoLeader) => Err(no_leader("this node does not know the API key, and others may")),
+            Err(ReadError::NoLeader) => {
+                Err(no_leader("this node does not know the API key, or the key has expired by its clock"))
+            }
             Err(_) => Err(cannot_ask()),
         }
     }
@@ -230,11 +243,17 @@ impl HttpState {
         self.keys().find(sha256).or_else(in_cluster)
     }
 
-    /// Fails if the key or the token has ended since the request began. What was read may be newer than that end.
+    /// Fails if the key, the token or the certificate has ended since the request began. What was read may be newer than that end.
     pub(super) fn must_know(&self, caller: &Caller) -> Result<(), Problem> {
+        if caller.until.is_some_and(|until| self.host().clock.wall() > until) {
+            return Err(challenged("the client certificate has expired: connect again with a new one"));
+        }
         match &caller.proof {
             Proof::KeyInFile { sha256, .. } | Proof::KeyInCluster { sha256, .. } => {
-                if self.find_key(sha256).as_deref() == Some(caller) { Ok(()) } else { Err(unknown_key()) }
+                let is_same = |now: Arc<Caller>| {
+                    (&now.principal, &now.grants, &now.proof) == (&caller.principal, &caller.grants, &caller.proof)
+                };
+                if self.find_key(sha256).is_some_and(is_same) { Ok(()) } else { Err(unknown_key()) }
             }
             Proof::Token(session) if self.identity_provider().is_some_and(|provider| provider.is_valid(session)) => {
                 Ok(())

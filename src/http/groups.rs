@@ -8,6 +8,7 @@ use axum::response::Response;
 
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, Parameter, administers, answer, in_path, json, local};
+use super::members::known_members;
 use super::problem::{LOCATION, Problem};
 use super::write::write;
 use super::{HttpState, body, session, shape};
@@ -32,6 +33,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         description: "With their routes and members. All nodes are asked at once. Only prefixes that the key may read \
                       are shown.",
         answers: &[answer(200, "The groups.", &[json::<wire::GroupList>()])],
+        problems: &[Slug::NotAMember],
         ..local("GET", GROUPS, Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
     },
     Endpoint {
@@ -63,7 +65,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         description: "As in the list.",
         parameters: &[NUMBER],
         answers: &[answer(200, "The group.", &[json::<wire::Group>()])],
-        problems: &[Slug::NotFound],
+        problems: &[Slug::NotFound, Slug::NotAMember],
         ..local("GET", GROUP, Access::Somewhere(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -96,11 +98,13 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
+    known_members(&state)?;
     let items = describe(&state, &call.caller().grants, &state.api().cluster().await.members);
     Ok(shape::json(StatusCode::OK, None, &wire::GroupList { items }))
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
+    known_members(&state)?;
     Ok(shape::json(StatusCode::OK, None, &find(&state, &call.caller().grants, number(&call)?).await?))
 }
 

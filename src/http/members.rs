@@ -11,7 +11,7 @@ use super::openapi::forms;
 use super::problem::{LOCATION, Problem, no_leader};
 use super::shape;
 use super::write::{on_follower, or_redirect};
-use crate::api::{ChangeRequest, Changed, Freshness, LeaderRequest, MemberChange, RaftStatus, WriteError};
+use crate::api::{ChangeRequest, Changed, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError};
 use crate::base::NodeId;
 use crate::config::{is_base_url, is_peer_address};
 use crate::model::Role;
@@ -28,6 +28,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         summary: "List the members",
         description: "As this node knows them. No other node is asked.",
         answers: &[answer(200, "The members, sorted by id.", &[json::<wire::MemberList>()])],
+        problems: &[Slug::NotAMember],
         ..local("GET", MEMBERS, Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
     },
     Endpoint {
@@ -47,7 +48,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         summary: "Get a member",
         description: "As this node knows it.",
         answers: &[answer(200, "The member.", &[json::<wire::Member>()])],
-        problems: &[Slug::NotFound],
+        problems: &[Slug::NotFound, Slug::NotAMember],
         ..local("GET", MEMBER, Access::Somewhere(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -110,7 +111,7 @@ const CAME_IN: &[Answer] = &[
 ];
 
 pub(super) async fn list(state: HttpState, _: Call) -> Result<Response, Problem> {
-    let status = state.api().members();
+    let status = known_members(&state)?;
     let list = wire::MemberList {
         items: status.members.keys().filter_map(|id| member(&status, *id)).collect(),
         revision: status.members_at.map(|at| at.to_string()),
@@ -121,8 +122,18 @@ pub(super) async fn list(state: HttpState, _: Call) -> Result<Response, Problem>
 
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let node = call.node()?;
-    let found = member(&state.api().members(), node).ok_or(WriteError::NoSuchMember(node))?;
+    let found = member(&known_members(&state)?, node).ok_or(WriteError::NoSuchMember(node))?;
     Ok(shape::json(StatusCode::OK, None, &found))
+}
+
+/// Fails on a node that knows no members. An empty list would mean that all were removed.
+pub(super) fn known_members(state: &HttpState) -> Result<RaftStatus, Problem> {
+    let status = state.api().members();
+    match state.api().ready() {
+        _ if !status.members.is_empty() => Ok(status),
+        Readiness::NotAMember { detail } => Err(Problem::new(Slug::NotAMember, detail).retry_later()),
+        _ => Err(no_leader("this node does not know the members yet")),
+    }
 }
 
 fn member(status: &RaftStatus, id: NodeId) -> Option<wire::Member> {

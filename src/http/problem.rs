@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::endpoint::Header;
 use super::shape;
 use crate::api::{ReadError, WriteError};
-use crate::base::LogId;
+use crate::base::{LogId, with_short_quotes};
 use crate::wire::Slug;
 
 pub(super) const LOCATION: Header = Header {
@@ -36,7 +36,13 @@ pub struct Problem {
 impl Problem {
     /// `detail` tells the client what to do next.
     pub(super) fn new(slug: Slug, detail: impl Into<String>) -> Problem {
-        Problem { slug, detail: detail.into(), members: Map::new(), headers: Vec::new(), reason: None }
+        Problem {
+            slug,
+            detail: with_short_quotes(&detail.into()),
+            members: Map::new(),
+            headers: Vec::new(),
+            reason: None,
+        }
     }
 
     /// The problem of an invalid request.

@@ -67,7 +67,7 @@ mod tests {
         } else {
             Proof::KeyInFile { name: name.to_owned(), sha256 }
         };
-        Caller { principal: principal.to_owned(), grants: Grants::everywhere(Role::Reader).into(), proof }
+        Caller { principal: principal.to_owned(), grants: Grants::everywhere(Role::Reader).into(), proof, until: None }
     }
 
     #[test]

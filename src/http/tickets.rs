@@ -14,6 +14,7 @@ use super::body;
 use super::endpoint::{Access, Endpoint, answer, json, local};
 use super::problem::Problem;
 use super::shape;
+use crate::base::WallTime;
 use crate::model::Role;
 use crate::wire::{Slug, WatchTicket};
 
@@ -43,11 +44,13 @@ pub(super) fn given<'a>(headers: &HeaderMap, query: Option<&'a str>) -> Option<&
     query?.split('&').find_map(|pair| pair.strip_prefix("ticket="))
 }
 
-/// Whom a ticket stands for: 32 bytes are the hash of an API key, by which all nodes know it. Other nodes do not know a
-/// token, so its session comes with 32 zeros before it.
+/// Whom a ticket stands for: 32 bytes are the hash of an API key, by which all nodes know it. The expiry of a client
+/// certificate follows it. Other nodes do not know a token, so its session comes with 32 zeros before it.
 fn holder(caller: &Caller) -> Bytes {
     match &caller.proof {
-        Proof::KeyInFile { sha256, .. } | Proof::KeyInCluster { sha256, .. } => Bytes::copy_from_slice(sha256),
+        Proof::KeyInFile { sha256, .. } | Proof::KeyInCluster { sha256, .. } => {
+            sha256.iter().copied().chain(caller.until.into_iter().flat_map(|until| until.0.to_be_bytes())).collect()
+        }
         Proof::Token(session) => {
             let encoded = postcard::to_extend(session, vec![0; 32]).expect("a session can be encoded");
             encoded.into()
@@ -60,6 +63,10 @@ pub(super) async fn take(state: &HttpState, ticket: &str) -> Result<Arc<Caller>,
     let holder = state.api().take_ticket(ticket).await.unwrap_or_default();
     let key = match holder.split_first_chunk::<32>() {
         Some((sha256, [])) => state.find_cluster_key(sha256).await?,
+        Some((sha256, until)) if *sha256 != [0; 32] => {
+            let until = Some(WallTime(until.try_into().map_or(0, u64::from_be_bytes)));
+            state.find_key(sha256).map(|caller| Arc::new(Caller { until, ..Caller::clone(&caller) }))
+        }
         Some((_, session)) => postcard::from_bytes(session).ok().map(|session| Arc::new(Caller::of_token(session))),
         None => None,
     };

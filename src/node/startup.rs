@@ -70,6 +70,11 @@ impl Startup {
 
     /// The node exports its traces to this, if its configuration says so.
     pub fn with_traces(self, traces: Arc<dyn Traces>) -> Startup {
+        let counted = traces.clone();
+        self.metrics.register(move |report| {
+            let help = "Spans that were dropped, because the collector is down or too slow.";
+            report.counter("confman_trace_spans_dropped", help, counted.dropped() as f64)
+        });
         Startup { traces: Some(traces), ..self }
     }
 

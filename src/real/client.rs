@@ -7,18 +7,19 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{HOST, HeaderValue};
+use hyper::header::{HOST, HeaderValue, USER_AGENT};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, lookup_host};
+use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::clock::SystemClock;
 use super::entropy::SystemEntropy;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
-use super::tls::{ClientTls, TlsOptions, default_tls};
+use super::tls::{ClientTls, TlsOptions, default_tls, refused_certificate};
 use crate::host::{BoxFuture, ClientHost, Connection, SendError, Transport};
 
 /// Maximum size of a response. A page has up to 4 MiB of values, or one value of 1 MiB, and escaping in JSON can make
@@ -28,6 +29,13 @@ const RESPONSE_BYTES_MAX: usize = 64 << 20;
 const KEEPALIVE_AFTER: Duration = Duration::from_secs(10);
 /// How long to wait for each address of a host. The last one has no limit here.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(500);
+
+/// How long to wait for the error of a connection that is closing.
+#[cfg(feature = "tls")]
+const CLOSE_WAIT: Duration = Duration::from_millis(100);
+
+/// Firewalls refuse requests without one.
+pub(super) const AGENT: &str = concat!("confman/", env!("CARGO_PKG_VERSION"));
 
 /// The host for a client on this machine. Its operations must run on a tokio runtime with net and time.
 ///
@@ -86,11 +94,11 @@ pub async fn begin_response(
 #[cfg(not(feature = "tls"))]
 enum ClientTls {}
 
-fn has_port(authority: &str) -> bool {
+pub(super) fn has_port(authority: &str) -> bool {
     authority.rsplit(':').next().is_some_and(|port| port.parse::<u16>().is_ok())
 }
 
-async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream, String> {
+pub(super) async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream, String> {
     let address = if has_port(authority) { authority.to_owned() } else { format!("{authority}:{port}") };
     let addresses: Vec<SocketAddr> = lookup_host(&address).await.map_err(|error| error.to_string())?.collect();
     let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
@@ -111,14 +119,16 @@ async fn connect_to_any(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     TcpStream::connect(last).await
 }
 
-struct HttpConnection {
+pub(super) struct HttpConnection {
     sender: SendRequest<Full<Bytes>>,
     host: HeaderValue,
+    /// Until the first response: the task of the connection, which has the error if it ends between two requests.
+    task: Option<JoinHandle<hyper::Result<()>>>,
 }
 
 impl HttpConnection {
     /// Connects to the node at `base`. Without `tls`, HTTPS uses the authorities of the system.
-    async fn open(base: &str, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
+    pub(super) async fn open(base: &str, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
         match base.strip_prefix("https://") {
             Some(authority) => HttpConnection::open_with_tls(authority, tls).await,
             None => {
@@ -131,9 +141,13 @@ impl HttpConnection {
     #[cfg(feature = "tls")]
     async fn open_with_tls(authority: &str, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
         let tls = tls.cloned().map_or_else(default_tls, Ok).map_err(|error| error.to_string())?;
+        HttpConnection::secure(connect_tcp(authority, 443).await?, authority, &tls).await
+    }
+
+    #[cfg(feature = "tls")]
+    pub(super) async fn secure(stream: TcpStream, authority: &str, tls: &ClientTls) -> Result<HttpConnection, String> {
         let host = authority.rsplit_once(':').filter(|_| has_port(authority)).map_or(authority, |(host, _)| host);
-        let stream = tls.connect(host, connect_tcp(authority, 443).await?).await?;
-        HttpConnection::over(stream, authority).await
+        HttpConnection::over(tls.connect(host, stream).await?, authority).await
     }
 
     #[cfg(not(feature = "tls"))]
@@ -147,21 +161,31 @@ impl HttpConnection {
     {
         let host = HeaderValue::from_str(authority).map_err(|error| error.to_string())?;
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
-        // Ends with the connection, or when the sender is dropped. The sender reports errors to the caller.
-        tokio::spawn(async move { drop(connection.await) });
-        Ok(HttpConnection { sender, host })
+        // Ends with the connection, or when the sender is dropped.
+        Ok(HttpConnection { sender, host, task: Some(tokio::spawn(connection)) })
     }
 
     /// Sends a request, and reads the headers of the response.
     async fn begin(&mut self, request: Request<Bytes>) -> Result<Response<Incoming>, SendError> {
         let mut request = request.map(Full::new);
         request.headers_mut().insert(HOST, self.host.clone());
-        self.sender.ready().await.map_err(|error| SendError::NotSent(with_causes(&error)))?;
-        self.sender.try_send_request(request).await.map_err(|error| match error.message() {
-            // hyper returns the request only if none of it was written.
-            Some(_) => SendError::NotSent(with_causes(error.error())),
-            None => SendError::Broken(with_causes(error.error())),
-        })
+        request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(AGENT));
+        let task = self.task.take();
+        let (error, was_sent) = match self.sender.ready().await {
+            Err(error) => (error, false),
+            Ok(()) => match self.sender.try_send_request(request).await {
+                Ok(response) => return Ok(response),
+                // hyper returns the request only if none of it was written.
+                Err(error) => {
+                    let was_sent = error.message().is_none();
+                    (error.into_error(), was_sent)
+                }
+            },
+        };
+        if let Some(why) = refused_handshake(&error, task).await {
+            return Err(SendError::NotSent(why));
+        }
+        Err(if was_sent { SendError::Broken(with_causes(&error)) } else { SendError::NotSent(with_causes(&error)) })
     }
 }
 
@@ -179,6 +203,21 @@ impl Connection for HttpConnection {
             Ok(Response::from_parts(parts, body.to_bytes()))
         })
     }
+}
+
+/// Why the node has refused the certificate of this client, if that is the cause of a failed request.
+#[cfg(feature = "tls")]
+async fn refused_handshake(error: &hyper::Error, task: Option<JoinHandle<hyper::Result<()>>>) -> Option<String> {
+    let ended = task?;
+    if let Some(why) = refused_certificate(error, "the node") {
+        return Some(why);
+    }
+    refused_certificate(&timeout(CLOSE_WAIT, ended).await.ok()?.ok()?.err()?, "the node")
+}
+
+#[cfg(not(feature = "tls"))]
+async fn refused_handshake(_: &hyper::Error, _: Option<JoinHandle<hyper::Result<()>>>) -> Option<String> {
+    None
 }
 
 /// The error with its causes: hyper reports what happened, and the sources say why.

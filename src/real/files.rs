@@ -263,7 +263,7 @@ mod tests {
 
     use super::*;
     use crate::real::ProcessLifeline;
-    use crate::real::pool::Priority;
+    use crate::real::priority::Priority;
 
     #[test]
     fn a_file_is_closed_by_the_pool() {

@@ -3,6 +3,8 @@
 //! Only this module may use them. Blocking work runs on its own threads (`pool.rs`): each file has an ordered queue,
 //! and `workers.rs` has the threads for the store and for long computations. Sockets and timers belong to tokio.
 
+#[cfg(feature = "node")]
+mod blocked;
 mod client;
 mod clock;
 #[cfg(feature = "node")]
@@ -25,7 +27,11 @@ mod open_files;
 #[cfg(feature = "node")]
 mod pool;
 #[cfg(feature = "node")]
+mod priority;
+#[cfg(feature = "node")]
 mod process;
+#[cfg(feature = "node")]
+mod proxy;
 #[cfg(feature = "node")]
 mod read_only;
 mod sockets;
@@ -33,6 +39,8 @@ mod sockets;
 mod spawn;
 #[cfg(feature = "node")]
 mod stores;
+#[cfg(feature = "node")]
+mod temporary;
 #[cfg(feature = "tls")]
 mod tls;
 #[cfg(feature = "node")]
@@ -40,6 +48,8 @@ mod traces;
 #[cfg(feature = "node")]
 mod workers;
 
+#[cfg(feature = "node")]
+pub use blocked::watch_runtime;
 pub use client::{HttpTransport, client_host};
 #[cfg(feature = "tls")]
 pub use client::{begin_response, client_host_with_tls};
@@ -52,7 +62,7 @@ pub use listen::listen;
 #[cfg(feature = "node")]
 pub use net::PeerTls;
 #[cfg(feature = "node")]
-pub use open::{OpenError, RealHost, files_of};
+pub use open::{OpenError, RealHost, files_of, offline_host};
 #[cfg(feature = "node")]
 pub use open_files::connections_within_file_limit;
 /// The asynchronous runtime that openraft runs on in a real node.
@@ -61,12 +71,16 @@ pub use openraft_rt_tokio::TokioRuntime as Runtime;
 #[cfg(feature = "node")]
 pub use process::register_process_metrics;
 #[cfg(feature = "node")]
+pub use proxy::transport_by_proxy;
+#[cfg(feature = "node")]
 pub use read_only::{read_only_data_dir, read_only_folder};
 #[cfg(feature = "node")]
 pub use stores::{CheckedStore, StoreDamage, check_store};
+#[cfg(feature = "node")]
+pub use temporary::{TemporaryFolder, copy_folder};
 #[cfg(feature = "tls")]
 pub use tls::{ClientTls, TlsError, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]
-pub use tls::{Port, PortTls};
+pub use tls::{Finding, Port, PortTls, check_system_authorities, register_expiry_metrics};
 #[cfg(feature = "node")]
 pub use traces::export_traces;

@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use super::listen::listen;
 use super::net::PeerTls;
-use super::pool::{Pool, Priority};
+use super::pool::Pool;
+use super::priority::Priority;
 use super::{ProcessLifeline, clock, data_dir, entropy, files, net, spawn, stores, workers};
-use crate::host::{Files, Host, Lifeline};
+use crate::host::{BoxFuture, Files, Host, Lifeline, Link, PeerNet};
 
 /// Threads for files. The log must never wait for one. Each of these can occupy a thread while the disk is slow: the
 /// current segment of the log, the next one (which is written and synced in advance), an older one that a follower
@@ -47,22 +48,42 @@ impl RealHost {
         let dir = Arc::new(data_dir::DataDir::open(data_dir)?);
         let listener = listen("peer.listen", peer_listen, net::BACKLOG).await?;
         let bound = listener.local_addr().map_err(OpenError::System)?;
-        let pool = Pool::start("file", FILE_THREADS, Priority::Normal, lifeline.clone()).map_err(OpenError::System)?;
-        // Separate threads, because closing a store waits for the threads of the storage engine. Those have the same
-        // priority, because these start them.
-        let closing =
-            Pool::start("store", stores::LANES, Priority::Low, lifeline.clone()).map_err(OpenError::System)?;
-        let host = Host {
-            clock: Arc::new(clock::SystemClock::start()),
-            spawn: Arc::new(spawn::TokioSpawn::new(tokio::runtime::Handle::current(), lifeline.clone())),
-            workers: Arc::new(workers::Threads::start(&lifeline).map_err(OpenError::System)?),
-            entropy: Arc::new(entropy::SystemEntropy::draw().map_err(OpenError::System)?),
-            files: Arc::new(files::DiskFiles::new(dir.clone(), pool)),
-            stores: Arc::new(stores::FjallStores::new(dir, &closing)),
-            peers: Arc::new(net::TcpPeers::new(listener, tls)),
-            lifeline,
-        };
-        Ok((host, bound))
+        Ok((host(dir, Arc::new(net::TcpPeers::new(listener, tls)), lifeline).map_err(OpenError::System)?, bound))
+    }
+}
+
+fn host(dir: Arc<data_dir::DataDir>, peers: Arc<dyn PeerNet>, lifeline: Arc<dyn Lifeline>) -> io::Result<Host> {
+    let pool = Pool::start("file", FILE_THREADS, Priority::Normal, lifeline.clone())?;
+    // Separate threads, because closing a store waits for the threads of the storage engine. Those have the same
+    // priority, because these start them.
+    let closing = Pool::start("store", stores::LANES, Priority::Low, lifeline.clone())?;
+    Ok(Host {
+        clock: Arc::new(clock::SystemClock::start()),
+        spawn: Arc::new(spawn::TokioSpawn::new(tokio::runtime::Handle::current(), lifeline.clone())),
+        workers: Arc::new(workers::Threads::start(&lifeline)?),
+        entropy: Arc::new(entropy::SystemEntropy::draw()?),
+        files: Arc::new(files::DiskFiles::new(dir.clone(), pool)),
+        stores: Arc::new(stores::FjallStores::new(dir, &closing)),
+        peers,
+        lifeline,
+    })
+}
+
+/// Like [`RealHost::open`], without a network.
+pub fn offline_host(data_dir: &Path) -> Result<Host, OpenError> {
+    let dir = Arc::new(data_dir::DataDir::open(data_dir)?);
+    host(dir, Arc::new(NoPeers), Arc::new(ProcessLifeline::exiting())).map_err(OpenError::System)
+}
+
+struct NoPeers;
+
+impl PeerNet for NoPeers {
+    fn connect(&self, _: &str) -> BoxFuture<'static, io::Result<Link>> {
+        Box::pin(std::future::ready(Err(io::ErrorKind::NetworkUnreachable.into())))
+    }
+
+    fn accept(&self) -> BoxFuture<'static, io::Result<Link>> {
+        Box::pin(std::future::pending())
     }
 }
 

@@ -7,6 +7,7 @@ use std::thread::{self, Thread};
 use tokio::sync::oneshot;
 
 use super::lifeline::panic_message;
+use super::priority::Priority;
 use crate::host::{BoxFuture, Lifeline};
 
 /// Maximum number of jobs of one strand that a thread runs before it switches to the next strand, so that a busy strand
@@ -36,27 +37,6 @@ struct Waiting {
     /// threads that never run need none.
     idle: Vec<Thread>,
     closed: bool,
-}
-
-/// How much processor time a thread gets if there is not enough for all.
-#[derive(Clone, Copy)]
-pub(super) enum Priority {
-    /// As much as the threads that answer clients and other nodes.
-    Normal,
-    /// A third of that.
-    Low,
-}
-
-impl Priority {
-    /// Sets the priority of the current thread, and of all threads that it starts.
-    fn apply(self) {
-        #[cfg(target_os = "linux")]
-        if let Priority::Low = self {
-            // SAFETY: the call has no memory arguments. On Linux, 0 is the current thread. It cannot fail, because every
-            // process may lower a priority.
-            unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 5) };
-        }
-    }
 }
 
 impl Pool {

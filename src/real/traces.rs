@@ -4,6 +4,8 @@ use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
@@ -28,7 +30,6 @@ const EXPORT_PAUSE: Duration = Duration::from_millis(500);
 const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts to send traces to the collector at a base URL like `http://10.0.0.9:4318`. `attributes` describe this node.
-/// Must be called on a tokio runtime.
 pub fn export_traces(endpoint: &str, attributes: &[(&'static str, String)]) -> Result<Arc<dyn Traces>, String> {
     let client = Client { base: endpoint.to_owned(), connection: Mutex::new(None) };
     let mut exporter = SpanExporter::builder()
@@ -41,18 +42,32 @@ pub fn export_traces(endpoint: &str, attributes: &[(&'static str, String)]) -> R
     let attributes = attributes.iter().map(|(name, value)| KeyValue::new(*name, value.clone()));
     exporter.set_resource(&Resource::builder_empty().with_service_name("confman").with_attributes(attributes).build());
     let (queue, spans) = mpsc::channel(QUEUE_MAX);
-    tokio::spawn(run(exporter, spans));
-    Ok(Arc::new(Queue(queue)))
+    let dropped = Arc::new(AtomicU64::new(0));
+    let failed = |error| format!("cannot start the export of traces: {error}");
+    // The exporter blocks its thread while it waits for a retry, for as long as the collector asks.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
+    let exporting = run(exporter, spans, dropped.clone());
+    thread::Builder::new().name("traces".to_owned()).spawn(move || runtime.block_on(exporting)).map_err(failed)?;
+    Ok(Arc::new(Queue { queue, dropped }))
 }
 
-struct Queue(mpsc::Sender<Vec<SpanData>>);
+struct Queue {
+    queue: mpsc::Sender<Vec<SpanData>>,
+    dropped: Arc<AtomicU64>,
+}
 
 impl Traces for Queue {
     fn export(&self, spans: Vec<Span>, now: Monotonic) {
         let wall = SystemTime::now();
         let at = |time: Monotonic| wall.checked_sub(now.since(time)).unwrap_or(wall);
-        // If the queue is full, the spans are dropped.
-        let _ = self.0.try_send(spans.into_iter().map(|span| span_data(span, at)).collect());
+        match self.queue.try_reserve() {
+            Ok(place) => place.send(spans.into_iter().map(|span| span_data(span, at)).collect()),
+            Err(_) => _ = self.dropped.fetch_add(spans.len() as u64, Ordering::Relaxed),
+        }
+    }
+
+    fn dropped(&self) -> u64 {
+        self.dropped.load(Ordering::Relaxed)
     }
 }
 
@@ -93,7 +108,7 @@ fn attribute((name, value): (&'static str, String)) -> KeyValue {
     }
 }
 
-async fn run(exporter: SpanExporter, mut spans: mpsc::Receiver<Vec<SpanData>>) {
+async fn run(exporter: SpanExporter, mut spans: mpsc::Receiver<Vec<SpanData>>, dropped: Arc<AtomicU64>) {
     let mut is_failing = false;
     let mut exports = Vec::new();
     while let Some(first) = spans.recv().await {
@@ -104,7 +119,12 @@ async fn run(exporter: SpanExporter, mut spans: mpsc::Receiver<Vec<SpanData>>) {
         {
             exports.push(next);
         }
-        let exported = exporter.export(exports.drain(..).flatten().collect()).await;
+        let batch = Vec::from_iter(exports.drain(..).flatten());
+        let count = batch.len() as u64;
+        let exported = exporter.export(batch).await;
+        if exported.is_err() {
+            dropped.fetch_add(count, Ordering::Relaxed);
+        }
         match &exported {
             Ok(()) if is_failing => tracing::info!("traces are exported again"),
             Err(error) if !is_failing => tracing::warn!(%error, "cannot export traces: dropping them until it works"),

@@ -1,7 +1,8 @@
 use std::io;
 use std::sync::Arc;
 
-use super::pool::{Pool, Priority, Strand};
+use super::pool::{Pool, Strand};
+use super::priority::Priority;
 use crate::host::{Lifeline, Work, Workers};
 
 /// Each Raft group uses one at a time. A group whose store waits for the disk must not delay the others.

@@ -22,6 +22,25 @@ pub struct Cluster {
     /// What needs an operator. Empty if all is well.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [[]])))]
     pub alarms: Vec<Alarm>,
+    /// Further conditions that need an operator. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub warnings: Vec<Warning>,
+}
+
+/// Like an alarm, but later versions may add kinds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Warning {
+    /// `no-majority`: a Raft group has no leader, and too few of its voters respond to elect one.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["no-majority"])))]
+    pub kind: String,
+    /// The members concerned.
+    pub nodes: Vec<u64>,
+    /// What was seen, and what to do.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["writes are impossible"])))]
+    pub detail: String,
 }
 
 /// How new the formats are that the cluster uses, and what an upgrade to newer ones waits for.

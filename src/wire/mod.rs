@@ -27,7 +27,7 @@ mod yaml;
 
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
-pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready};
+pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use entry::{Entry, EntryView, HistoryItem, Labels, SetRequest, TxnOp};
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};

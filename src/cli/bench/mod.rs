@@ -158,7 +158,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         measured
     })?;
-    output::print_result(format, &report, &describe(&report, Screen::stdout()))?;
+    output::print_painted_result(format, &report, &describe(&report, Screen::stdout()))?;
     if report.client_cpu_percent.is_some_and(|percent| percent > CLIENT_CPU_PERCENT_MAX) {
         output::note("this command used a whole processor core: the cluster can do more");
     }

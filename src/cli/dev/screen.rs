@@ -21,6 +21,7 @@ impl Screen {
 
     /// Prints an event.
     pub fn note(&self, text: &str) {
+        let text = crate::cli::output::harmless(text);
         // The cluster keeps running if the terminal is closed.
         let _ = if self.json { writeln!(std::io::stderr(), "{text}") } else { writeln!(std::io::stdout(), "{text}") };
     }

@@ -29,9 +29,10 @@ use super::server_problem::{
     ServerProblem, TLS_REQUIRED, TOO_MANY_CONNECTIONS,
 };
 use super::socket::{MeasuredStream, Socket, Stream};
+use crate::base::WallTime;
 use crate::config::HttpConfig;
-use crate::host::{AnyVisitor, CertificateNames};
-use crate::real::tls::{PortTls, begins_with_tls, names_of};
+use crate::host::{AnyVisitor, CertificateExpiry, CertificateNames};
+use crate::real::tls::{PortTls, begins_with_tls, end_of_chain, names_of};
 
 /// Maximum size of the request line and the headers. Longer ones get 431.
 const HEADER_BYTES_MAX: usize = 32 << 10;
@@ -73,8 +74,8 @@ pub(super) struct Connections<S> {
 /// A connection that is ready for requests.
 struct Opened {
     stream: Box<dyn Stream>,
-    /// The names in the certificate of the client, if it has sent one.
-    names: Option<CertificateNames>,
+    /// The certificate of the client, if it has sent one.
+    certificate: Option<(CertificateNames, CertificateExpiry)>,
 }
 
 impl<S> Connections<S>
@@ -108,11 +109,11 @@ where
     async fn run(self, stream: TcpStream, state: Arc<ConnectionState>, entry: TableEntry) {
         // Boxed, so that a connection does not keep the memory for a handshake.
         let opened = Box::pin(self.open(stream, &state, &entry)).await;
-        let Some(Opened { stream, names }) = opened else { return };
+        let Some(Opened { stream, certificate }) = opened else { return };
         let handler = RequestHandler {
             service: self.service,
             state: state.clone(),
-            names,
+            certificate,
             request_budget: self.request_budget,
             response_budget: self.response_budget,
         };
@@ -211,7 +212,7 @@ impl<S> Connections<S> {
 }
 
 fn without_tls(stream: TcpStream, state: &Arc<ConnectionState>) -> Opened {
-    Opened { stream: Box::new(MeasuredStream { stream, state: state.clone() }), names: None }
+    Opened { stream: Box::new(MeasuredStream { stream, state: state.clone() }), certificate: None }
 }
 
 /// Returns the bare stream if the client does not use TLS, and has to.
@@ -224,9 +225,14 @@ async fn open_with(
         return Ok(if tls.is_required() { Err(stream) } else { Ok(without_tls(stream, state)) });
     }
     let stream = tls.accept(MeasuredStream { stream, state: state.clone() }).await?;
-    let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-    let names = certificate.map(|certificate| CertificateNames(names_of(certificate).into()));
-    Ok(Ok(Opened { stream: Box::new(stream), names }))
+    let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| {
+        let (names, end): (Arc<[String]>, _) = (names_of(chain.first()?).into(), end_of_chain(chain)?);
+        tls.saw_client(names.clone(), end);
+        // The last second is included (RFC 5280, section 4.1.2.5).
+        let last_ms = u64::try_from(end.unix_timestamp()).ok()? * 1000 + 999;
+        Some((CertificateNames(names), CertificateExpiry(WallTime(last_ms))))
+    });
+    Ok(Ok(Opened { stream: Box::new(stream), certificate }))
 }
 
 /// Sends a response as far as that is possible without waiting: the client is probably gone.
@@ -296,7 +302,7 @@ impl Deadline<'_> {
 struct RequestHandler<S> {
     service: S,
     state: Arc<ConnectionState>,
-    names: Option<CertificateNames>,
+    certificate: Option<(CertificateNames, CertificateExpiry)>,
     request_budget: Budget,
     response_budget: Budget,
 }
@@ -312,8 +318,9 @@ impl<S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>> R
         let body = self.state.start_request(body, &self.request_budget);
         let mut response = if has_valid_host {
             head.extensions.insert(AnyVisitor(self.state.clone()));
-            if let Some(names) = self.names.take() {
+            if let Some((names, expiry)) = self.certificate.take() {
                 head.extensions.insert(names);
+                head.extensions.insert(expiry);
             }
             self.service.call(Request::from_parts(head, body)).await?
         } else {

@@ -55,6 +55,8 @@ fn open_checked(name: &str, folder: &Path) -> Result<(Database, Keyspace), Store
     if is_new {
         remove_folder(folder).map_err(io_failed)?;
         fs::create_dir_all(folder).map_err(io_failed)?;
+    } else if let Some(file) = missing_file(folder).map_err(io_failed)? {
+        return Err(failed(name, format!("it is incomplete: {ENGINE_DIR}/{file} is missing")));
     }
     let engine_failed = |error: fjall::Error| failed(name, error);
     let database = Database::builder(folder.join(ENGINE_DIR))
@@ -84,6 +86,18 @@ fn open_checked(name: &str, folder: &Path) -> Result<(Database, Keyspace), Store
         mark().map_err(io_failed)?;
     }
     Ok((database, rows))
+}
+
+/// A file of the engine that is missing, and that the engine would create again. Without a journal, even an empty one,
+/// it would begin with the sequence number 0, and old rows would win over new ones (fjall 3.1, `Database::recover`).
+pub(super) fn missing_file(folder: &Path) -> io::Result<Option<&'static str>> {
+    let engine = folder.join(ENGINE_DIR);
+    if !engine.join("version").try_exists()? {
+        return Ok(Some("version"));
+    }
+    let files = fs::read_dir(engine)?.collect::<io::Result<Vec<_>>>()?;
+    let has_journal = files.iter().any(|file| file.path().extension().is_some_and(|end| end == "jnl"));
+    Ok((!has_journal).then_some("*.jnl"))
 }
 
 /// Deletes incomplete stores: the process stopped while it created or deleted them.

@@ -9,9 +9,10 @@ use bytes::Bytes;
 use fjall::{Database, Keyspace, Readable};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::folder::{ENGINE_DIR, MARKER_FILE, open_engine};
+use super::folder::{ENGINE_DIR, MARKER_FILE, missing_file, open_engine};
 use super::{STORES_DIR, collect, failed, into_bytes, journal};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
+use crate::real::temporary::{TemporaryFolder, copy_folder};
 
 /// A damaged file of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,11 +64,14 @@ impl Checker {
             self.damaged(&folder.join(MARKER_FILE), None, "missing: the store is incomplete");
             return Ok(None);
         }
+        if let Some(name) = missing_file(folder)? {
+            self.damaged(&folder.join(ENGINE_DIR).join(name), None, "missing: the store is incomplete");
+        }
         self.check_journals(&folder.join(ENGINE_DIR))?;
         self.check_trees(&folder.join(ENGINE_DIR))?;
         let copy = TemporaryFolder::new(copies)?;
-        let to = copy.path.join(name);
-        self.bytes = copy_folder(folder, &to)?;
+        let to = copy.path().join(name);
+        self.bytes = copy_folder(folder, &to, &[])?;
         if !self.damage.is_empty() {
             return Ok(None);
         }
@@ -180,45 +184,6 @@ fn folders_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     }
     found.sort();
     Ok(found)
-}
-
-/// Copies a folder with its content. Returns the total size of its files.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<u64> {
-    fs::create_dir_all(to)?;
-    let mut bytes = 0;
-    for path in files_in(from)? {
-        bytes += fs::copy(&path, to.join(path.file_name().unwrap_or_default()))?;
-    }
-    for path in folders_in(from)? {
-        bytes += copy_folder(&path, &to.join(path.file_name().unwrap_or_default()))?;
-    }
-    Ok(bytes)
-}
-
-/// A temporary folder, which is deleted when this is dropped.
-struct TemporaryFolder {
-    path: PathBuf,
-}
-
-impl TemporaryFolder {
-    fn new(within: &Path) -> io::Result<TemporaryFolder> {
-        for number in 0u32.. {
-            let path = within.join(format!("confman-inspect-{}-{number}", std::process::id()));
-            match fs::create_dir(&path) {
-                Ok(()) => return Ok(TemporaryFolder { path }),
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(io::Error::new(error.kind(), format!("{}: {error}", path.display()))),
-            }
-        }
-        Err(io::Error::other("no free name for a temporary folder"))
-    }
-}
-
-impl Drop for TemporaryFolder {
-    fn drop(&mut self) {
-        // If this fails, the system cleans up its folder for temporary files.
-        let _ = fs::remove_dir_all(&self.path);
-    }
 }
 
 /// A read-only store on a copy of the files.

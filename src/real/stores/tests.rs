@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use super::*;
 use crate::host::{Batch, KeyRange, Rng, StoreView};
 use crate::real::ProcessLifeline;
-use crate::real::pool::Priority;
+use crate::real::priority::Priority;
 
 type Rows = BTreeMap<Bytes, Bytes>;
 

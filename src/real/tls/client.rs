@@ -8,7 +8,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::{TlsError, authorities, certificates, explain, private_key, provider, read};
+use super::explain::{explain, explain_pair};
+use super::{TlsError, authorities, certificates, private_key, provider, read};
 
 /// The end of the message about a certificate that no trusted authority has signed.
 pub const UNKNOWN_AUTHORITY: &str = "is not signed by a trusted authority";
@@ -55,8 +56,9 @@ impl ClientTls {
                 let chain = certificates(certificate, &read(certificate)?)?;
                 let file = key.as_ref().unwrap_or(certificate);
                 let key = private_key(file, &read(file)?)?;
-                builder.with_client_auth_cert(chain, key).map_err(|error| {
-                    TlsError(format!("cannot use the client certificate {}: {error}", certificate.display()))
+                builder.with_client_auth_cert(chain.clone(), key.clone_key()).map_err(|error| {
+                    let why = explain_pair(&error, &chain, &key);
+                    TlsError(format!("cannot use the client certificate {}: {why}", certificate.display()))
                 })?
             }
             (None, Some(_)) => return Err(TlsError("a client key needs a client certificate".to_owned())),
@@ -78,15 +80,19 @@ pub(super) async fn connect(
     host: &str,
     stream: TcpStream,
 ) -> io::Result<TlsStream<TcpStream>> {
-    // The brackets of an IPv6 address belong to the URL.
-    let bare = host.trim_start_matches('[').trim_end_matches(']');
-    let name = ServerName::try_from(bare.to_owned())
-        .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, format!("{host} is not a valid host name for TLS")))?;
+    let name = server_name(host)?;
     let connected = TlsConnector::from(config.clone()).connect(name, stream).await;
     connected.map_err(|error| io::Error::new(error.kind(), explain(&error, host)))
 }
 
-fn authorities_of_system() -> Result<Arc<RootCertStore>, TlsError> {
+pub(super) fn server_name(host: &str) -> io::Result<ServerName<'static>> {
+    // The brackets of an IPv6 address belong to the URL.
+    let bare = host.trim_start_matches('[').trim_end_matches(']');
+    ServerName::try_from(bare.to_owned())
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, format!("{host} is not a valid host name for TLS")))
+}
+
+pub(super) fn authorities_of_system() -> Result<Arc<RootCertStore>, TlsError> {
     let found = rustls_native_certs::load_native_certs();
     let mut roots = RootCertStore::empty();
     // Some systems have certificates among them that are too old to be parsed.

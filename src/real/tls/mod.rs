@@ -2,12 +2,20 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | here | what both sides share: files in PEM format, and explanations of errors |
+//! | here | what both sides share: files in PEM format |
 //! | `client.rs` | HTTPS for clients of the REST API |
 //! | `port.rs` | TLS of a port of a node, whose certificate is read again when its files change |
+//! | `explain.rs` | errors in words |
+//! | `check.rs` | finds what would make handshakes fail |
+//! | `expiry.rs` | metrics of when certificates expire |
 //! | `names.rs` | the names and the expiry of a certificate |
 
+#[cfg(feature = "node")]
+mod check;
 mod client;
+#[cfg(feature = "node")]
+mod expiry;
+mod explain;
 #[cfg(feature = "node")]
 mod names;
 #[cfg(feature = "node")]
@@ -17,15 +25,22 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustls::RootCertStore;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::{AlertDescription, CertificateError, InvalidMessage, RootCertStore};
 
+use crate::base::NotText;
+
+#[cfg(feature = "node")]
+pub use check::{Finding, check_system_authorities};
 pub(super) use client::default_tls;
 pub use client::{ClientTls, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]
-pub(super) use names::names_of;
+pub use expiry::register_expiry_metrics;
+pub(super) use explain::refused_certificate;
+#[cfg(feature = "node")]
+pub(super) use names::{end_of_chain, names_of};
 #[cfg(feature = "node")]
 pub(super) use port::begins_with_tls;
 #[cfg(feature = "node")]
@@ -49,7 +64,33 @@ fn provider() -> Arc<CryptoProvider> {
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
-    std::fs::read(file).map_err(|error| TlsError(format!("cannot read {}: {error}", file.display())))
+    let bytes = std::fs::read(file).map_err(|error| TlsError(format!("cannot read {}: {error}", file.display())))?;
+    let binary =
+        "it is binary, like DER or PKCS #12: convert it with `openssl x509`, `openssl pkey` or `openssl pkcs12`";
+    match crate::base::text(&bytes) {
+        Ok(text) => Ok(text.into()),
+        // Comments around the sections may have any encoding.
+        Err(_) if has(&bytes, "-----BEGIN") => Ok(bytes),
+        Err(NotText::Utf16) => Err(not_pem(file, &NotText::Utf16.to_string())),
+        Err(NotText::OtherEncoding { .. }) => Err(not_pem(file, binary)),
+    }
+}
+
+fn has(text: &[u8], part: &str) -> bool {
+    text.windows(part.len()).any(|window| window == part.as_bytes())
+}
+
+fn not_pem(file: &Path, why: &str) -> TlsError {
+    TlsError(format!("{} is not a valid PEM file: {why}", file.display()))
+}
+
+fn broken_pem(file: &Path, error: &pem::Error) -> TlsError {
+    let why = match error {
+        pem::Error::MissingSectionEnd { .. } => "a line -----END is missing, so the file is incomplete",
+        pem::Error::IllegalSectionStart { .. } => "a line -----BEGIN must end with -----, and a line break",
+        _ => "the text between -----BEGIN and -----END is not base64. Copy the file again",
+    };
+    not_pem(file, why)
 }
 
 /// The certificates in the text of a file, at least one.
@@ -57,17 +98,25 @@ fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>
     let found: Result<Vec<_>, pem::Error> = CertificateDer::pem_slice_iter(text).collect();
     match found {
         Ok(found) if !found.is_empty() => Ok(found),
+        Ok(_) if has(text, "CERTIFICATE REQUEST") => {
+            Err(TlsError(format!("{} contains a request for a certificate: let an authority sign it", file.display())))
+        }
+        Ok(_) if has(text, "PRIVATE KEY") => {
+            Err(TlsError(format!("{} contains no certificate, but a private key", file.display())))
+        }
         Ok(_) => Err(TlsError(format!("{} contains no certificate in PEM format", file.display()))),
-        Err(error) => Err(TlsError(format!("{} is not a valid PEM file: {error}", file.display()))),
+        Err(error) => Err(broken_pem(file, &error)),
     }
 }
 
 fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsError> {
     PrivateKeyDer::from_pem_slice(text).map_err(|error| match error {
-        pem::Error::NoItemsFound => {
-            TlsError(format!("{} contains no private key in PEM format, or an encrypted one", file.display()))
-        }
-        error => TlsError(format!("{} is not a valid PEM file: {error}", file.display())),
+        _ if has(text, "ENCRYPTED") => TlsError(format!(
+            "{0} contains an encrypted key: remove its passphrase with `openssl pkey -in {0} -out NEW_FILE`",
+            file.display()
+        )),
+        pem::Error::NoItemsFound => TlsError(format!("{} contains no private key in PEM format", file.display())),
+        error => broken_pem(file, &error),
     })
 }
 
@@ -75,60 +124,7 @@ fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, TlsEr
 fn authorities(file: &Path, text: &[u8]) -> Result<Arc<RootCertStore>, TlsError> {
     let mut roots = RootCertStore::empty();
     for certificate in certificates(file, text)? {
-        roots.add(certificate).map_err(|error| {
-            TlsError(format!("{} contains a certificate that cannot be an authority: {error}", file.display()))
-        })?;
+        roots.add(certificate).map_err(|_| TlsError(format!("{} contains a damaged certificate", file.display())))?;
     }
     Ok(Arc::new(roots))
-}
-
-/// The name in a text like `DnsName("a")` or `IpAddress(10.0.0.1)`, as rustls presents it.
-fn bare_name(presented: &str) -> &str {
-    let inner = presented.split_once('(').map_or(presented, |(_, rest)| rest.trim_end_matches(')'));
-    inner.trim_matches('"')
-}
-
-/// Why a handshake or a connection failed, for the person who has to repair it. `host` is the name or the address of
-/// the other side.
-fn explain(error: &io::Error, host: &str) -> String {
-    let Some(cause) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) else {
-        return match error.kind() {
-            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                format!("{host} closed the connection during the TLS handshake: it may not use TLS on this port")
-            }
-            _ => error.to_string(),
-        };
-    };
-    match cause {
-        rustls::Error::InvalidCertificate(problem) => match problem {
-            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                format!("the certificate of {host} has expired")
-            }
-            CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                format!("the certificate of {host} is not valid yet: check the clocks")
-            }
-            CertificateError::UnknownIssuer => format!("the certificate of {host} {UNKNOWN_AUTHORITY}"),
-            CertificateError::NotValidForNameContext { presented, .. } => {
-                let names: Vec<&str> = presented.iter().map(|name| bare_name(name)).collect();
-                format!("the certificate is not valid for {host}, only for {}", names.join(", "))
-            }
-            CertificateError::NotValidForName => format!("the certificate is not valid for {host}"),
-            problem => format!("the certificate of {host} is invalid: {problem}"),
-        },
-        rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType) => {
-            format!("{host} does not use TLS on this port")
-        }
-        rustls::Error::NoCertificatesPresented => format!("{host} has sent no certificate"),
-        rustls::Error::AlertReceived(alert) => match alert {
-            AlertDescription::CertificateRequired => format!("{host} requires a client certificate"),
-            AlertDescription::CertificateExpired => format!("{host} refused our certificate: it has expired"),
-            AlertDescription::UnknownCA => format!("{host} refused our certificate: it does not know the authority"),
-            AlertDescription::BadCertificate
-            | AlertDescription::CertificateUnknown
-            | AlertDescription::DecryptError
-            | AlertDescription::UnsupportedCertificate => format!("{host} refused our certificate: {alert:?}"),
-            alert => format!("{host} ended the TLS handshake: {alert:?}"),
-        },
-        cause => format!("TLS error with {host}: {cause}"),
-    }
 }

@@ -34,3 +34,10 @@ pub(super) fn expiry_of(certificate: &CertificateDer<'_>) -> Option<OffsetDateTi
     let (_, certificate) = X509Certificate::from_der(certificate).ok()?;
     Some(certificate.validity().not_after.to_datetime())
 }
+
+/// When a verified chain stops being valid. Authorities that have expired already were not needed to verify it.
+pub(in crate::real) fn end_of_chain(chain: &[CertificateDer<'_>]) -> Option<OffsetDateTime> {
+    let (own, authorities) = chain.split_first()?;
+    let now = OffsetDateTime::now_utc();
+    authorities.iter().filter_map(expiry_of).filter(|end| *end > now).chain(expiry_of(own)).min()
+}

@@ -2,15 +2,18 @@ use std::io;
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
-use rustls::server::WebPkiClientVerifier;
-use rustls::{ClientConfig, ServerConfig};
+use rustls::pki_types::CertificateDer;
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use time::OffsetDateTime;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, client, server};
 
-use super::names::expiry_of;
-use super::{TlsError, authorities, certificates, explain, private_key, provider, read};
+use super::check::{self, Finding};
+use super::expiry::{ClientExpiries, first_expiry};
+use super::explain::{explain, explain_pair};
+use super::{TlsError, authorities, certificates, private_key, provider, read};
 use crate::config::TlsConfig;
 
 /// How often the files are read again.
@@ -18,6 +21,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// From this time before a certificate expires, the log has a warning every day.
 const EXPIRES_SOON: time::Duration = time::Duration::days(7);
 const DAY: time::Duration = time::Duration::DAY;
+
+/// How long a refused client may take to close its connection. Less than the timeout of a handshake between nodes.
+const LINGER_TIMEOUT: Duration = Duration::from_millis(800);
 
 /// The first byte of a TLS connection. HTTP begins with a letter, and the first frame between nodes with a zero,
 /// because it is short.
@@ -47,6 +53,7 @@ struct Shared {
     port: Port,
     config: TlsConfig,
     current: RwLock<Current>,
+    clients: ClientExpiries,
 }
 
 struct Current {
@@ -70,7 +77,11 @@ struct Loaded {
     server: Arc<ServerConfig>,
     /// For connections to other nodes.
     client: Option<Arc<ClientConfig>>,
+    chain: Arc<[CertificateDer<'static>]>,
+    roots: Option<Arc<RootCertStore>>,
+    /// The first expiry in the file of the certificate, and in that of the authorities.
     expires: Option<OffsetDateTime>,
+    authority_expires: Option<OffsetDateTime>,
 }
 
 impl Files {
@@ -106,20 +117,27 @@ impl Files {
                 builder.with_client_cert_verifier(verifier.build().map_err(|error| unusable(&error))?)
             }
         };
-        let expires = chain.first().and_then(expiry_of);
-        let mut server = builder.with_single_cert(chain.clone(), key.clone_key()).map_err(|error| unusable(&error))?;
+        let server = builder.with_single_cert(chain.clone(), key.clone_key());
+        let mut server = server.map_err(|error| unusable(&explain_pair(&error, &chain, &key)))?;
+        if roots.is_some() {
+            // The certificate of a resumed session would not be verified again.
+            server.session_storage = Arc::new(NoServerSessionStorage {});
+            server.send_tls13_tickets = 0;
+        }
         if port == Port::Clients {
             server.alpn_protocols = vec![b"http/1.1".to_vec()];
         }
-        let client = match roots.filter(|_| port == Port::Peers) {
+        let client = match roots.clone().filter(|_| port == Port::Peers) {
             None => None,
             Some(roots) => {
                 let builder = ClientConfig::builder_with_provider(provider()).with_protocol_versions(versions);
                 let builder = builder.map_err(|error| unusable(&error))?.with_root_certificates(roots);
-                Some(Arc::new(builder.with_client_auth_cert(chain, key).map_err(|error| unusable(&error))?))
+                Some(Arc::new(builder.with_client_auth_cert(chain.clone(), key).map_err(|error| unusable(&error))?))
             }
         };
-        Ok(Loaded { server: Arc::new(server), client, expires })
+        let (expires, authority_expires) =
+            (first_expiry(&self.certificate), self.authority.as_deref().and_then(first_expiry));
+        Ok(Loaded { server: Arc::new(server), client, chain: chain.into(), roots, expires, authority_expires })
     }
 }
 
@@ -130,13 +148,18 @@ impl PortTls {
         let files = Files::read(config).map_err(named)?;
         let loaded = files.load(port, config).map_err(named)?;
         let current = Current { files: Ok(files), is_valid: true, loaded, warned_at: None };
-        Ok(PortTls(Arc::new(Shared { port, config: config.clone(), current: RwLock::new(current) })))
+        Ok(PortTls(Arc::new(Shared {
+            port,
+            config: config.clone(),
+            current: RwLock::new(current),
+            clients: ClientExpiries::default(),
+        })))
     }
 
     /// Reads the files again. If they are invalid, the old certificate stays in use, and the log says why: once, or at
     /// each call if `repeats_errors`.
     pub fn reload(&self, repeats_errors: bool) {
-        let Shared { port, config, current } = &*self.0;
+        let Shared { port, config, current, .. } = &*self.0;
         let setting = port.setting();
         let files = Files::read(config);
         let mut current = current.write().expect("no code that holds this lock can panic");
@@ -182,6 +205,34 @@ impl PortTls {
         }
     }
 
+    /// What would make handshakes with this node fail. `host` is the name or the address at which others reach it with
+    /// TLS, if they do.
+    pub fn check(&self, host: Option<&str>) -> Vec<Finding> {
+        let (Shared { port, config, .. }, Loaded { chain, roots, .. }) = (&*self.0, self.loaded());
+        let mut findings = check::certificate(&chain, host, roots.filter(|_| *port == Port::Peers));
+        for finding in &mut findings {
+            finding.what = format!("{}: {}: {}", port.setting(), config.certificate.display(), finding.what);
+        }
+        findings
+    }
+
+    /// When the certificates of this port expire, each with a name for it.
+    pub(super) fn expiries(&self) -> impl Iterator<Item = (&'static str, OffsetDateTime)> {
+        let Loaded { expires, authority_expires, .. } = self.loaded();
+        let all = match self.0.port {
+            Port::Clients => {
+                [("http", expires), ("client-authority", authority_expires), ("client", self.0.clients.first())]
+            }
+            Port::Peers => [("peer", expires), ("peer-authority", authority_expires), ("", None)],
+        };
+        all.into_iter().filter_map(|(name, expiry)| Some((name, expiry?)))
+    }
+
+    /// Records the certificate that a client has connected with.
+    pub(in crate::real) fn saw_client(&self, names: Arc<[String]>, expires: OffsetDateTime) {
+        self.0.clients.record(names, expires);
+    }
+
     fn loaded(&self) -> Loaded {
         self.0.current.read().expect("no code that holds this lock can panic").loaded.clone()
     }
@@ -196,8 +247,16 @@ impl PortTls {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let accepted = TlsAcceptor::from(self.loaded().server).accept(stream).await;
-        accepted.map_err(|error| io::Error::new(error.kind(), explain(&error, "the other side")))
+        match TlsAcceptor::from(self.loaded().server).accept(stream).into_fallible().await {
+            Ok(stream) => Ok(stream),
+            Err((error, mut stream)) => {
+                // A client has sent its request by now. Closing with unread data would reset the connection, and the
+                // client might not receive the reason.
+                let unread = async { tokio::io::copy(&mut stream, &mut tokio::io::sink()).await };
+                let _ = tokio::time::timeout(LINGER_TIMEOUT, unread).await;
+                Err(io::Error::new(error.kind(), explain(&error, "the other side")))
+            }
+        }
     }
 
     /// Performs the handshake with another node at `host`. The caller needs a timeout.
