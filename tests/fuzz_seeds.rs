@@ -51,3 +51,8 @@ fn snapshots() {
 fn requests() {
     hold("requests");
 }
+
+#[test]
+fn values() {
+    hold("values");
+}

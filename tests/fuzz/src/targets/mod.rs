@@ -6,6 +6,7 @@
 //! | `records` | segments of the write-ahead log |
 //! | `snapshots` | snapshot files and backups, in chunks or complete |
 //! | `requests` | HTTP requests, from their bytes to the calls of the API |
+//! | `values` | values of each type |
 //!
 //! Each target accepts any bytes, and panics if the product breaks a promise. Targets only use what is `pub`. The
 //! bytes are a script and not a file: the target computes the checksums, because a fuzzer would never find a valid
@@ -21,3 +22,4 @@ pub mod records;
 pub mod requests;
 pub mod seeds;
 pub mod snapshots;
+pub mod values;

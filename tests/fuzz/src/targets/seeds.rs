@@ -7,7 +7,7 @@ use confman::peer::{Frame, FrameKind, FrameRole};
 
 use super::input::Input;
 use super::node::{ADMIN, READER};
-use super::{frames, records, requests, snapshots};
+use super::{frames, records, requests, snapshots, values};
 
 /// A target: its name, its function and its seeds.
 pub struct Target {
@@ -16,11 +16,12 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 4] = [
+pub const TARGETS: [Target; 5] = [
     Target { name: "frames", run: frames::run, seeds: of_frames },
     Target { name: "records", run: records::run, seeds: of_records },
     Target { name: "snapshots", run: snapshots::run, seeds: of_snapshots },
     Target { name: "requests", run: requests::run, seeds: of_requests },
+    Target { name: "values", run: values::run, seeds: of_values },
 ];
 
 /// Reproducible random bytes (xorshift64, Marsaglia 2003). Any bytes are a valid script.
@@ -151,4 +152,11 @@ fn of_requests() -> Vec<Vec<u8>> {
         seeds.push(format!("GET {path}&cursor={cursor}\n{reader}\n\n").into_bytes());
     }
     seeds
+}
+
+fn of_values() -> Vec<Vec<u8>> {
+    let yaml =
+        ["a: [\n\0x,\n\0]\n", "\0- a: [\n  x\n  ]\n", "%TAG ! tag:\0x\0\n---\n[\0!a b,\0]", "- &a [\0x,\0]\n\0- *a\n"];
+    let others = [(1, "1.\x001"), (3, "[\0{\"a\":[1]},\0null]")];
+    yaml.map(|text| (4, text)).into_iter().chain(others).map(|(kind, text)| with_mode(kind, text.as_bytes())).collect()
 }
