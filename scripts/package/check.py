@@ -111,7 +111,9 @@ def check_settings(root, out, version):
         unknown = set(re.findall(r"CONFMAN_[A-Z_]*[A-Z]", text)) - known
         expect(not unknown, f"scripts/package/{name} sets {unknown}, which are no settings")
         releases = set(re.findall(r"\bconfman:(\d[\w.-]*)", text))
-        expect(releases == {version}, f"scripts/package/{name} names the image of {releases}, not of {version}")
+        # Compose builds its images at the same time, so they must not share a tag.
+        expected = set() if name.endswith("compose.yaml") else {version}
+        expect(releases == expected, f"scripts/package/{name} names the image of {releases}, not of {expected}")
 
 
 def check_containers(out):
@@ -120,6 +122,7 @@ def check_containers(out):
     settings = dict(re.findall(r"(CONFMAN_\w+)=(\S+)", image), CONFMAN_PEER_SECRET="a secret of all nodes")
     ids = re.findall(r'CONFMAN_NODE: "(\d)"', compose)
     expect(ids == ["1", "2", "3"], f"compose.yaml has the nodes {ids}")
+    expect("ca-certificates" in image, "the image trusts no certificate authority")
     running = json.loads(re.search(r"HEALTHCHECK.*?CMD (\[.*?\])$", image, re.M | re.S)[1])
     ready = ["bash", "-c", re.search(r"- (exec 3.*)$", compose, re.M)[1]]
     with Cluster(folder, settings, "node-{}") as cluster:
@@ -135,7 +138,10 @@ def check_containers(out):
 
 def check_kubernetes(out):
     folder = f"{out}/kubernetes"
-    settings = dict(re.findall(r'name: (CONFMAN_\w+), value: "?([^"}]+)', read(f"{folder}/confman.yaml")))
+    manifest = read(f"{folder}/confman.yaml")
+    expect("podAntiAffinity" in manifest, "a majority of the nodes can run on one machine")
+    expect("type: OnDelete" in manifest, "a rolling update can stop a second node")
+    settings = dict(re.findall(r'name: (CONFMAN_\w+), value: "?([^"}]+)', manifest))
     with Cluster(folder, settings, "confman-{}.confman-nodes") as cluster:
         cluster.wait_until_ready("https")
 

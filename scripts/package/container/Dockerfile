@@ -5,6 +5,12 @@
 # The C library of the image must not be older than that of the machine that built the program.
 FROM debian:bookworm-slim
 
+# The authorities of identity providers and trace collectors. Not pinned, because only the newest list is right.
+# hadolint ignore=DL3008
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends ca-certificates \
+    && rm -rf /var/lib/apt/lists/*
+
 COPY --chmod=0755 confman /usr/local/bin/confman
 # `--version` fails here if the C library is too old.
 RUN confman --version \

@@ -2,7 +2,7 @@
 name: confman
 
 x-node: &node
-  image: confman:0.3.0
+  # Without `image`, so that each service has a tag of its own. Docker can refuse to build one tag three times at once.
   build: .
   restart: on-failure
   stop_grace_period: 30s

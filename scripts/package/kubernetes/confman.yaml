@@ -33,6 +33,8 @@ metadata:
   labels: {app: confman}
 spec:
   maxUnavailable: 1
+  # A node that is down can always be restarted, for example with a corrected configuration.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: confman}
 ---
@@ -49,7 +51,8 @@ spec:
     start: 1
   # A new cluster forms when all nodes run, so none may wait until another one is ready.
   podManagementPolicy: Parallel
-  minReadySeconds: 5
+  # With Parallel, a rolling update stops a second pod while one is down. Evict the pods: that respects the budget.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app: confman}
   template:
@@ -67,13 +70,13 @@ spec:
         fsGroup: 7400
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # For a trial on a single machine, write ScheduleAnyway.
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels: {app: confman}
+      # One node per machine. For a trial on a single machine, remove this.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: confman}
       containers:
         - name: confman
           # Write the name that the image has in your registry.
