@@ -36,9 +36,15 @@ fn three_hosts_and_operating_them_as_the_pages_say() {
     let Some(tried) = Tried::pages(&pages, false) else { return };
     tried.says("replaced node 3 with node 4");
     tried.says("hello from there");
+    tried.says("Later writes that only other nodes had are missing");
     tried.says("added node 5 as a learner");
     tried.says("this node was removed from the cluster");
     tried.says_problems(&["not-a-member"]);
+    for host in tried.folder.hosts() {
+        let files = fs::read_dir(host.join("home")).expect("a folder").map(|file| file.expect("a file").file_name());
+        assert_eq!(BTreeSet::from_iter(files), ["own.key".into(), "own.pem".into()].into(), "{}", host.display());
+        assert!(!host.join("etc/confman/tls/own.key").exists());
+    }
 }
 
 #[test]

@@ -2,7 +2,8 @@
 # Stands in for the commands of the guides that need other machines, systemd or root: one script under their names.
 #
 # A host is the folder $HOSTS/ADDRESS; what lies at /etc/confman on it is below that folder, also where a file that was
-# sent there names it. A service is a process that the unit's ExecStart describes, with what it says in ADDRESS/log.
+# sent there names it. A service is a process that the unit's ExecStart describes, under the unit's filter of
+# system calls, with what it says in ADDRESS/log.
 set -euo pipefail
 
 # Paths of the host, as they are below its folder.
@@ -48,7 +49,7 @@ start() { # name
     # All hosts share one disk, and share it with other tests. A slow sync must not cause an election.
     env -i PATH="$PATH" CONFMAN_RAFT_ELECTION_TIMEOUT_MIN=2s CONFMAN_RAFT_ELECTION_TIMEOUT_MAX=3s \
         CONFMAN_REQUESTS_READ_TIMEOUT=40s CONFMAN_REQUESTS_WRITE_TIMEOUT=40s \
-        setsid sh -c "exec $(command_of "$file" ExecStart)" < /dev/null >> "$HOST/log" 2>&1 &
+        setsid "$(dirname "$(readlink "$0")")/confine.py" "$file" sh -c "exec $(command_of "$file" ExecStart)" < /dev/null >> "$HOST/log" 2>&1 &
     echo $! > "$HOST/$1.pid"
 }
 
@@ -73,6 +74,7 @@ ssh)
     shift
     mkdir -p "$HOST"/{home,etc/systemd/system,usr/local/bin,var/lib,var/backups}
     cd "$HOST/home"
+    [ -e "$HOST/var/visited" ] || touch "$HOST/var/visited" own.pem own.key
     # Operators' variables stay with the operator.
     unset CONFMAN_ADDRESS CONFMAN_CA CONFMAN_KEY CURL_CA_BUNDLE
     PATH=$HOST/usr/local/bin:$PATH exec sh -c "$(here "$HOST" <<< "$*")"

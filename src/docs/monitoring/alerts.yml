@@ -37,6 +37,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }} changes its leader again and again"
           runbook: src/docs/monitoring.md#leader-changes
+      - alert: ConfmanNodeBlocked
+        expr: increase(confman_runtime_blocked_seconds_total[15m]) > 2
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} did not run for {{ $value | humanizeDuration }} in a quarter of an hour"
+          runbook: src/docs/monitoring.md#node-blocked
       - alert: ConfmanNodeLags
         expr: max by (job) (confman_raft_committed_entries) - on (job) group_right () confman_raft_applied_entries > 10000
         for: 5m
@@ -87,6 +93,27 @@ groups:
         annotations:
           summary: "Requests to {{ $labels.job }} fail with {{ $labels.problem }}"
           runbook: src/docs/monitoring.md#requests-fail
+      - alert: ConfmanCertificateExpires
+        expr: confman_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate ({{ $labels.kind }}) of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          runbook: src/docs/monitoring.md#something-expires
+      - alert: ConfmanApiKeyExpires
+        expr: min by (job) (confman_api_key_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "An API key of {{ $labels.job }} expires in {{ $value | humanizeDuration }}"
+          runbook: src/docs/monitoring.md#something-expires
+      - alert: ConfmanQuotaNearlyUsed
+        expr: max by (job) (confman_quota_used_ratio) > 0.9
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of a quota of {{ $labels.job }} is used"
+          runbook: src/docs/monitoring.md#quota-nearly-used
       - alert: ConfmanNoBackup
         # The second line excludes clusters that are younger than that.
         expr: >-
