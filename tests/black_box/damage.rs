@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::{Cluster, wait_for};
+use crate::support::{ADMIN, Cluster, confman, entry_url, wait_for};
 
 const SETTINGS: &str =
     "[raft]\nlogEntriesKept = 10\n[storage]\nsegmentBytes = \"64KiB\"\nsnapshotLogBytes = \"128KiB\"\n";
@@ -64,6 +64,59 @@ fn damaged_files_never_give_wrong_data() {
     cluster.node(victim).run();
     cluster.wait_ready();
     cluster.converge();
+}
+
+/// Without other nodes, whatever is lost shows.
+#[test]
+fn a_node_without_one_of_its_files_is_right_or_stops() {
+    let mut cluster = Cluster::start(1, SETTINGS);
+    // Each stop writes a table, and the rows of later ones must win.
+    for round in 0..3 {
+        for n in (0..KEYS).step_by(7) {
+            cluster.set("app", &format!("key-{n}"), &if round == 2 { value(n) } else { "old".repeat(1000) });
+        }
+        if round == 2 {
+            cluster.wait_snapshot(1);
+        }
+        cluster.set("app", "gone", "old");
+        cluster.node(1).stop();
+        if round < 2 {
+            cluster.node(1).run();
+        }
+    }
+    let data = cluster.node(1).data.clone();
+    let pristine = data.with_file_name("pristine");
+    copy(&data, &pristine);
+    for file in files_of(&pristine) {
+        for is_removed in [true, false] {
+            fs::remove_dir_all(&data).expect("the old data goes away");
+            copy(&pristine, &data);
+            let harmed = data.join(&file);
+            if is_removed { fs::remove_file(harmed) } else { fs::write(harmed, "") }.expect("a harmed file");
+            let case = format!("{} {}", if is_removed { "removing" } else { "emptying" }, file.display());
+            let inspected = confman(&["inspect", data.to_str().expect("a plain path")]);
+            let is_journal = file.extension().is_some_and(|end| end == "jnl");
+            assert!(!(is_removed && is_journal && inspected.status.success()), "{case}");
+            let mut outcome = run_harmed(&mut cluster, 1, &case);
+            if matches!(outcome, Outcome::AskedForRestart) {
+                outcome = run_harmed(&mut cluster, 1, &case);
+            }
+            if !matches!(outcome, Outcome::Recovered) {
+                assert!(!inspected.status.success(), "{case}: the node stops, but `inspect` finds nothing");
+                continue;
+            }
+            cluster.node(1).run();
+            cluster.wait_ready();
+            let gone = entry_url(cluster.url(1), "app", "gone");
+            cluster.http.stale().delete(&gone, Some(ADMIN)).expect("an answer").expect(204);
+            cluster.node(1).stop();
+            cluster.node(1).run();
+            cluster.wait_ready();
+            check_reads(&cluster, 1, &case);
+            assert_eq!(cluster.get_stale(1, "app", "gone").expect("an answer").status, 404, "{case}");
+            cluster.node(1).kill();
+        }
+    }
 }
 
 fn value(n: u64) -> String {

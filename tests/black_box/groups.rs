@@ -1,6 +1,7 @@
 //! Clusters with several Raft groups.
 
 mod load;
+mod moment;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -256,7 +257,7 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
     run(&cluster, "group split pay");
     [2, 3].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
     run(&cluster, "group move 1 1 2 3");
-    let key = json!({ "name": "app", "grants": [{ "role": "reader", "prefix": "shop" }] });
+    let key = json!({ "name": "app", "grants": [{ "role": "admin", "prefix": "shop" }] });
     let key = ask(&cluster, 1, "POST keys", &[], Some(key)).expect(201).json()["secret"].clone();
     let read = |cluster: &Cluster, path: &str, key: &str| {
         cluster.http.stale().get(&format!("{}/api/v1/{path}", cluster.url(1)), Some(key)).expect("an answer")
@@ -269,16 +270,23 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
     });
     let refused = read(&cluster, "namespaces", ADMIN).expect(503);
     assert!(refused.slug() == "no-leader" && refused.body.contains("group 1 has no leader"), "{}", refused.body);
-    let refused = run_with(&binary(), &cluster, "cluster remove 2");
-    assert_eq!(refused.status.code(), Some(3));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("node 2 cannot leave group 1, which has no quorum"));
+    for words in ["cluster remove 2", "cluster remove 2 --force"] {
+        assert!(
+            printed(&run_with(&binary(), &cluster, words), 3)
+                .contains("node 2 cannot leave group 1, which has no quorum")
+        );
+    }
+    assert!(run(&cluster, "status").contains("writes to group 1 are impossible"));
+    assert!(printed(&run_with(&binary(), &cluster, "backup -"), 0).contains("the groups are not at one moment"));
     assert_eq!(get(&cluster, 1, "groups/1").json()["state"], "active");
 
     cluster.node(1).kill();
     cluster.node(1).run();
     cluster.wait_ready();
     let key = key.as_str().expect("a secret");
-    for (path, key) in [("namespaces?prefix=sh", ADMIN), ("namespaces", key), ("quotas", key)] {
+    for (path, key) in
+        [("namespaces?prefix=sh", ADMIN), ("namespaces", key), ("quotas", key), ("audit", key), ("watch?wait=1ms", key)]
+    {
         read(&cluster, path, key).expect(200);
     }
 
@@ -335,7 +343,7 @@ fn exports_and_backups_have_all_groups() {
     // Group 0 from before the split does not know group 1, and would use its number again.
     let early = std::fs::read(path("early")).expect("the backup");
     std::fs::write(path("mixed"), [&early, &bytes[second..]].concat()).expect("a file");
-    let refused = confman(&["restore", &path("mixed"), "--data", &path("unused")]);
+    let refused = confman(&["restore", &path("mixed"), "--data", &path("for-mixed")]);
     assert!(String::from_utf8_lossy(&refused.stderr).contains("groups 0 and 1 in the file do not belong together"));
     let (main, other) = bytes.split_at(second);
     for (sections, expected) in [
@@ -368,6 +376,13 @@ fn one_data_directory_restores_all_groups() {
     cluster.node(3).stop();
     [1, 2].into_iter().for_each(|id| cluster.node(id).kill());
 
+    let mut restored = Cluster::prepare(1, "");
+    let [source, data] =
+        [&cluster.node(3).data, &restored.node(1).data].map(|path| path.to_str().expect("a plain path").to_owned());
+    assert!(printed(&confman(&["restore", &source, "--data", &data]), 0).contains("Group 1 ends at revision"));
+    assert_eq!(run(&restored.run_all(), "export"), exported);
+
+    // Joined snapshots are a backup too.
     cluster.node(3).run();
     let snapshots = cluster.node(3).data.join("snapshot");
     let sections = [0, 1].map(|group| {

@@ -1,16 +1,19 @@
 //! Black-box tests of the real binary: processes, ports, disks and signals as in production.
 //!
 //! `CONFMAN_BIN` selects another binary than the one that cargo built. `kill_leader`, `pairs` and `race` have variables
-//! for more rounds. `scripts/black-box` runs the tests as `make test` does.
+//! for more rounds. `scripts/tests black-box` runs the tests as `make test` does.
 
 mod backup;
 mod bench;
 mod catch_up;
+mod certificates;
 mod cli;
 mod client;
 mod configuration;
+mod confined;
 mod consistency;
 mod crowded;
+mod daily;
 mod damage;
 mod dev;
 mod disk_full;
@@ -35,11 +38,13 @@ mod once;
 mod pairs;
 mod race;
 mod reads_and_writes;
+mod recovery;
 mod released;
 mod roles;
 mod rolling;
 mod run;
 mod serve;
+mod stalls;
 #[path = "../support/mod.rs"]
 mod support;
 mod swagger;

@@ -106,6 +106,12 @@ fn the_metrics_show_what_happened() {
     // The nodes also write to the registry now and then.
     let before = writes();
     (0..20).for_each(|_| run(&["set", "other", "hidden-key", "hidden-value"]));
+    run(&["quota", "set", "other", "--entries", "4"]);
+    run(&["key", "create", "k", "--grant", "reader", "--expires", "2100-01-01T00:00:00Z"]);
+    let expected = [("confman_quota_used_ratio", 0.25), ("confman_api_key_expiry_timestamp_seconds", 4_102_444_800.0)];
+    wait_for("the quota and the key", || {
+        scrape(&cluster, leader).such_that(|text| expected.iter().all(|(name, it)| value(text, name) == Some(*it)))
+    });
     assert!(writes() >= before + 20.0, "the writes of all groups are measured");
     let text = &wait_for("a leader of group 1", || {
         scrape(&cluster, leader).such_that(|text| value(text, "confman_group_has_leader{group=\"1\"}") == Some(1.0))
@@ -113,8 +119,10 @@ fn the_metrics_show_what_happened() {
 
     // The dashboard and the alerts must only use metrics that a node serves.
     let samples = text.lines().filter(|line| !line.starts_with('#'));
-    let served: BTreeSet<String> =
+    let mut served: BTreeSet<String> =
         samples.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect();
+    // Only nodes with TLS have it: see `certificates`.
+    served.insert("confman_certificate_expiry_timestamp_seconds".to_owned());
     let page = fs::read_to_string(monitoring("../monitoring.md")).expect("the page");
     for file in ["alerts.yml", "dashboard.json"] {
         let used = names_in(&fs::read_to_string(monitoring(file)).expect("a file"));

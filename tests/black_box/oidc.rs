@@ -30,6 +30,7 @@ impl Provider {
             for stream in listener.incoming() {
                 let mut stream = stream.expect("a connection");
                 let Ok((head, _)) = read_request(&mut stream) else { continue };
+                assert!(head.contains("user-agent: confman/"), "firewalls want one: {head}");
                 let body = if head.starts_with("GET /keys ") { &keys } else { &discovery }.to_string();
                 let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len());
                 let _ = stream.write_all((head + &body).as_bytes());
@@ -81,4 +82,25 @@ fn a_token_works_on_all_nodes() {
 
     let get = confman(&["get", "teams/payments", "k", "--address", cluster.url(2), "--key", &token]);
     assert_eq!(printed(&get, 0).trim(), "v");
+}
+
+#[test]
+fn the_provider_is_reached_through_the_proxy_of_the_environment() {
+    let proxy = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let issuer = TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
+    let mut cluster =
+        Cluster::prepare(1, &format!("[auth.oidc]\nissuer = \"https://{issuer}\"\naudience = \"a\"\n\n{SETTINGS}"));
+    let mut command = std::process::Command::new(crate::support::binary());
+    command.args(["serve", "--config"]).arg(&cluster.node(1).config).env_clear();
+    command.env("HTTPS_PROXY", format!("http://user:pass@{}", proxy.local_addr().expect("an address")));
+    cluster.node(1).run_command(command);
+    proxy.set_nonblocking(true).expect("a socket");
+    let (mut stream, _) =
+        crate::support::wait_for("the node to connect", || proxy.accept().map_err(|error| error.to_string()));
+    let (head, _) = read_request(&mut stream).expect("a request");
+    assert!(head.starts_with(&format!("CONNECT {issuer} ")) && head.contains("Basic dXNlcjpwYXNz"), "{head}");
+    stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").expect("it waits");
+    let mut first = [0];
+    std::io::Read::read_exact(&mut stream, &mut first).expect("more bytes");
+    assert_eq!(first, [0x16], "a TLS handshake follows");
 }

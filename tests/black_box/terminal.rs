@@ -1,4 +1,4 @@
-//! `confman run --watch` on a terminal: the command can read from it, and Ctrl-C and Ctrl-Z work.
+//! Commands on a terminal.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -98,4 +98,21 @@ fn the_command_can_use_the_terminal() {
     screen.wait_for("begun");
     screen.press("\x03");
     wait_end("the pipeline", &mut screen.shell);
+}
+
+#[test]
+fn a_person_is_asked_before_a_split_and_sees_values_as_text() {
+    let cluster = Cluster::start(1, "");
+    cluster.set("app", "k", "\x1b[2J");
+    let mut screen = Screen::start(
+        &cluster,
+        r#"$CONFMAN get app k; $CONFMAN set app j 1; $CONFMAN group split app; echo "code $?""#,
+    );
+    screen.wait_for(r"\u001b[2J");
+    screen.wait_for(&format!("sent to {}", cluster.url(1)));
+    screen.wait_for("moves 2 entries");
+    screen.wait_for("cannot be undone. [y/N]");
+    screen.press("n\n");
+    screen.wait_for("code 1");
+    wait_end("the shell", &mut screen.shell);
 }

@@ -147,7 +147,7 @@ fn clients_use_https_and_errors_name_the_cause() {
     let wrong_name = format!("the certificate is not valid for {}, only for other.example", other.network.host());
     assert!(said.contains(&wrong_name), "{said}");
     let said = printed(&briefly(&["get", "demo", "a", "--address", &https, "--ca", &backup]), 2);
-    assert!(said.contains("backup contains no certificate"), "{said}");
+    assert!(said.contains("backup is not a valid PEM file: it is binary"), "{said}");
 
     let url = format!("{https}/api/v1/config/demo/a");
     let key = format!("X-API-Key: {ADMIN}");

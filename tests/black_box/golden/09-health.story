@@ -57,6 +57,8 @@ The metrics of a node are for those who have a key.
 < process_start_time_seconds gauge
 < process_open_fds gauge
 < process_max_fds gauge
+< confman_runtime_blocked_total counter
+< confman_runtime_blocked_seconds_total counter
 < confman_log_sync_duration_seconds histogram
 < confman_peer_round_trip_seconds histogram
 < confman_build_info gauge
@@ -73,6 +75,8 @@ The metrics of a node are for those who have a key.
 < confman_raft_committed_entries gauge
 < confman_raft_applied_entries gauge
 < confman_raft_apply_lag_entries gauge
+< confman_api_key_expiry_timestamp_seconds gauge
+< confman_quota_used_ratio gauge
 < confman_alarms gauge
 < http_server_request_duration_seconds histogram
 < confman_requests_refused_total counter
