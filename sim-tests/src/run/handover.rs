@@ -14,12 +14,9 @@ use crate::laws::handover::{self, HandedOver};
 use crate::laws::members::Asked;
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep, within};
-use crate::schedule::What;
 use crate::seed::stream;
 
 const PATIENCE: Duration = Duration::from_secs(3);
-/// How long a node waits for the response to an operator's request that it has forwarded.
-const OPERATOR_REQUEST_MAX: Duration = Duration::from_secs(20);
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// The new leader must first get the entries that are not committed yet. With more of them, such as the steps that trim
 /// the history, that alone can take an election timeout: some runs send one entry at a time.
@@ -28,11 +25,7 @@ const UNCOMMITTED_MAX: u64 = 3;
 impl Course {
     /// Transfers the leadership to another voter, or stops the leader as an operator does. Does nothing if the network
     /// and the disks are too slow to distinguish that from an election timeout.
-    pub(super) async fn hands_the_leadership_over(
-        &self,
-        cluster: &Cluster,
-        calm_since: Duration,
-    ) -> Result<(), Stopped> {
+    pub(super) async fn hands_the_leadership_over(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let schedule = &self.schedule;
         let election_timeout = Duration::from_millis(schedule.knobs.election_timeout_ms.0);
         // Two redirects, the message to the new leader, its election and its first entry.
@@ -49,9 +42,6 @@ impl Course {
         if !ends {
             // The leader would wait for that too, and accept writes in the meantime.
             within(PATIENCE, has_the_log_of(cluster, next, leader)).await;
-        } else if schedule.changes_members() || schedule.faults.iter().any(|fault| fault.what == What::TransferLeader) {
-            // A node that stops waits for its requests first, also for one whose response was lost in a fault.
-            sleep((calm_since + OPERATOR_REQUEST_MAX).saturating_sub(elapsed())).await;
         }
         if who_leads(cluster) != Some((term, leader)) {
             return Ok(());

@@ -227,7 +227,6 @@ impl Course {
         self.finishes_the_upgrade(&cluster).await?;
 
         self.phase("calm");
-        let calm_since = elapsed();
         self.answers_at_once(&cluster).await?;
         self.hears_at_once(&cluster).await?;
         self.keeps_small_promises(&cluster).await?;
@@ -236,7 +235,7 @@ impl Course {
         self.ends_secrets(&cluster).await?;
         self.takes_a_member_back(&cluster).await?;
         self.limits_wrong_clocks(&cluster).await?;
-        self.hands_the_leadership_over(&cluster, calm_since).await?;
+        self.hands_the_leadership_over(&cluster).await?;
         self.keeps_its_quorum(&cluster).await?;
         self.loses_its_leader(&cluster).await?;
         self.serves(&cluster, &nobody, 2_800).await?;
@@ -251,9 +250,9 @@ impl Course {
             self.judges_tenants(&cluster, &tenants).await?;
         }
         let scans = self.scan_and_judge(&cluster).await?;
-        if let (Some((restored, revision)), Some(scan)) = (faults.restored(), scans.first()) {
+        if let (Some((restored, backup)), Some(scan)) = (faults.restored(), scans.first()) {
             self.phase("look at what was restored");
-            self.judge_restored(restored, revision, scan).await?;
+            self.judge_restored(restored, backup.revision, scan).await?;
         }
 
         self.phase("blackout");

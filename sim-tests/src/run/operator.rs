@@ -29,6 +29,14 @@ const HOPS_MAX: usize = 4;
 /// The place of the operator on the network.
 const PLACE: u64 = FIRST_CLIENT + 980;
 
+/// What a node has said about a backup.
+#[derive(Clone, Copy)]
+pub struct Backup {
+    /// That of group 0.
+    pub revision: LogId,
+    pub is_one_moment: bool,
+}
+
 /// Changes the members of a cluster, and takes and restores its backups.
 #[derive(Clone)]
 pub struct Operator {
@@ -152,14 +160,15 @@ impl Operator {
         Told::Unknown("too many redirects".to_owned())
     }
 
-    /// Takes a backup from a node. Returns its revision and content.
-    async fn take_backup(&self, node: u64) -> Result<(LogId, Bytes), String> {
+    /// Takes a backup from a node. Returns it with its content.
+    async fn take_backup(&self, node: u64) -> Result<(Backup, Bytes), String> {
         let request = HttpRequest::get("/api/v1/backup").header("x-api-key", ADMIN_KEY).body(Bytes::new());
         match within(self.patience, call(&self.cluster, PLACE, node, request.expect("sane parts"))).await {
             Some(Reply::Answer(answer)) if answer.status() == StatusCode::OK => {
                 let revision = answer.headers().get("x-confman-version").and_then(|text| text.to_str().ok());
                 let revision = revision.and_then(|text| text.parse().ok()).ok_or("a backup without its revision")?;
-                Ok((revision, answer.into_body()))
+                let is_one_moment = !answer.headers().contains_key("x-confman-warning");
+                Ok((Backup { revision, is_one_moment }, answer.into_body()))
             }
             Some(Reply::Answer(answer)) => Err(answer.status().to_string()),
             Some(Reply::NotDelivered(why)) => Err(why),
@@ -169,8 +178,7 @@ impl Operator {
     }
 
     /// Takes a backup from a node, retrying until `until`, and restores it as another cluster. The new machine loses
-    /// power `power_losses` times at its start. Returns the revision of the backup, or `None` if there was none in
-    /// time.
+    /// power `power_losses` times at its start. Returns `None` if there was no backup in time.
     pub async fn restore(
         &self,
         onto: &Cluster,
@@ -178,8 +186,8 @@ impl Operator {
         until: Duration,
         power_losses: u64,
         rng: &mut StdRng,
-    ) -> Option<LogId> {
-        let (revision, backup) = loop {
+    ) -> Option<Backup> {
+        let (taken @ Backup { revision, .. }, backup) = loop {
             match self.take_backup(from).await {
                 Ok(taken) => break taken,
                 Err(_) if elapsed() >= until => return None,
@@ -205,7 +213,7 @@ impl Operator {
             onto.stop(RESTORED, Stop::PowerLoss);
         }
         onto.start(RESTORED);
-        Some(revision)
+        Some(taken)
     }
 }
 

@@ -11,13 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::base::LogId;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::AbortHandle;
 
 use crate::cluster::Cluster;
 use crate::laws::Laws;
-use crate::run::operator::Operator;
+use crate::run::operator::{Backup, Operator};
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, sleep_until};
 use crate::schedule::{Fault, Schedule, When, Who};
@@ -54,8 +53,8 @@ struct State {
     /// The nodes that each started fault affects.
     struck: BTreeMap<u64, Vec<u64>>,
     over: BTreeSet<u64>,
-    /// The revision of the restored backup.
-    restored: Option<LogId>,
+    /// The backup that was restored.
+    restored: Option<Backup>,
 }
 
 impl Faults {
@@ -111,9 +110,9 @@ impl Faults {
         permanent.filter_map(|fault| state.struck.get(&fault.id)).flatten().copied().collect()
     }
 
-    /// The cluster that was restored from a backup, and the revision of the backup.
-    pub fn restored(&self) -> Option<(&Cluster, LogId)> {
-        self.state().restored.map(|revision| (&self.0.restored_onto, revision))
+    /// The cluster that was restored from a backup, and that backup.
+    pub fn restored(&self) -> Option<(&Cluster, Backup)> {
+        self.state().restored.map(|backup| (&self.0.restored_onto, backup))
     }
 
     fn end_all(&self, which: impl Fn(&Fault) -> bool) {

@@ -97,8 +97,8 @@ impl Faults {
         for from in struck {
             let until = elapsed() + lasts;
             let onto = &self.0.restored_onto;
-            let revision = self.0.operator.restore(onto, *from, until, power_losses, &mut rng).await;
-            self.state().restored = revision;
+            let backup = self.0.operator.restore(onto, *from, until, power_losses, &mut rng).await;
+            self.state().restored = backup;
         }
         self.end(id);
     }

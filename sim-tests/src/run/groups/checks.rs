@@ -16,7 +16,7 @@ use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{CAUSES, CHAINS, Cut, KEPT, ONE_GROUP, SETTLES};
 use crate::laws::{restored, served};
-use crate::run::operator::Operator;
+use crate::run::operator::{Backup, Operator};
 use crate::run::settle::as_the_leader_has_it;
 use crate::run::{Course, Stopped};
 use crate::runtime::{elapsed, sleep};
@@ -124,12 +124,12 @@ impl Course {
     pub(super) async fn restores_all_groups(
         &self,
         users: &Users,
-        earlier: Option<(&Cluster, LogId)>,
+        earlier: Option<(&Cluster, Backup)>,
     ) -> Result<(), Stopped> {
         let (cluster, ledger, mut rng) =
             (&users.cluster, users.seen().ledger.clone(), stream(self.schedule.seed, "groups/restore"));
         let (onto, includes) = match earlier {
-            Some((onto, revision)) => {
+            Some((onto, Backup { revision, .. })) => {
                 // Each group has at least what group 0 had given it.
                 let inherited = |writes: &Vec<crate::laws::groups::Done>| {
                     writes.iter().take_while(|done| done.revision <= revision).count()
@@ -152,6 +152,10 @@ impl Course {
         let cut =
             self.insist(&users, restored::NAME, |client| async move { read_cut(&client, None, 1000).await }).await?;
         let cut = Cut { includes, ..cut };
+        if earlier.is_some_and(|(_, backup)| backup.is_one_moment) {
+            users.count("backups at one moment");
+            self.laws.judge(elapsed(), CAUSES, ledger.check_cut(&cut, |_| true));
+        }
         for namespace in NAMESPACES {
             self.laws.judge(elapsed(), restored::NAME, ledger.check_cut(&cut, |name| name.0 == namespace));
             let write = |client: Client| async move { client.set(namespace, "new", "", ValueType::String).await };
