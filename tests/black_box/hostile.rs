@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::support::load::{Load, pace};
 use crate::support::raw::{Raw, RawAnswer};
-use crate::support::{ADMIN, Cluster, PATIENCE, READER, SuchThat, skip, wait_for, wait_up_to};
+use crate::support::{ADMIN, Cluster, PATIENCE, READER, SuchThat, hold_for, skip, wait_for, wait_up_to};
 
 /// A cluster with these settings in the `[http]` section of each node.
 pub fn cluster(nodes: u64, http: &str) -> Cluster {
@@ -297,6 +297,10 @@ fn connections_that_have_their_answer_and_stay_keep_nobody_out() {
         let _: io::Result<()> = said;
         staying.push(connection);
         neighbour.turns.wait_more(1);
+        // For its first second, a client that does not read counts as busy. Those must not fill all places.
+        if number % 60 == 59 {
+            hold_for(Duration::from_millis(1100), || neighbour.turns.wait_more(1));
+        }
     }
     neighbour.was_served();
 }

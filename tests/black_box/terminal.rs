@@ -6,7 +6,7 @@ use std::os::fd::{FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-use crate::support::node::wait_end;
+use crate::support::node::{heed_interrupts, wait_end};
 use crate::support::{ADMIN, Cluster, binary, wait_for};
 
 /// A shell on its own terminal.
@@ -19,6 +19,7 @@ struct Screen {
 
 impl Screen {
     fn start(cluster: &Cluster, script: &str) -> Screen {
+        heed_interrupts();
         let (mut ours, mut theirs) = (0, 0);
         let none = std::ptr::null_mut();
         // SAFETY: openpty(3) fills the two descriptors, which nobody else owns.
@@ -93,8 +94,8 @@ fn the_command_can_use_the_terminal() {
     screen.wait_for("end 130");
     assert!(screen.shell.wait().expect("it ends").success());
 
-    // Ctrl-C also works in a pipeline.
-    let mut screen = Screen::start(&cluster, &format!("{run} sh -c 'echo begun; sleep 60' | cat; echo after"));
+    // Ctrl-C also works in a pipeline. The command starts no process, because a shell can lose a signal meanwhile.
+    let mut screen = Screen::start(&cluster, &format!("{run} sh -c 'echo begun; read line' | cat; echo after"));
     screen.wait_for("begun");
     screen.press("\x03");
     wait_end("the pipeline", &mut screen.shell);
