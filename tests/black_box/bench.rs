@@ -13,6 +13,22 @@ fn namespaces(cluster: &Cluster) -> String {
     run(confman(&addresses(cluster), ADMIN, &["namespaces", "list", "--consistency", "linearizable"]), 0)
 }
 
+/// Checks the report of a run, which gets its duration. A slow machine needs a longer run to complete a request of each kind.
+fn measures(kinds: &[&str], bench: impl Fn(&str) -> Vec<u8>) {
+    let is_complete = |duration| {
+        let report: Value = serde_json::from_slice(&bench(duration)).expect("JSON");
+        let mut has_all = true;
+        for summary in kinds.iter().map(|kind| &report["operations"][kind]).chain([&report["watchers"]]) {
+            assert_eq!(summary["errors"], serde_json::json!({}), "{report}");
+            let (count, median) = (summary["count"].as_u64().expect("a count"), summary["p50Ms"].as_f64());
+            assert!((count > 0) == (median > Some(0.0)) && median <= summary["maxMs"].as_f64(), "{report}");
+            has_all &= count > 0;
+        }
+        has_all
+    };
+    assert!(["500ms", "4s", "40s"].into_iter().any(is_complete), "a kind of request is never measured");
+}
+
 #[test]
 fn it_measures_all_kinds_of_requests_and_deletes_its_entries() {
     let cluster = Cluster::start(3, "");
@@ -20,23 +36,21 @@ fn it_measures_all_kinds_of_requests_and_deletes_its_entries() {
     run(confman(&everyone, ADMIN, &["set", "bench", "k000000000", "mine"]), 0);
     let before = namespaces(&cluster);
 
-    let load = ["bench", "--duration", "1s", "--keys", "1500", "--connections", "6"];
+    let load = ["bench", "--keys", "1500", "--connections", "6"];
     let mix = ["--writes", "30", "--lists", "10", "--watchers", "9", "--consistency", "linearizable", "-o", "json"];
-    let report: Value =
-        serde_json::from_str(&run(confman(&everyone, ADMIN, &[&load[..], &mix].concat()), 0)).expect("JSON");
-    for summary in
-        [&report["operations"]["get"], &report["operations"]["put"], &report["operations"]["list"], &report["watchers"]]
-    {
-        assert!(summary["count"].as_u64() > Some(0), "{report}");
-        assert!(
-            summary["p50Ms"].as_f64() > Some(0.0) && summary["p50Ms"].as_f64() <= summary["maxMs"].as_f64(),
-            "{report}"
-        );
-        assert_eq!(summary["errors"], serde_json::json!({}), "{report}");
-    }
+    measures(&["get", "put", "list"], |duration| {
+        run(confman(&everyone, ADMIN, &[&load[..], &mix, &["--duration", duration]].concat()), 0).into()
+    });
     // With followers only, writes are still sent to the leader.
     let began = Instant::now();
-    let text = run(confman(&everyone, ADMIN, &[&load[..], &["--nodes", "followers", "--warmup", "3s"]].concat()), 0);
+    let text = run(
+        confman(
+            &everyone,
+            ADMIN,
+            &[&load[..], &["--nodes", "followers", "--warmup", "3s", "--duration", "1s"]].concat(),
+        ),
+        0,
+    );
     assert!(began.elapsed() >= Duration::from_secs(4));
     let rows: Vec<Vec<&str>> = text.lines().map(|line| line.split('\t').collect()).collect();
     assert_eq!(rows.iter().map(|row| (row[0], row[7])).collect::<Vec<_>>(), [("get", "0"), ("put", "0")], "{text}");
@@ -70,14 +84,12 @@ fn it_measures_a_node_that_requires_tls() {
         ["--address", &url, "--ca", &authority, "--client-cert", &client_certificate, "--client-key", &client_key];
     let admin = |arguments: &[&str]| support::confman(&[arguments, &connection].concat());
     wait_for("the first write", || admin(&["set", "demo", "a", "1"]).such_that(|output| output.status.success()));
-    let load = ["bench", "--duration", "500ms", "--keys", "100", "--connections", "2", "--watchers", "1", "-o", "json"];
-    let output = admin(&load);
-    printed(&output, 0);
-    let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    for summary in [&report["operations"]["get"], &report["operations"]["put"], &report["watchers"]] {
-        assert!(summary["count"].as_u64() > Some(0), "{report}");
-        assert_eq!(summary["errors"], serde_json::json!({}), "{report}");
-    }
+    let load = ["bench", "--keys", "100", "--connections", "2", "--watchers", "1", "-o", "json"];
+    measures(&["get", "put"], |duration| {
+        let output = admin(&[&load[..], &["--duration", duration]].concat());
+        printed(&output, 0);
+        output.stdout
+    });
 }
 
 #[test]
