@@ -92,7 +92,7 @@ pub async fn begin_response(
 
 /// Nothing has a value of this type: without the feature `tls`, there are no TLS settings.
 #[cfg(not(feature = "tls"))]
-enum ClientTls {}
+pub(super) enum ClientTls {}
 
 pub(super) fn has_port(authority: &str) -> bool {
     authority.rsplit(':').next().is_some_and(|port| port.parse::<u16>().is_ok())
