@@ -72,7 +72,7 @@ fn one_turn(connection: &mut Raw, turn: u64) -> Result<(), String> {
         connection.answer(false).map_err(|error| format!("reading: {error}"))?.ok_or("closed".to_owned())
     };
     let set = ask(put("/api/v1/config/app/neighbour", &format!("{{\"value\":\"{turn}\"}}")))?;
-    let read = ask(get("/api/v1/config/app/neighbour"))?;
+    let read = ask(get("/api/v1/config/app/neighbour")).map_err(|error| format!("{error} after {}", set.text()))?;
     let value = turn.to_string();
     if matches!(set.status, 200 | 201) && read.status == 200 && read.json()["value"].as_str() == Some(&value) {
         Ok(())

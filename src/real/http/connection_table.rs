@@ -52,18 +52,10 @@ impl ConnectionTable {
     pub fn request_eviction(&self) -> bool {
         let mut entries = self.entries();
         // Connections that their clients are likely to use again are evicted only after a new scan.
-        if entries.candidates.last().is_none_or(|(_, evictable)| evictable.reason >= EvictionReason::Idle) {
+        entries.evict_candidate(EvictionReason::New) || {
             entries.find_candidates();
+            entries.evict_candidate(EvictionReason::Idle)
         }
-        while let Some((id, evictable)) = entries.candidates.pop() {
-            if let Some(state) = entries.all.get(&id)
-                && state.evictable().is_some_and(|current| current.since == evictable.since)
-            {
-                state.request_eviction();
-                return true;
-            }
-        }
-        false
     }
 
     /// Completes when an eviction is cancelled, or was cancelled since the last call.
@@ -87,6 +79,19 @@ impl TableEntry {
 }
 
 impl Entries {
+    /// Requests the eviction of the first candidate that is still as the scan has found it, up to this reason.
+    fn evict_candidate(&mut self, last: EvictionReason) -> bool {
+        while let Some((id, evictable)) = self.candidates.pop_if(|(_, evictable)| evictable.reason <= last) {
+            if let Some(state) = self.all.get(&id)
+                && state.evictable().is_some_and(|current| current.since == evictable.since)
+            {
+                state.request_eviction();
+                return true;
+            }
+        }
+        false
+    }
+
     fn find_candidates(&mut self) {
         let evictable = |(id, state): (&u64, &Arc<ConnectionState>)| Some((*id, state.evictable()?));
         let mut found: Vec<(u64, Evictable)> = self.all.iter().filter_map(evictable).collect();
@@ -150,6 +155,17 @@ mod tests {
         assert_eq!(evicted, [3, 4, 5, 6, 0, 1]);
         drop(all);
         assert!(table.entries().all.is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn candidates_that_are_gone_do_not_hide_others() {
+        let table = Arc::new(ConnectionTable::default());
+        let gone = [table.add(&state()), table.add(&state())];
+        assert!(table.request_eviction());
+        drop(gone);
+        let later = state();
+        let _entry = table.add(&later);
+        assert!(table.request_eviction() && later.is_eviction_requested());
     }
 
     #[tokio::test(start_paused = true)]
