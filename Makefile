@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .PHONY: help check fix test contract deny dist fuzz dev bench profile
-.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-night
+.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-night
 
 SEED ?= 1
 SEEDS ?= 200
@@ -85,6 +85,9 @@ sim-explain: ## A run as a page to be read in a browser: make sim-explain SEED=4
 
 sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutants [MUTANTS="name ..."]
 	@scripts/sim-mutants $(MUTANTS)
+
+sim-score: ## The share of mechanical mutants that seeds detect: make sim-score [ARGS="--sample 2 --seeds 20"]
+	@scripts/sim-score $(ARGS)
 
 sim-night: ## Fresh seeds for as long as said, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
 	@$(SIM_BUILD)
