@@ -128,7 +128,7 @@ fn a_node_that_cannot_start_for_a_full_disk_says_so() {
 
     let url = cluster.url(1).to_owned();
     let ask = |path: &str| cluster.http.get(&format!("{url}{path}"), Some(READER)).ok();
-    cluster.wait_healthy(1);
+    wait_for("the node to respond", || ask("/health").ok_or("no response")?.with_status(&[200]));
     for path in ["/health/ready", "/api/v1/config/app/a"] {
         let told = ask(path).expect("an answer").expect(503);
         assert_eq!(told.slug(), "version-not-reached");

@@ -89,7 +89,7 @@ impl Teller {
             match part {
                 Part::Start(id) => {
                     self.cluster.node(*id).run();
-                    self.cluster.wait_healthy(*id);
+                    self.cluster.wait_started(*id);
                     text.push_str(&format!("! start {id}\n"));
                 }
                 Part::Prose(line) => text.push_str(&format!("{line}\n")),

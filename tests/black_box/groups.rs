@@ -60,7 +60,7 @@ fn put(cluster: &Cluster, id: u64, name: &str, value: &str) -> Answer {
 fn join(cluster: &mut Cluster, id: u64, command: &str) {
     cluster.prepare_another(id);
     cluster.node(id).run();
-    cluster.wait_healthy(id);
+    cluster.wait_started(id);
     let words = format!("cluster {command} {id} --peer {} --url {}", cluster.peer(id), cluster.url(id));
     wait_for(&words, || run_with(&binary(), cluster, &words).such_that(|output| output.status.success()));
 }

@@ -183,10 +183,10 @@ impl Cluster {
         Ok(self.http.get(&format!("{}/health/ready", self.url(id)), None)?)
     }
 
-    /// Waits until a node serves HTTP, as a member or not.
-    pub fn wait_healthy(&self, id: u64) {
-        let url = format!("{}/health", self.url(id));
-        wait_for(&format!("node {id} to respond"), || self.http.get(&url, None)?.with_status(&[200]));
+    /// Waits until a node has started, as a member or not. It is healthy earlier, but does not respond to other nodes.
+    pub fn wait_started(&self, id: u64) {
+        let url = format!("{}/openapi.json", self.url(id));
+        wait_for(&format!("node {id} to start"), || self.http.get(&url, None)?.with_status(&[200]));
     }
 
     /// The current leader according to any running node.
