@@ -2,7 +2,7 @@
 //!
 //! madsim provides the executor and the clock. [`host`] simulates the disks, stores, connections and clocks of the
 //! nodes, with their faults. A [`schedule`] defines the faults and their times as plain data. Meanwhile, [`clients`]
-//! send requests, and [`laws`] check the results. Each seed needs its own process: some libraries have state per
+//! send requests, and [`laws`] and a [`model`] check the results. Each seed needs its own process: some libraries have state per
 //! process, so a second run in the same process would differ.
 //!
 //! This crate needs `--cfg madsim`. Without it, it is empty.
@@ -16,6 +16,7 @@ pub mod explain;
 pub mod host;
 pub mod laws;
 pub mod logs;
+pub mod model;
 pub mod nodes;
 pub mod run;
 pub mod runtime;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use sim_tests::schedule::Schedule;
-use sim_tests::shrink::{Limits, Shrunk, Size, Trial, report, shrink};
+use sim_tests::shrink::{Failure, Limits, Shrunk, Size, Trial, report, shrink};
 
 use crate::child::Apart;
 use crate::command::failed;
@@ -70,8 +70,10 @@ impl Arguments {
         let folder = std::env::temp_dir().join(format!("sim-shrink-{}", std::process::id()));
         std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         let trials = Trials { broken: &broken, folder: &folder, limit, files: AtomicU64::new(0) };
-        let violated_ms = first.law.as_ref().and_then(|law| first.laws.get(law)).map(|s| (s * 1_000.0) as u64);
-        let shrunk = self.search(from.clone(), violated_ms, &trials, began);
+        let violated_s = first.law.as_ref().and_then(|law| first.laws.get(law));
+        let failure =
+            violated_s.map(|s| Failure { at_ms: ((s - first.began_s) * 1_000.0) as u64, fired: first.fired.clone() });
+        let shrunk = self.search(from.clone(), failure.as_ref(), &trials, began);
         // A failure only leaves temporary files.
         let _ = std::fs::remove_dir_all(&folder);
 
@@ -92,13 +94,13 @@ impl Arguments {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn search(&self, from: Schedule, violated_ms: Option<u64>, trials: &Trials<'_>, began: Instant) -> Shrunk {
+    fn search(&self, from: Schedule, failure: Option<&Failure>, trials: &Trials<'_>, began: Instant) -> Shrunk {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let budget = self.time_budget;
         let time_up = || began.elapsed() >= budget;
         let limits = Limits { jobs: self.jobs.unwrap_or(cores), schedulers: self.schedulers, time_up: &time_up };
         let progress = Progress::new();
-        let shrunk = shrink(from, violated_ms, trials, &limits, &mut |step| {
+        let shrunk = shrink(from, failure, trials, &limits, &mut |step| {
             let left = span(budget.saturating_sub(began.elapsed()));
             let share = began.elapsed().as_secs_f64() / budget.as_secs_f64().max(1e-9);
             let (size, runs, pass) = (Size::of(step.best), step.trials, step.pass);

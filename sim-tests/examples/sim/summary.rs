@@ -21,6 +21,9 @@ pub struct Summary {
     pub law: Option<String>,
     /// The time of the first violation of each law, in seconds of virtual time.
     pub laws: BTreeMap<String, f64>,
+    /// The start of the faults in seconds of virtual time, and those that have started.
+    pub began_s: f64,
+    pub fired: BTreeSet<u64>,
     pub conclusion: String,
     pub nodes: u64,
     pub simulated_s: f64,
@@ -69,6 +72,8 @@ impl Summary {
             verdict: report.verdict.name().to_owned(),
             law: report.violations.first().map(|violation| violation.law.to_owned()),
             laws: report.violations.iter().map(|v| (v.law.to_owned(), v.at.as_secs_f64())).collect(),
+            began_s: report.played.began.as_secs_f64(),
+            fired: report.played.faults.clone(),
             conclusion: report.conclusion(repeat),
             nodes: report.schedule.nodes,
             simulated_s: report.simulated.as_secs_f64(),

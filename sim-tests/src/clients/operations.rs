@@ -129,6 +129,7 @@ pub(super) fn request(operation: &Operation, memory: &Memory, seed: u64) -> Requ
     let mut rng = stream(seed, &format!("client/{}/known", operation.id));
     let at = operation.past.and_then(|past| memory.moment(past, &mut rng));
     match &operation.action {
+        Action::Drawn => unreachable!("no valid schedule has it for a worker"),
         Action::Set { namespace, key, bytes } => {
             Request::Set { name: name(namespace, key), value: value(&operation.id, *bytes) }
         }

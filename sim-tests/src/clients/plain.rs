@@ -1,5 +1,6 @@
 //! Plain requests, which are not part of the history. The caller checks the responses itself.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use axum::http::{Method, Request as HttpRequest, StatusCode};
@@ -22,10 +23,19 @@ const UPGRADE_IN_PROGRESS: &str = "upgrade-in-progress";
 /// A request that is not part of the history.
 #[derive(Clone, Debug)]
 pub struct Plain {
-    method: Method,
-    path: String,
-    headers: Vec<(&'static str, String)>,
-    body: Option<Value>,
+    pub(super) method: Method,
+    pub(super) path: String,
+    pub(super) headers: Vec<(&'static str, String)>,
+    /// A string is sent as plain text.
+    pub(super) body: Option<Value>,
+}
+
+/// Why a request has no response.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Silence {
+    NotDelivered,
+    /// A write may take effect, also later.
+    Unknown,
 }
 
 /// The response to a [`Plain`] request.
@@ -36,7 +46,10 @@ pub struct Answered {
     pub status: StatusCode,
     /// The header `X-Confman-Version`.
     pub version: Option<LogId>,
-    /// The body of the response. `Null` if the body is not JSON.
+    /// The header `X-Confman-Session`.
+    pub session: Option<String>,
+    pub etag: Option<String>,
+    /// The body of the response: JSON, or plain text as a string. Otherwise `Null`.
     pub body: Value,
 }
 
@@ -67,23 +80,56 @@ impl Plain {
         self
     }
 
+    /// Adds a parameter for each value.
+    pub(super) fn asking(mut self, name: &str, values: impl IntoIterator<Item: Display>) -> Plain {
+        for value in values {
+            self.path += &format!("{}{name}={value}", if self.path.contains('?') { '&' } else { '?' });
+        }
+        self
+    }
+
     /// Sends the request to a node, and follows redirects. An empty `key` sends no API key. `None` if there is no
     /// response: a write may then take effect, also later.
     pub async fn send(&self, cluster: &Cluster, place: Place, first: u64, key: &str) -> Option<Answered> {
+        self.try_send(cluster, place, first, key).await.ok()
+    }
+
+    pub(super) async fn try_send(
+        &self,
+        cluster: &Cluster,
+        place: Place,
+        first: u64,
+        key: &str,
+    ) -> Result<Answered, Silence> {
         let (mut node, mut path) = (first, self.path.clone());
         for _ in 0..HOPS_MAX {
-            let reply = within(PATIENCE, call(cluster, place, node, self.to_http(&path, key))).await?;
-            let Reply::Answer(response) = reply else { return None };
+            let response = match within(PATIENCE, call(cluster, place, node, self.to_http(&path, key))).await {
+                Some(Reply::Answer(response)) => response,
+                Some(Reply::NotDelivered(_)) => return Err(Silence::NotDelivered),
+                Some(Reply::Broken) | None => return Err(Silence::Unknown),
+            };
+            let header = |name: &str| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
             if response.status() != StatusCode::TEMPORARY_REDIRECT {
-                let version = answer::version(&response).ok();
-                let body = answer::json(&response).unwrap_or_default();
-                return Some(Answered { node, status: response.status(), version, body });
+                let (status, version) = (response.status(), answer::version(&response).ok());
+                let body = if header("content-type").is_some_and(|it| it.starts_with("text/plain")) {
+                    String::from_utf8_lossy(response.body()).into()
+                } else {
+                    answer::json(&response).unwrap_or_default()
+                };
+                return Ok(Answered {
+                    node,
+                    status,
+                    version,
+                    session: header("x-confman-session"),
+                    etag: header("etag"),
+                    body,
+                });
             }
-            let to = answer::location(&response)?;
-            node = node_of_url(to)?;
-            path = format!("/{}", to.strip_prefix("http://")?.split_once('/')?.1);
+            let target =
+                |to: &str| Some((node_of_url(to)?, format!("/{}", to.strip_prefix("http://")?.split_once('/')?.1)));
+            (node, path) = answer::location(&response).and_then(target).ok_or(Silence::Unknown)?;
         }
-        None
+        Err(Silence::Unknown)
     }
 
     fn to_http(&self, path: &str, key: &str) -> HttpRequest<Bytes> {
@@ -94,11 +140,23 @@ impl Plain {
         for (name, value) in &self.headers {
             request = request.header(*name, value.as_str());
         }
-        if self.body.is_some() {
-            request = request.header("content-type", "application/json");
-        }
-        let body = self.body.as_ref().map(Value::to_string).unwrap_or_default();
+        let body = match &self.body {
+            Some(body) => {
+                request =
+                    request.header("content-type", if body.is_string() { "text/plain" } else { "application/json" });
+                body.as_str().map_or_else(|| body.to_string(), str::to_owned)
+            }
+            None => String::new(),
+        };
         request.body(Bytes::from(body)).expect("made of sane parts")
+    }
+}
+
+impl Display for Plain {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} {}", self.method, self.path)?;
+        self.headers.iter().try_for_each(|(name, value)| write!(f, ", {name}: {value}"))?;
+        self.body.iter().try_for_each(|body| write!(f, ", {body}"))
     }
 }
 
@@ -110,18 +168,8 @@ impl Answered {
         kind.and_then(|kind| kind.rsplit('/').next()).unwrap_or_default()
     }
 
-    /// Whether this is the outcome of a write with an idempotency key, whatever happened to its earlier attempts.
-    pub fn is_outcome(&self) -> bool {
-        !self.status.is_server_error() && self.slug() != UPGRADE_IN_PROGRESS
-    }
-
     /// Whether nothing was written because the cluster still uses the formats of the old version.
     pub fn waits_for_upgrade(&self) -> bool {
         self.slug() == UPGRADE_IN_PROGRESS
-    }
-
-    /// Whether both responses are the same, apart from the node.
-    pub fn is_same(&self, other: &Answered) -> bool {
-        (self.status, self.version, &self.body) == (other.status, other.version, &other.body)
     }
 }

@@ -10,7 +10,8 @@ use super::words::{ask, kind, tell, told};
 use super::{History, Outcome, Record, Request, Terms, Watched};
 use crate::cluster::Cluster;
 use crate::host::net::FIRST_CLIENT;
-use crate::laws::{grants, reference, upgrade};
+use crate::laws::{grants, upgrade};
+use crate::model;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Consistency, Schedule, Work};
 use crate::seed::stream;
@@ -203,7 +204,7 @@ impl Watcher {
         if let Outcome::Heard { events, .. } = &mut outcome {
             events.retain(|heard| {
                 let namespace = heard.name.namespace.as_str();
-                !grants::judge(namespace) && !reference::judges(namespace) && namespace != upgrade::NAMESPACE
+                !grants::judge(namespace) && !model::judges(namespace) && namespace != upgrade::NAMESPACE
             });
         }
         let trace = &self.cluster.world().trace;

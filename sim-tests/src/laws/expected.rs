@@ -1,8 +1,8 @@
 use super::{
     acknowledged, answers, audit, clocks, conditions, cut_off, damage, deaths, durable, emptied, entries, evidence,
     expiry, failover, files, floor, fresh, grants, handover, leaders, linearizable, links, lists, log_time, members,
-    monotonic, past, progress, prompt, quorum, quotas, read_index, reads, reference, reports, restored, revisions,
-    rows, secrets, served, sessions, state, strangers, tickets, transactions, upgrade, votes, watch, witness,
+    monotonic, past, progress, prompt, quorum, quotas, read_index, reads, reports, restored, revisions, rows, secrets,
+    served, sessions, state, strangers, tickets, transactions, upgrade, votes, watch, witness,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -41,7 +41,9 @@ pub fn expected(law: &'static str) -> &'static str {
         quotas::NAME => "A namespace never exceeds its quota of entries.",
         read_index::NAME => "A read index covers all that was acknowledged or read before the request.",
         reads::NAME => "A read returns a written value, always with the same revision and version.",
-        reference::NAME => "Without other writers, each response has exactly the defined content.",
+        crate::model::NAME => {
+            "Each response has exactly the content that the REST API defines for the writes before it."
+        }
         reports::NAME => "A node reports the hash of the state that it names, and raises no false alarm.",
         reports::CALM => "Without faults, there are no alarms, and all members respond.",
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",

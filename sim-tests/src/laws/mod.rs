@@ -44,7 +44,6 @@ pub mod read_index;
 pub mod reads;
 pub mod ready;
 pub mod recovery;
-pub mod reference;
 pub mod reports;
 pub mod restored;
 pub mod retention;

@@ -18,22 +18,23 @@ mod retention;
 mod returns;
 mod secrets;
 mod settle;
-mod single_writer;
 mod start;
 mod tenants;
 mod trials;
 mod upgrade;
+mod user;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use faults::Faults;
+pub use faults::Played;
 use madsim::runtime::Runtime;
 use notice::Notices;
 pub use report::{HARNESS_FAILED, Report, Verdict};
 
-use crate::clients::{History, IndexReader, Issued, Scan, Watcher, Worker, probe, scan, verify_audits};
+use crate::clients::{History, IndexReader, Issued, Scan, Watcher, Worker, check_reports, probe, scan, verify_audits};
 use crate::cluster::{Cluster, NodeFactory};
 use crate::coverage;
 use crate::host::net::Losses;
@@ -71,7 +72,9 @@ pub fn run(
     laws.election_timeout(Duration::from_millis(schedule.knobs.election_timeout_ms.1));
     let (history, issued) = (History::judged_by(laws.clone()), Issued::default());
     let losses = Losses::new(schedule.lost.clone());
+    let played = Arc::<Mutex<Played>>::default();
     let course = Course {
+        played: played.clone(),
         schedule: schedule.clone(),
         laws: laws.clone(),
         history: history.clone(),
@@ -87,10 +90,12 @@ pub fn run(
     std::mem::forget(runtime);
     let violations = laws.violations();
     let (operations, lost) = (issued.operations(), losses.lost());
-    Report { schedule, verdict, violations, operations, lost, simulated, took: began.elapsed(), trace }
+    let played = played.lock().expect("no panic under this lock").clone();
+    Report { schedule, played, verdict, violations, operations, lost, simulated, took: began.elapsed(), trace }
 }
 
 struct Course {
+    played: Arc<Mutex<Played>>,
     schedule: Schedule,
     laws: Laws,
     history: History,
@@ -180,16 +185,20 @@ impl Course {
         if schedule.expect == Expect::Holds {
             let rng = stream(schedule.seed, "client/audit");
             madsim::task::spawn(Caused::new(verify_audits(cluster.clone(), self.laws.clone(), rng, until)));
+            if self.checks_all() {
+                let rng = stream(schedule.seed, "client/reports");
+                madsim::task::spawn(Caused::new(check_reports(cluster.clone(), self.laws.clone(), rng, until)));
+            }
         }
         // Tenants also watch, so schedules without watchers have no tenants.
         let has_tenants = schedule.workload.watchers > 0;
         let tenants = has_tenants.then(|| tenants::Tenants::move_in(&cluster, schedule.seed, &self.laws, until));
-        let writing = self.begins_to_write(&cluster, until);
+        let working = self.user_begins(&cluster, until);
         if schedule.knobs.upgrade_after_ms.is_some() {
             madsim::task::spawn(Caused::new(upgrade::insist_on_labels(cluster.clone(), until)));
         }
         power::try_losses(&cluster, schedule.seed, schedule.knobs.segment_bytes, &self.laws, until);
-        let faults = Faults::unleash(&cluster, schedule, &self.laws);
+        let faults = Faults::unleash(&cluster, schedule, &self.laws, &self.played);
         self.wait_until(until).await?;
 
         self.phase("heal");
@@ -231,7 +240,7 @@ impl Course {
         self.hears_at_once(&cluster).await?;
         self.keeps_small_promises(&cluster).await?;
         self.shows_namespaces(&cluster).await?;
-        let mut writer = self.writes_on(&cluster, writing).await?;
+        let mut user = self.user_continues(working).await?;
         self.ends_secrets(&cluster).await?;
         self.takes_a_member_back(&cluster).await?;
         self.limits_wrong_clocks(&cluster).await?;
@@ -243,7 +252,7 @@ impl Course {
         self.needs_its_disks_only_sometimes(&cluster).await?;
         self.limits_its_history(&cluster).await?;
         self.converges(&cluster, &nobody).await?;
-        self.passes_a_trial(&cluster, writer.as_mut()).await?;
+        self.passes_a_trial(&cluster, user.as_mut()).await?;
 
         self.phase("scan");
         if let Some(tenants) = tenants {
@@ -267,7 +276,7 @@ impl Course {
         self.serves(&cluster, &nobody, 3_000).await?;
         self.converges(&cluster, &nobody).await?;
         let scans = self.scan_and_judge(&cluster).await?;
-        self.finds_all(&cluster, writer).await?;
+        self.user_finds_all(&cluster, user).await?;
         self.judge_rows(&cluster)?;
         coverage::of_history(&self.trace, &self.history.records(), &scans);
         Ok(())

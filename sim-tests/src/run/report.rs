@@ -2,6 +2,7 @@ use std::fmt;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use super::Played;
 use crate::host::net::Lost;
 use crate::laws::Violation;
 use crate::schedule::{Operation, Schedule, What};
@@ -51,6 +52,7 @@ impl Verdict {
 #[derive(Clone)]
 pub struct Report {
     pub schedule: Schedule,
+    pub played: Played,
     pub verdict: Verdict,
     /// The first violation of each law, in the order of detection.
     pub violations: Vec<Violation>,
@@ -83,7 +85,8 @@ impl Report {
         match &self.verdict {
             Verdict::Holds => "holds".to_owned(),
             Verdict::Violated(Violation { law, at, what }) => {
-                format!("VIOLATED: {law}\n  at {}: {what}\n  repeat: {repeat}", moment(*at))
+                let unusual = String::from_iter(self.schedule.unusual().iter().map(|line| format!("\n  with {line}")));
+                format!("VIOLATED: {law}\n  at {}: {what}{unusual}\n  repeat: {repeat}", moment(*at))
             }
             Verdict::HarnessFailed(why) => format!("the harness failed: {why}\n  repeat: {repeat}"),
             Verdict::Inconclusive(why) => format!("inconclusive: {why}\n  repeat: {repeat}"),

@@ -95,7 +95,9 @@ async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<clients::
     let give_up_at = elapsed() + served::WITHIN;
     while elapsed() < give_up_at {
         sleep(Duration::from_millis(50)).await;
-        if let Some(told) = request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| told.is_outcome()) {
+        if let Some(told) =
+            request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| !told.status.is_server_error())
+        {
             return Ok(told);
         }
     }
@@ -115,8 +117,9 @@ async fn lets_a_day_pass(onto: &Cluster) -> Result<(), String> {
         onto.world().clock(RESTORED).step(leap, LEAP_MS);
         let age = Duration::from_millis(time(&restart(onto, Stop::Crash, &write).await?)?.0 - time(&first)?.0);
         let again = once.send(onto, PLACE, RESTORED, ADMIN_KEY).await.ok_or("a repeated write gets no response")?;
-        expiry::check(age, !again.is_same(&first))?;
-        if !again.is_same(&first) {
+        let is_new = (again.status, again.version, &again.body) != (first.status, first.version, &first.body);
+        expiry::check(age, is_new)?;
+        if is_new {
             break;
         }
     }

@@ -30,7 +30,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Expect, Fault, Schedule, What, When, Where, Who, Work, limits};
+use super::{Action, Expect, Fault, Schedule, USER, What, When, Where, Who, Work, limits};
 
 /// The maximum duration of the faults, in milliseconds.
 const DISTURBED_MS_MAX: u64 = 300_000;
@@ -234,7 +234,10 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
         if !(1..=schedule.machines()).contains(&operation.node) {
             return wrong(format!("it asks node {}, and there are {} nodes", operation.node, schedule.machines()));
         }
-        if !(1..=schedule.workload.clients).contains(&operation.client) {
+        if (operation.action == Action::Drawn) != (operation.client == USER || schedule.groups.is_some()) {
+            return wrong(format!("\"drawn\" is the operation of client {USER}, and of all clients of groups"));
+        }
+        if operation.client > schedule.workload.clients {
             let clients = schedule.workload.clients;
             return wrong(format!("it is of client {}, and there are {clients} clients", operation.client));
         }

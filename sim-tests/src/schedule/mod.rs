@@ -19,6 +19,7 @@ mod point;
 #[cfg(test)]
 mod tests;
 mod theme;
+mod unusual;
 mod workload;
 
 use std::collections::BTreeMap;
@@ -27,7 +28,7 @@ use std::path::Path;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
 pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep, NAMESPACES};
-pub use operation::{Action, Changes, Consistency, LIMIT_MAX, Operation, Past, Place};
+pub use operation::{Action, Changes, Consistency, LIMIT_MAX, Operation, Past, Place, USER};
 pub use point::Point;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;

@@ -53,6 +53,9 @@ impl Consistency {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub enum Action {
+    /// What the client draws from the ID of the operation and from what it knows. The operations of the [`USER`] are
+    /// like this, and those of all clients in a run with groups.
+    Drawn,
     /// The value starts with the ID of the operation, which identifies the writer. It has at least this many bytes.
     Set {
         namespace: String,
@@ -133,6 +136,9 @@ impl Action {
         }
     }
 }
+
+/// The number of the client whose responses the model checks.
+pub const USER: u64 = 0;
 
 /// The maximum number of entries on a page of a list.
 pub const LIMIT_MAX: u64 = 1_000;

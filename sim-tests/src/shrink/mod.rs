@@ -16,6 +16,8 @@ mod size;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 pub use report::report;
 use search::Search;
 pub use search::{Limits, Step};
@@ -32,6 +34,14 @@ pub trait Trial: Sync {
     fn listed(&self, schedule: &Schedule) -> Option<Schedule>;
 }
 
+/// How a run has violated the law.
+pub struct Failure {
+    /// Relative to the start of the faults.
+    pub at_ms: u64,
+    /// The faults that have started.
+    pub fired: BTreeSet<u64>,
+}
+
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shrunk {
@@ -42,16 +52,16 @@ pub struct Shrunk {
     pub minimal: bool,
 }
 
-/// Returns the smallest schedule found that violates the same law as `from`, which must violate it. `violated_ms` is
-/// the time of the violation, relative to the start of the faults. Everything after it is removed first.
+/// Returns the smallest schedule found that violates the same law as `from`, which must violate it. What
+/// cannot be a cause of its `failure` is removed first.
 pub fn shrink(
     from: Schedule,
-    violated_ms: Option<u64>,
+    failure: Option<&Failure>,
     trial: &dyn Trial,
     limits: &Limits<'_>,
     watch: &mut dyn FnMut(&Step<'_>),
 ) -> Shrunk {
     let mut search = Search::new(from, trial, limits, watch);
-    passes::all(&mut search, violated_ms);
+    passes::all(&mut search, failure);
     search.end()
 }

@@ -1,6 +1,6 @@
 use super::ddmin::ddmin;
 use super::search::Search;
-use super::simpler;
+use super::{Failure, simpler};
 use crate::host::net::Lost;
 use crate::schedule::{Fault, Operation, Schedule, Work};
 
@@ -8,11 +8,13 @@ use crate::schedule::{Fault, Operation, Schedule, Work};
 const AFTER_VIOLATION_MS: u64 = 200;
 
 /// Runs all passes, the most effective ones first, until a round removes nothing.
-pub fn all(search: &mut Search<'_>, violated_ms: Option<u64>) {
-    if let Some(ms) = violated_ms.map(|ms| ms + AFTER_VIOLATION_MS).filter(|ms| *ms < search.best.disturbed_ms) {
-        search.pass("what came after the violation");
-        search.take_first(&[simpler::cut(&search.best, ms)]);
+pub fn all(search: &mut Search<'_>, failure: Option<&Failure>) {
+    if let Some(Failure { at_ms, fired }) = failure {
+        search.pass("what never happened, or came after the violation");
+        search.take_first(&simpler::what_happened(&search.best, at_ms + AFTER_VIOLATION_MS, fired));
     }
+    search.pass("splits and moves");
+    search.descend(simpler::fewer_group_steps);
     search.pass("time");
     search.descend(simpler::shorter);
     search.pass("faults");
@@ -37,13 +39,10 @@ pub fn all(search: &mut Search<'_>, violated_ms: Option<u64>) {
 fn round(search: &mut Search<'_>) {
     search.pass("time");
     search.descend(simpler::shorter);
-    if search.best.groups.is_some() {
-        search.pass("splits and moves");
-        search.descend(simpler::fewer_group_steps);
-    } else {
-        search.pass("nodes");
-        search.descend(simpler::fewer_nodes);
-    }
+    search.pass("splits and moves");
+    search.descend(simpler::fewer_group_steps);
+    search.pass("nodes");
+    search.descend(simpler::fewer_nodes);
     search.pass("faults");
     faults(search);
     search.pass("clients");
@@ -73,10 +72,7 @@ fn faults(search: &mut Search<'_>) {
 fn clients(search: &mut Search<'_>) {
     if matches!(search.best.workload.work, Work::Drawn(_)) {
         search.descend(simpler::fewer_drawing_clients);
-        // The clients of a run with groups always draw their operations.
-        if search.best.groups.is_none() {
-            search.list_what_was_drawn();
-        }
+        search.list_what_was_drawn();
     }
     let Work::Operations(all) = search.best.workload.work.clone() else { return };
     let with = |best: &Schedule, clients: &[u64]| {

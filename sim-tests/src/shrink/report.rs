@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::host::net::{FIRST_CLIENT, Lost, Place};
-use crate::schedule::{Schedule, When, Where, Who, Whose, Work};
+use crate::schedule::{Action, Schedule, When, Where, Who, Whose, Work};
 
 /// Describes the removed, changed and remaining parts of a schedule, one per line.
 pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
@@ -27,6 +27,7 @@ pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
             lines.push(format!("set    {part}: {name} {} -> {value}", before.get(name).unwrap_or(&Value::Null)));
         }
     }
+    lines.extend(to.unusual().iter().map(|line| format!("left   {line}")));
     for fault in &to.faults {
         lines.push(format!(
             "left   {} {}, {}{}",
@@ -43,8 +44,11 @@ pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
         Work::Operations(operations) => {
             for operation in operations {
                 let (id, client, at_ms, node) = (&operation.id, operation.client, operation.at_ms, operation.node);
-                let action = json(&operation.action);
-                lines.push(format!("left   {id}: client {client} at {at_ms} ms asks node {node}: {action}"));
+                let does = match &operation.action {
+                    Action::Drawn => "draws an operation".to_owned(),
+                    action => format!("asks node {node}: {}", json(action)),
+                };
+                lines.push(format!("left   {id}: client {client} at {at_ms} ms {does}"));
             }
         }
         Work::Drawn(_) => lines.push(format!("left   {} clients that draw their operations", to.workload.clients)),

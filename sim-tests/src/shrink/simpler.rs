@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, FollowerWrites, GroupChange, History, Knobs, Operation, Schedule, What, When, Where, Who, Work,
+    Expect, Fault, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule, USER, What,
+    When, Where, Who, Work,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -16,12 +17,27 @@ const BIG_BYTES: u64 = 4_000;
 /// The maximum remaining time between two events, in milliseconds.
 const GAP_MS: u64 = 200;
 
-/// The schedule without everything that starts later.
-pub fn cut(schedule: &Schedule, disturbed_ms: u64) -> Schedule {
+/// The schedule without what starts after `until_ms` and without the faults that have not fired; then without the first.
+pub fn what_happened(schedule: &Schedule, until_ms: u64, fired: &BTreeSet<u64>) -> Vec<Schedule> {
+    let mut earlier = if until_ms < schedule.disturbed_ms { cut(schedule, until_ms) } else { schedule.clone() };
+    if let Some(plan) = &mut earlier.groups {
+        plan.steps
+            .truncate(schedule.groups.iter().flat_map(|plan| &plan.steps).filter(|step| step.at_ms < until_ms).count());
+    }
+    let mut happened = earlier.clone();
+    happened.faults.retain(|fault| fired.contains(&fault.id));
+    [happened, earlier].into_iter().filter(|candidate| candidate != schedule).collect()
+}
+
+/// The schedule without the faults and operations that start later. Splits and moves start earlier instead.
+fn cut(schedule: &Schedule, disturbed_ms: u64) -> Schedule {
     let mut short = Schedule { disturbed_ms, ..schedule.clone() };
     short.faults.retain(|fault| begins(fault) < disturbed_ms);
     if let Work::Operations(operations) = &mut short.workload.work {
         operations.retain(|operation| operation.at_ms < disturbed_ms);
+    }
+    for step in short.groups.iter_mut().flat_map(|plan| &mut plan.steps) {
+        step.at_ms = step.at_ms.min(disturbed_ms);
     }
     short
 }
@@ -37,6 +53,7 @@ pub fn shorter(schedule: &Schedule) -> Vec<Schedule> {
 /// Removes the time in which nothing starts: first all gaps, then single gaps, the longest first.
 pub fn without_gaps(schedule: &Schedule) -> Vec<Schedule> {
     let mut moments: BTreeSet<u64> = schedule.faults.iter().map(begins).collect();
+    moments.extend(schedule.groups.iter().flat_map(|plan| &plan.steps).map(|step| step.at_ms));
     if let Work::Operations(operations) = &schedule.workload.work {
         moments.extend(operations.iter().map(|operation| operation.at_ms));
     } else {
@@ -66,6 +83,9 @@ fn moved(schedule: &Schedule, to: impl Fn(u64) -> u64) -> Schedule {
             operation.at_ms = to(operation.at_ms);
         }
     }
+    for step in moved.groups.iter_mut().flat_map(|plan| &mut plan.steps) {
+        step.at_ms = to(step.at_ms);
+    }
     moved
 }
 
@@ -80,13 +100,16 @@ fn begins(fault: &Fault) -> u64 {
 pub fn fewer_nodes(schedule: &Schedule) -> Vec<Schedule> {
     if schedule.spares > 0 {
         // Remove the spares first, because their numbers follow those of the nodes.
-        return vec![Schedule { spares: schedule.spares - 1, ..schedule.clone() }];
+        return (0..schedule.spares).map(|spares| with_machines(schedule, schedule.nodes, spares)).collect();
     }
-    (1..schedule.nodes).map(|nodes| with_nodes(schedule, nodes)).collect()
+    (1..schedule.nodes).map(|nodes| with_machines(schedule, nodes, 0)).collect()
 }
 
-fn with_nodes(schedule: &Schedule, nodes: u64) -> Schedule {
-    let mut fewer = Schedule { nodes, ..schedule.clone() };
+fn with_machines(schedule: &Schedule, voters: u64, spares: u64) -> Schedule {
+    let (mut fewer, nodes) = (Schedule { nodes: voters, spares, ..schedule.clone() }, voters + spares);
+    if let Some(plan) = &mut fewer.groups {
+        plan.learners.retain(|node| *node <= nodes);
+    }
     fewer.faults.retain_mut(|fault| {
         if let Who::Nodes(named) = &mut fault.who {
             named.retain(|node| *node <= nodes);
@@ -134,7 +157,7 @@ pub fn fewer_drawing_clients(schedule: &Schedule) -> Vec<Schedule> {
 pub fn with_operations(schedule: &Schedule, operations: Vec<Operation>) -> Schedule {
     let mut fewer = schedule.clone();
     let most = operations.iter().map(|operation| operation.client).max();
-    fewer.workload.clients = most.unwrap_or(1);
+    fewer.workload.clients = most.unwrap_or(1).max(1);
     fewer.workload.work = Work::Operations(operations);
     fewer
 }
@@ -142,11 +165,13 @@ pub fn with_operations(schedule: &Schedule, operations: Vec<Operation>) -> Sched
 /// Renumbers the clients without gaps, or moves all operations to one client.
 pub fn renumbered_clients(schedule: &Schedule) -> Vec<Schedule> {
     let Work::Operations(operations) = &schedule.workload.work else { return Vec::new() };
-    let clients = clients(schedule);
+    let clients = Vec::from_iter(clients(schedule).into_iter().filter(|client| *client != USER));
     let number = |client| clients.partition_point(|other| *other < client) as u64 + 1;
     let renumber = |to: &dyn Fn(u64) -> u64| {
-        let renumbered =
-            operations.iter().map(|operation| Operation { client: to(operation.client), ..operation.clone() });
+        let renumbered = operations.iter().map(|operation| {
+            let client = if operation.client == USER { USER } else { to(operation.client) };
+            Operation { client, ..operation.clone() }
+        });
         with_operations(schedule, renumbered.collect())
     };
     let candidates = [renumber(&|_| 1), renumber(&number)];
@@ -199,17 +224,18 @@ fn changed_operations(schedule: &Schedule, change: impl Fn(&Operation) -> Option
     parts.filter(|part| !part.is_empty()).map(with).collect()
 }
 
-/// Removes one split or move. A move needs an earlier split.
+/// Removes splits and moves: first all but one, then single ones. A move needs an earlier split.
 pub fn fewer_group_steps(schedule: &Schedule) -> Vec<Schedule> {
     let Some(plan) = &schedule.groups else { return Vec::new() };
-    let without = |at: usize| {
-        let mut plan = plan.clone();
-        plan.steps.remove(at);
-        let first = plan.steps.iter().find(|step| !matches!(step.change, GroupChange::Cancel(_)));
-        let is_valid = first.is_none_or(|step| !matches!(step.change, GroupChange::Move { .. }));
-        is_valid.then(|| Schedule { groups: Some(plan), ..schedule.clone() })
+    let all = &plan.steps;
+    let alone = all.chunks(1).filter(|_| all.len() > 2).map(<[_]>::to_vec);
+    let without = (0..all.len()).rev().map(|at| [&all[..at], &all[at + 1..]].concat());
+    let is_valid = |steps: &Vec<GroupStep>| {
+        let first = steps.iter().find(|step| !matches!(step.change, GroupChange::Cancel(_)));
+        first.is_none_or(|step| !matches!(step.change, GroupChange::Move { .. }))
     };
-    (0..plan.steps.len()).rev().filter_map(without).collect()
+    let with = |steps| Schedule { groups: Some(GroupPlan { steps, ..plan.clone() }), ..schedule.clone() };
+    alone.chain(without).filter(is_valid).map(with).collect()
 }
 
 /// Simplifies single faults: shorter, or on fewer nodes.

@@ -2,7 +2,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::*;
 use crate::host::net::Lost;
-use crate::schedule::{Action, Consistency, Expect, Fault, Operation, What, When, Who, Work, atlas, generate};
+use crate::schedule::{
+    Action, Consistency, Expect, Fault, GROUP_SEEDS, Operation, What, When, Who, Work, atlas, generate,
+};
 
 /// A trial in which a schedule violates the law if `needs` returns true.
 struct Pretend<F> {
@@ -18,7 +20,7 @@ impl<F: Fn(&Schedule) -> bool + Sync> Pretend<F> {
     fn shrink(&self, from: &Schedule, violated_ms: Option<u64>) -> Shrunk {
         assert!((self.needs)(from), "what is shrunk breaks the law");
         let limits = Limits { jobs: 2, schedulers: 2, time_up: &|| false };
-        let shrunk = shrink(from.clone(), violated_ms, self, &limits, &mut |_| {});
+        let shrunk = shrink(from.clone(), violated_ms.map(failure).as_ref(), self, &limits, &mut |_| {});
         assert!((self.needs)(&shrunk.schedule), "what is left breaks the law");
         assert!(shrunk.minimal);
         assert_eq!(shrunk.trials, self.trials.load(Ordering::Relaxed));
@@ -39,6 +41,11 @@ impl<F: Fn(&Schedule) -> bool + Sync> Trial for Pretend<F> {
         listed.workload.clients = 5;
         Some(listed)
     }
+}
+
+/// A violation at this time, after all faults have fired.
+fn failure(at_ms: u64) -> Failure {
+    Failure { at_ms, fired: (0..1_000).collect() }
 }
 
 /// An operation from a list of 400, by five clients over 20 seconds.
@@ -132,12 +139,30 @@ fn drawn_operations_become_a_list_where_that_breaks_the_law_too() {
 }
 
 #[test]
+fn faults_that_never_fired_and_later_splits_go_with_the_first_run() {
+    let has_steps = |schedule: &Schedule| schedule.groups.as_ref().is_some_and(|plan| plan.steps.len() > 2);
+    let from = GROUP_SEEDS.map(generate).find(|from| has_steps(from) && from.faults.len() > 3).unwrap();
+    let (steps, fired) = (&from.groups.as_ref().unwrap().steps, [from.faults[0].id].into());
+    let failure = Failure { at_ms: steps[1].at_ms - 200, fired };
+    let (limits, mut first) = (Limits { jobs: 1, schedulers: 0, time_up: &|| false }, None);
+    let shrunk = shrink(from.clone(), Some(&failure), &Pretend::new(|_| true), &limits, &mut |step| {
+        if step.trials == 1 {
+            first.get_or_insert(step.best.clone());
+        }
+    });
+    let first = first.unwrap();
+    assert!(first.faults.iter().all(|fault| failure.fired.contains(&fault.id)), "{:?}", first.faults);
+    assert_eq!(first.groups.unwrap().steps, steps[..1]);
+    assert_eq!(shrunk.schedule.machines(), 1);
+}
+
+#[test]
 fn what_came_after_the_violation_goes_at_once() {
     let early = |schedule: &Schedule| has_operation(schedule, "o2");
     let (hinted, blind) = (Pretend::new(early), Pretend::new(early));
     let mut first = None;
     let limits = Limits { jobs: 1, schedulers: 0, time_up: &|| false };
-    shrink(listed(), Some(120), &hinted, &limits, &mut |step| {
+    shrink(listed(), Some(&failure(120)), &hinted, &limits, &mut |step| {
         if step.trials == 1 {
             first.get_or_insert(Size::of(step.best));
         }

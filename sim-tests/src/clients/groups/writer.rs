@@ -10,6 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{Users, read_cut};
+use crate::clients::Turns;
 use crate::laws::groups::{CAUSES, CHAINS, Cut, Done, KEPT, Name, ONCE, ONE_GROUP, State, VERSIONS};
 use crate::runtime::sleep;
 use crate::schedule::NAMESPACES;
@@ -38,8 +39,10 @@ impl Writer {
         Writer { users, number, rng, session, highest, state, done, begun, timed }
     }
 
-    pub async fn run(mut self) {
-        while !self.users.seen().is_over {
+    pub async fn run(mut self, mut turns: Turns) {
+        let (users, mut pause) = (self.users.clone(), Duration::ZERO);
+        while let Some((_, rng)) = turns.next(pause, || users.seen().is_over).await {
+            self.rng = rng;
             match self.rng.random_range(0..100) {
                 0..50 => self.write().await,
                 50..58 => self.repeat().await,
@@ -49,9 +52,7 @@ impl Writer {
                 _ => self.read_audit().await,
             }
             // Most requests follow at once, while other nodes still lag.
-            if self.rng.random_bool(0.25) {
-                sleep(Duration::from_millis(self.rng.random_range(0..400))).await;
-            }
+            pause = Duration::from_millis(if self.rng.random_bool(0.25) { self.rng.random_range(0..400) } else { 0 });
         }
     }
 

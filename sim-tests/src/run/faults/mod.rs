@@ -42,6 +42,16 @@ struct Inner {
     /// Longer parts of faults run here, and not on the node in whose call a fault starts.
     tasks: NodeHandle,
     state: Mutex<State>,
+    played: Arc<Mutex<Played>>,
+}
+
+/// What has happened of the schedule.
+#[derive(Clone, Debug, Default)]
+pub struct Played {
+    /// The times of the schedule count from here.
+    pub began: Duration,
+    /// The faults that have started.
+    pub faults: BTreeSet<u64>,
 }
 
 #[derive(Default)]
@@ -59,7 +69,8 @@ struct State {
 
 impl Faults {
     /// Schedules all faults, relative to the current time.
-    pub fn unleash(cluster: &Cluster, schedule: &Schedule, laws: &Laws) -> Faults {
+    pub fn unleash(cluster: &Cluster, schedule: &Schedule, laws: &Laws, played: &Arc<Mutex<Played>>) -> Faults {
+        played.lock().expect("no panic under this lock").began = elapsed();
         let inner = Inner {
             cluster: cluster.clone(),
             laws: laws.clone(),
@@ -70,6 +81,7 @@ impl Faults {
             faults: schedule.faults.clone(),
             tasks: Handle::current().create_node().name("faults").build(),
             state: Mutex::default(),
+            played: played.clone(),
         };
         let faults = Faults(Arc::new(inner));
         let began = elapsed();

@@ -18,6 +18,7 @@ impl Faults {
         unprompted(|| {
             let struck = self.struck(&fault.who, there);
             self.announce(fault, &struck);
+            self.0.played.lock().expect("no panic under this lock").faults.insert(fault.id);
             self.state().armed.remove(&fault.id);
             self.state().struck.insert(fault.id, struck.clone());
             for node in &struck {

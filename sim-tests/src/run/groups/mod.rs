@@ -13,6 +13,7 @@ use rand::seq::IndexedRandom;
 
 use super::faults::Faults;
 use super::{BLACKOUT, Course, Stopped, WATCH_EVERY};
+use crate::clients::Turns;
 use crate::clients::groups::{Follower, Users, Writer};
 use crate::cluster::Cluster;
 use crate::laws::groups::{SEAM, SETTLES};
@@ -43,15 +44,17 @@ impl Course {
         let watched = NAMESPACES.choose(&mut stream(schedule.seed, "groups/watched")).copied();
 
         self.phase("disturb");
-        let writers = Vec::from_iter(
-            (1..=schedule.workload.clients).map(|number| spawn(Writer::new(users.clone(), number).run())),
-        );
+        let writers = Vec::from_iter((1..=schedule.workload.clients).map(|number| {
+            spawn(Writer::new(users.clone(), number).run(Turns::new(schedule, number, self.issued.clone())))
+        }));
         let follower = |number, namespace| Follower::new(users.clone(), number, namespace, start);
         let followers =
             [(101, None), (102, watched), (103, Some("a/x"))].map(|(number, of)| spawn(follower(number, of).run()));
         let operator = spawn(steps::perform(users.clone(), plan.steps.clone()));
-        let faults = Faults::unleash(cluster, schedule, &self.laws);
-        self.wait_until(elapsed() + Duration::from_millis(schedule.disturbed_ms)).await?;
+        let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
+        let working = self.user_begins(cluster, until);
+        let faults = Faults::unleash(cluster, schedule, &self.laws, &self.played);
+        self.wait_until(until).await?;
 
         self.phase("heal");
         faults.heal();
@@ -69,6 +72,8 @@ impl Course {
         for writer in writers {
             self.in_time(served::NAME, "a writer", writer).await?.map_err(harness)?;
         }
+
+        let user = self.user_continues(working).await?;
 
         self.phase("scan");
         // One more watcher reads everything now, across all splits.
@@ -92,7 +97,8 @@ impl Course {
         sleep(Duration::from_millis(100)).await;
         cluster.world().nodes().into_iter().for_each(|node| cluster.end_outage(node, BLACKOUT));
         self.settles(&users).await?;
-        self.has_all_writes(&users).await
+        self.has_all_writes(&users).await?;
+        self.user_finds_all(cluster, user).await
     }
 
     /// Waits for work that must end once the faults have.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{CAUSE, PATIENCE, Trial};
-use crate::clients::SingleWriter;
+use crate::clients::User;
 use crate::host::files::DiskFault;
 use crate::laws::handover;
 use crate::laws::members::Asked;
@@ -16,21 +16,21 @@ const READS_LATE_BY: Duration = Duration::from_millis(1_500);
 
 impl Trial<'_> {
     /// The follower applies changes that depend on each other in one batch, while it loads its state into memory.
-    pub(super) async fn missed_changes(&self, writer: &mut SingleWriter) {
+    pub(super) async fn missed_changes(&self, user: &mut User) {
         self.begin("trial: missed changes");
-        let name = writer.fills_a_namespace().await;
+        let name = user.fills_a_namespace().await;
         self.cluster.begin_outage(self.follower, CAUSE);
         self.cluster.end(self.follower).await;
-        writer.avoids = Some(self.follower);
-        writer.recreates_the_namespace_of(name).await;
-        writer.avoids = None;
+        user.asks = self.cluster.members().into_iter().filter(|node| *node != self.follower).collect();
+        user.recreates_the_namespace_of(name).await;
+        user.asks.clear();
         let disk = self.cluster.world().disk(self.follower);
         disk.disturb(CAUSE, DiskFault::LateReads(READS_LATE_BY));
         self.cluster.end_outage(self.follower, CAUSE);
         sleep(READS_LATE_BY).await;
         disk.mend(CAUSE);
         sleep(READS_LATE_BY).await;
-        writer.finds_all(self.follower).await;
+        user.finds_all(self.follower).await;
     }
 
     /// An operator asks for a leader that is connected, but cannot store entries. The old one must remain.

@@ -16,7 +16,7 @@ use rand::seq::IndexedRandom;
 use super::calm::who_leads_members;
 use super::outage::enough_others;
 use super::{Course, Stopped};
-use crate::clients::{Name, Outcome, Request, SingleWriter, ask_once};
+use crate::clients::{Name, Outcome, Request, User, ask_once};
 use crate::cluster::Cluster;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::cause::Caused;
@@ -43,11 +43,7 @@ struct Trial<'a> {
 
 impl Course {
     /// Runs one trial, and waits until the cluster has recovered from it.
-    pub(super) async fn passes_a_trial(
-        &self,
-        cluster: &Cluster,
-        writer: Option<&mut SingleWriter>,
-    ) -> Result<(), Stopped> {
+    pub(super) async fn passes_a_trial(&self, cluster: &Cluster, user: Option<&mut User>) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "trial");
         let is_due = self.checks_all() && self.schedule.expect == Expect::Holds;
         let Some((term, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
@@ -56,7 +52,7 @@ impl Course {
         let mut trial = Trial { course: self, cluster, term, leader, follower, rng };
         let knobs = &self.schedule.knobs;
         let purges_often = knobs.segment_bytes <= 16 << 10 && knobs.log_entries_kept <= 10;
-        match (trial.rng.random_range(0..12), writer) {
+        match (trial.rng.random_range(0..12), user) {
             (0, _) => trial.dead_links().await,
             (1, _) => trial.copied_member().await,
             (2, _) => trial.damaged_row().await,
@@ -66,7 +62,7 @@ impl Course {
             (6, _) => trial.lagging_successor().await,
             (7, _) => trial.slow_reader().await,
             (8 | 9, _) if purges_often => trial.long_truncation().await,
-            (10 | 11, Some(writer)) => trial.missed_changes(writer).await,
+            (10 | 11, Some(user)) => trial.missed_changes(user).await,
             _ => trial.overload().await,
         }
         self.serves(cluster, &BTreeSet::new(), 9_000).await?;

@@ -1,0 +1,28 @@
+//! What sets a schedule apart, in words.
+
+use super::{GroupChange, History, Schedule};
+
+impl Schedule {
+    /// The settings and the operations on groups that are often part of the cause of a violation, one per line.
+    pub fn unusual(&self) -> Vec<String> {
+        let (knobs, mut lines) = (&self.knobs, Vec::new());
+        if knobs.history != History::default() {
+            lines.push(format!("history of {} ms or {} bytes", knobs.history.retention_ms, knobs.history.bytes));
+        }
+        lines.extend(knobs.upgrade_after_ms.map(|_| "an upgrade from format level 1".to_owned()));
+        if !knobs.limits.is_empty() {
+            let limits = Vec::from_iter(knobs.limits.iter().map(|(name, limit)| format!("{name} {limit}")));
+            lines.push(format!("low limits: {}", limits.join(", ")));
+        }
+        for step in self.groups.iter().flat_map(|plan| &plan.steps) {
+            let change = match &step.change {
+                GroupChange::Split(prefix) => format!("a split of {prefix}"),
+                GroupChange::SplitSlots(slots) => format!("a split of the slots {slots}"),
+                GroupChange::Cancel(prefix) => format!("a cancelled split of {prefix}"),
+                GroupChange::Move { size, .. } => format!("a move to {size} nodes"),
+            };
+            lines.push(format!("{change}, from {} ms on", step.at_ms));
+        }
+        lines
+    }
+}
