@@ -264,7 +264,7 @@ fn a_report_tells_what_is_gone_set_and_left() {
     let (from, small) = (listed(), trial.shrink(&listed(), None).schedule);
     let lines = report(&from, &small);
     let with = |begins: &str| lines.iter().filter(|line| line.starts_with(begins)).count();
-    assert_eq!(with("left   "), 2, "{lines:#?}");
+    assert_eq!(with("left   "), 2 + small.unusual().len(), "{lines:#?}");
     assert_eq!(with("gone   faults: "), 1, "{lines:#?}");
     assert!(with("set    ") > 0, "{lines:#?}");
     let fault = small.faults[0].what.name();
