@@ -1,6 +1,8 @@
 mod engine;
 mod folder;
 mod journal;
+#[cfg(test)]
+mod model_tests;
 mod offline;
 mod recent;
 #[cfg(test)]

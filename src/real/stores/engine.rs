@@ -22,7 +22,7 @@ const KEY_BYTES_MAX: usize = u16::MAX as usize;
 /// Once the rows in memory have this size, they are written to a table. Up to twice as many are in memory until the
 /// table is complete. A larger size needs fewer merges of tables, but more memory, and more log entries are applied
 /// again after a crash.
-const TABLE_BYTES: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
+pub(super) const TABLE_BYTES: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
 /// The number of tables that may wait to be merged. Each read searches all of them.
 const UNMERGED_TABLES_MAX: usize = 24;
 

@@ -11,9 +11,9 @@ use crate::host::{Batch, KeyRange, Rng, StoreView};
 use crate::real::ProcessLifeline;
 use crate::real::priority::Priority;
 
-type Rows = BTreeMap<Bytes, Bytes>;
+pub(super) type Rows = BTreeMap<Bytes, Bytes>;
 
-fn stores_in(dir: &Path) -> FjallStores {
+pub(super) fn stores_in(dir: &Path) -> FjallStores {
     let pool = Pool::start("store", 1, Priority::Normal, Arc::new(ProcessLifeline::exiting())).unwrap();
     FjallStores::new(Arc::new(DataDir::open(dir).unwrap()), &pool)
 }
