@@ -33,6 +33,8 @@ pub const NAME: &str = "each response is one that the model allows";
 pub const HOME: &str = "modelled";
 /// The principal of [`Credential::Admin`].
 const ADMIN: &str = "simulated@client";
+/// The number of old secrets that an API key can have.
+const SECRETS_KEPT: usize = 31;
 /// The number of writes that a violation names.
 const WRITES_NAMED: usize = 4;
 
@@ -289,7 +291,7 @@ impl Model {
     fn change_secrets(&mut self, write: &Write, at: LogId, body: &Value) {
         let (key, kept, grants) = match write {
             Write::CreateKey { name, grants, .. } => (name, 0, Some(grants.clone())),
-            Write::RotateKey { name, keeps_old } => (name, usize::from(*keeps_old), None),
+            Write::RotateKey { name, keeps_old } => (name, if *keeps_old { SECRETS_KEPT } else { 0 }, None),
             Write::RevokeKey(name) => (name, 0, None),
             _ => return,
         };
@@ -340,7 +342,7 @@ impl Model {
         let mut first_difference = None;
         for at in self.visible(request, read, &told) {
             let reading = Reading { log: &self.log, at, caller, setting: self.setting };
-            match self.compare(&reading.show(read, &told.body), request, &told) {
+            match self.compare(&reading.show(read, &told), request, &told) {
                 Ok(()) => return Ok(()),
                 Err(difference) => first_difference.get_or_insert(difference),
             };

@@ -9,6 +9,7 @@ use super::log::{Change, Id, Log, text};
 use super::pattern::{any, optional, variable};
 use super::request::{Condition, Filter, Read, Role};
 use super::{Caller, Expected, Setting};
+use crate::clients::Answered;
 
 /// The state at a revision, as a caller may see it.
 pub struct Reading<'a> {
@@ -19,8 +20,8 @@ pub struct Reading<'a> {
 }
 
 impl Reading<'_> {
-    /// The expected response, with the items of all pages. Where the contract leaves a choice, `found` makes it.
-    pub fn show(&self, read: &Read, found: &Value) -> Expected {
+    /// The expected response, with the items of all pages. Where the contract leaves a choice, `told` makes it.
+    pub fn show(&self, read: &Read, told: &Answered) -> Expected {
         let (log, at) = (self.log, self.at);
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
@@ -38,7 +39,7 @@ impl Reading<'_> {
                 });
                 Expected::ok(Map::from_iter(members).into())
             }
-            Read::History(name) => self.history(&Id::Entry(name.clone()), found),
+            Read::History(name) => self.history(&Id::Entry(name.clone()), told),
             Read::Diff { namespace, from, to } => {
                 let (old, new) = (log.rows(*from), log.rows(to.unwrap_or(at)));
                 let items =
@@ -53,7 +54,7 @@ impl Reading<'_> {
             Read::Watch { namespace, prefix, from } => {
                 // A position has a revision of each group that it has reached.
                 let next =
-                    Vec::from_iter(text(&found["next"]).split(',').filter_map(|part| part.parse::<LogId>().ok()));
+                    Vec::from_iter(text(&told.body["next"]).split(',').filter_map(|part| part.parse::<LogId>().ok()));
                 let is_told = |at: LogId| match next.iter().find(|next| next.group() == at.group()) {
                     Some(next) => at <= *next,
                     None => at.group() == GroupId::MAIN,
@@ -126,12 +127,12 @@ impl Reading<'_> {
         })
     }
 
-    fn history(&self, id: &Id, found: &Value) -> Expected {
+    fn history(&self, id: &Id, told: &Answered) -> Expected {
         let mut changes = Vec::from_iter(self.log.changes(id).rev().filter(|change| change.stamp.at <= self.at));
         if self.setting.trims_history {
-            // An entry that exists keeps its current state.
-            let least = usize::from(self.log.row(id, self.at).is_some());
-            changes.truncate(found["items"].as_array().map_or(0, Vec::len).max(least));
+            // An entry that exists keeps its current state. The response to `HEAD` shows no items.
+            let least = usize::from(self.log.row(id, self.at).is_some() || told.status.is_success());
+            changes.truncate(told.body["items"].as_array().map_or(0, Vec::len).max(least));
         }
         if changes.is_empty() {
             return Expected::absent();

@@ -195,7 +195,9 @@ impl User {
             self.memory.last = Some((version, told.session));
         }
         // The model does not know whether the history has had a revision, so it keeps no receipt for that.
-        if request.idempotency_key.is_some() && told.status != StatusCode::GONE {
+        if told.status == StatusCode::GONE {
+            self.memory.repeatable.retain(|earlier| earlier.idempotency_key != request.idempotency_key);
+        } else if request.idempotency_key.is_some() {
             self.memory.repeatable.push(Request { freshness: Freshness::Eventual, ..request });
         }
     }
@@ -262,7 +264,12 @@ impl User {
     }
 
     async fn ask(&mut self, id: &str, plain: &Plain) -> Result<Answered, Silence> {
-        let mut nodes = if self.asks.is_empty() { self.cluster.in_service() } else { self.asks.clone() };
+        let mut nodes = match self.faults_end {
+            _ if !self.asks.is_empty() => self.asks.clone(),
+            Some(_) => self.cluster.in_service(),
+            // A node that was removed refuses requests.
+            None => self.cluster.members(),
+        };
         nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
         let node = *nodes.choose(&mut self.rng).ok_or(Silence::NotDelivered)?;
         let (trace, actor, op) =
