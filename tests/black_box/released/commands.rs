@@ -66,7 +66,6 @@ const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
     ("group list", "other"),
     ("group show 1", "other"),
     ("backup all.backup", "groups"),
-    ("bench --duration 300ms --keys 10 --connections 2", "put"),
 ];
 
 pub(super) fn its_commands_work(release: &Release) {
@@ -77,14 +76,24 @@ pub(super) fn its_commands_work(release: &Release) {
     for (name, text) in [("txn.json", txn), ("new.ndjson", entry)] {
         fs::write(folder.join(name), format!("{text}\n")).expect("a file");
     }
-    let newer = if release.level >= Level(2) { COMMANDS_OF_LEVEL_2 } else { &[] };
-    for (words, expected) in COMMANDS.iter().chain(newer) {
+    let output = |words: &str| {
         // Not all commands have an option for their consistency, so they ask the leader.
         let mut command = Command::new(&old);
         command.args(words.replace("FIRST", &first).split(' ')).current_dir(folder);
         command.env("CONFMAN_ADDRESS", cluster.url(cluster.wait_ready())).env("CONFMAN_KEY", ADMIN);
-        let shown = printed(&command.output().expect("the program starts"), 0);
+        command.output().expect("the program starts")
+    };
+    let newer = if release.level >= Level(2) { COMMANDS_OF_LEVEL_2 } else { &[] };
+    for (words, expected) in COMMANDS.iter().chain(newer) {
+        let shown = printed(&output(words), 0);
         assert!(shown.contains(expected), "{words}: {shown}");
+    }
+    if !newer.is_empty() {
+        // A slow machine needs a longer run to complete a request.
+        let bench = |duration| output(&format!("bench --duration {duration} --writes 100 --keys 10 --connections 2"));
+        let mut runs = ["300ms", "4s", "40s"].into_iter().map(bench);
+        let run = runs.find(|run| !String::from_utf8_lossy(&run.stderr).contains("no request succeeded in this time"));
+        assert!(printed(&run.expect("a request succeeds"), 0).contains("put"));
     }
 }
 
