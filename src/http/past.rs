@@ -48,8 +48,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "diffNamespace",
         summary: "Compare a namespace at two revisions or times",
-        description: "The keys whose value or type differs, in byte order: added, changed or removed. All pages of one \
-                      cursor compare the same two revisions.",
+        description: "The keys whose value, type or labels differ, in byte order: added, changed or removed. All pages \
+                      of one cursor compare the same two revisions.",
         parameters: &[
             Parameter {
                 required: true,

@@ -25,7 +25,7 @@ pub enum DiffChange {
     Removed,
 }
 
-/// An entry whose value or type differs between two revisions.
+/// An entry whose value, type or labels differ between two revisions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
