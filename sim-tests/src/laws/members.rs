@@ -70,7 +70,9 @@ impl AskedFor {
         if let Some(gone) = staying.find(|id| !membership.voters.contains(id)) {
             return wrong(format!("in which node {gone} does not vote, which nobody removed"));
         }
-        let has_voted = |id: &u64| self.voted.get(id).is_some_and(|voted| *voted < at);
+        // An entry of a later term may be in a log that lacks the committed one, until a leader replaces it.
+        let follows = |voted: &LogId| *voted < at && (membership.committed || voted.term == at.term);
+        let has_voted = |id: &u64| self.voted.get(id).is_some_and(follows);
         if let Some(learner) = membership.learners.iter().copied().find(has_voted) {
             return wrong(format!("in which node {learner} only learns, and it voted before"));
         }

@@ -182,7 +182,9 @@ fn difference(key: &str, before: Option<&Value>, after: Option<&Value>) -> Optio
     let change = match (before, after) {
         (None, _) => "added",
         (_, None) => "removed",
-        (Some(old), Some(new)) if ["value", "type"].iter().all(|member| old[member] == new[member]) => return None,
+        (Some(old), Some(new)) if ["value", "type", "labels"].iter().all(|member| old[member] == new[member]) => {
+            return None;
+        }
         _ => "changed",
     };
     let is_json = [before, after].iter().all(|entry| entry.is_some_and(|entry| entry["type"] == "json"));

@@ -3,7 +3,7 @@
 //! Each workload leaves out a random part of them, and has others very often. This is swarm testing (Groce and others,
 //! 2012): some bugs need many operations of one kind, and others need that one kind is absent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman::base::LogId;
 use rand::RngExt;
@@ -332,8 +332,8 @@ impl Draw<'_> {
         let mut ops = Vec::from_iter((0..count).map(|_| (self.name(), self.maybe(0.6, Draw::content))));
         if self.extreme(0).is_none() {
             compare.dedup_by(|one, other| one.0 == other.0);
-            let mut seen = Vec::new();
-            ops.retain(|(name, _)| (!seen.contains(name), seen.push(name.clone())).0);
+            let mut seen = BTreeSet::new();
+            ops.retain(|(name, _)| seen.insert(name.clone()));
         }
         Write::Txn { compare, ops }
     }
