@@ -165,7 +165,7 @@ impl Model {
             .collect()
     }
 
-    /// Checks the response to a request, and performs the request. A response of 5xx is none: it says nothing.
+    /// Checks the response to a request, and performs the request. The status must be below 500.
     pub fn judge(&mut self, request: &Request, told: &Answered) -> Result<(), String> {
         let writes = self.log.0.len();
         self.check(request, told).map_err(|what| {

@@ -236,7 +236,7 @@ impl User {
         }
     }
 
-    /// The first page with the items of all pages, or the response that is no page. Each can come from another node.
+    /// The first page with the items of all pages, or the first error. Each page can come from another node.
     async fn attempts(&mut self, request: &Request, plain: &Plain, limit: Option<usize>) -> Result<Answered, Silence> {
         let mut first = self.ask(&request.id, plain).await?;
         let Some(limit) = limit.filter(|_| first.status == StatusCode::OK && !request.is_head) else {
