@@ -47,8 +47,14 @@ pub(super) struct Engine {
 #[derive(Clone)]
 struct Latest {
     recent: RecentRows,
-    /// The tables that were complete when `recent` was changed last.
-    tables: Arc<Snapshot>,
+    /// The tables that were complete when `recent` was changed last. See [`tables`].
+    tables: Option<Arc<Snapshot>>,
+}
+
+/// The current tables, or `None` before the first one. While a snapshot with the sequence number 0 exists, fjall can
+/// overlook other snapshots and discard their tables (fjall 3.1, `SnapshotTracker::gc`). Such a snapshot has no rows.
+fn tables(database: &Database) -> Option<Arc<Snapshot>> {
+    Some(Arc::new(database.snapshot())).filter(|snapshot| snapshot.seqno() > 0)
 }
 
 /// How many commits are in tables.
@@ -76,7 +82,7 @@ impl Engine {
     ) -> Result<Engine, StoreError> {
         let (database, keyspace) = folder::open_engine(name, &folder)?;
         let progress = Progress { commits: u64::from(!unwritten.is_empty()), ..Progress::default() };
-        let latest = Latest { recent: unwritten, tables: Arc::new(database.snapshot()) };
+        let latest = Latest { recent: unwritten, tables: tables(&database) };
         Ok(Engine {
             name: name.to_owned(),
             folder,
@@ -191,7 +197,7 @@ impl Engine {
     fn write_table(&self, rows: &RecentRows) {
         let (keyspace, database) = self.engine.as_ref().expect("only drop takes it");
         let written = write_table(keyspace, database, rows);
-        let tables = Arc::new(database.snapshot());
+        let tables = tables(database);
         // If a commit has panicked, the node is stopping.
         let Ok(mut progress) = self.progress() else { return };
         let upto = progress.writing.take().expect("set until the table has ended");
@@ -305,7 +311,8 @@ impl StoreView for FjallView {
         if let Some(value) = self.latest.recent.get(key) {
             return Ok(value.map(Bytes::copy_from_slice));
         }
-        let value = self.latest.tables.get(self.engine.keyspace(), key).map_err(|error| self.failed(error))?;
+        let Some(tables) = &self.latest.tables else { return Ok(None) };
+        let value = tables.get(self.engine.keyspace(), key).map_err(|error| self.failed(error))?;
         Ok(value.map(into_bytes))
     }
 
@@ -313,7 +320,8 @@ impl StoreView for FjallView {
         if range.start >= range.end || limit == 0 {
             return Ok(Vec::new());
         }
-        let mut stored = self.latest.tables.range(self.engine.keyspace(), &*range.start..&*range.end);
+        let stored = self.latest.tables.as_ref().map(|it| it.range(self.engine.keyspace(), &*range.start..&*range.end));
+        let mut stored = stored.into_iter().flatten();
         let mut next_row = || {
             let next = match direction {
                 Direction::Forward => stored.next(),

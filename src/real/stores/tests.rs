@@ -57,6 +57,25 @@ async fn views_keep_their_rows_while_tables_are_written_and_merged() {
 }
 
 #[tokio::test]
+async fn a_view_of_the_empty_store_does_not_end_the_views_after_it() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    // After this, fjall begins with sequence number 0.
+    drop(stores.open("main").await.unwrap());
+    let store = stores.open("main").await.unwrap();
+    let (empty, mut views) = (store.view(), Vec::new());
+    for number in 0..40 {
+        store.commit(put("k", vec![number])).unwrap();
+        store.persist().unwrap();
+        views.push((store.view(), Rows::from([("k".into(), vec![number].into())])));
+        // Each view is the oldest one for a time.
+        views.drain(..views.len().saturating_sub(4));
+        views.iter().for_each(|(view, rows)| assert_rows(&**view, rows));
+    }
+    assert_rows(&*empty, &Rows::new());
+}
+
+#[tokio::test]
 async fn commits_wait_for_a_slow_table_and_then_continue() {
     let temp = tempfile::tempdir().unwrap();
     let stores = stores_in(temp.path());
