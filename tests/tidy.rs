@@ -7,6 +7,8 @@
 
 #[path = "tidy/can_fail.rs"]
 mod can_fail;
+#[path = "tidy/limits.rs"]
+mod limits;
 #[path = "tidy/project.rs"]
 mod project;
 
@@ -84,7 +86,7 @@ const BANS: &[(Where, &[&str], &str)] = &[
     (Where::Simulated, &["rand::rng(", "thread_rng", "getrandom"], "draw from a fork of `Host::entropy`"),
     (Where::Simulated, &["println!", "eprintln!", "print!", "eprint!"], "log with `tracing`"),
     (Where::Simulated, &["HashMap", "HashSet"], "use BTreeMap or BTreeSet: a hash order must reach nothing visible"),
-    (Where::Simulated, &["unbounded_channel"], "use a bounded channel, its bound a constant with a name and a reason"),
+    (Where::Simulated, &["unbounded_channel"], "use a bounded channel, its bound a limit with a name and a reason"),
     (Where::Simulated, &["select!"], "poll in a fixed order: `futures_util::future::select`, the older work first"),
     (Where::ProductText, &["madsim"], "the product does not know its simulator; that belongs in sim-tests/"),
     (Where::Code, &["todo!", "unimplemented!"], "finish it, or answer with an error that says so"),
@@ -512,6 +514,11 @@ fn imports_point_downward() {
 #[test]
 fn what_is_banned_is_not_there() {
     assert_none(check_bans(&sources()));
+}
+
+#[test]
+fn sizes_counts_and_times_are_limits() {
+    assert_none(limits::check(&sources()));
 }
 
 #[test]

@@ -23,6 +23,7 @@ use super::trace::Tracer;
 use super::upgrade::Formats;
 use super::watch::{self, Changes};
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
 use crate::host::{BoxFuture, Host, Traces};
@@ -31,11 +32,13 @@ use crate::model::{Applied, Write};
 use crate::raft::{ChangeRequest, Changed, Steps};
 use crate::watch::Hub;
 
-/// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
-/// one scheduling delay. `in_flight_max` bounds the requests that wait for the leader.
-const API_INBOX_MAX: usize = 1024;
-/// How long a membership change may take. It queries nodes, writes two entries, and may wait for a node to catch up.
-const MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
+limits! {
+    /// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
+    /// one scheduling delay. `in_flight_max` bounds the requests that wait for the leader.
+    API_INBOX_MAX: usize = 1024;
+    /// How long a membership change may take. It queries nodes, writes two entries, and may wait for a node to catch up.
+    MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
+}
 
 /// The identity of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -113,7 +116,7 @@ enum Msg {
 impl ApiHandle {
     /// Starts the actor.
     pub fn start(host: &Host, config: &RequestConfig, identity: Identity, backend: Backend) -> ApiHandle {
-        let (inbox, messages) = mpsc::channel(API_INBOX_MAX);
+        let (inbox, messages) = mpsc::channel(API_INBOX_MAX.get());
         let in_flight_max = config.in_flight_max.max(1);
         let tracer = Arc::new(Tracer::new(host));
         let routing = Arc::new(Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
@@ -137,7 +140,7 @@ impl ApiHandle {
             last_backup: AtomicU64::new(0),
             open_backup_at: OnceLock::new(),
             quota_used: AtomicU64::new(0),
-            backups: Arc::new(Semaphore::new(BACKUPS_MAX)),
+            backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
             watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),
             log_time,
@@ -182,7 +185,7 @@ impl ApiHandle {
 
     /// Changes the cluster's members, or transfers leadership. Any node accepts the request, as for a write.
     pub async fn change_members(&self, request: LeaderRequest<ChangeRequest>) -> Result<Changed, WriteError> {
-        match self.send(request.map(Operation::ChangeMembers), MEMBERS_TIMEOUT).await? {
+        match self.send(request.map(Operation::ChangeMembers), MEMBERS_TIMEOUT.get()).await? {
             Done::MembersChanged(changed) => Ok(changed),
             Done::Written(_) => Err(WriteError::OutcomeUnknown),
         }
@@ -223,7 +226,7 @@ impl ApiHandle {
             Ok((ForwardRequest { operation, actor, request_id, wait_ms }, trace)) => {
                 let longest = match &operation {
                     Operation::Write(_) => self.shared.write_timeout,
-                    Operation::ChangeMembers(_) => MEMBERS_TIMEOUT,
+                    Operation::ChangeMembers(_) => MEMBERS_TIMEOUT.get(),
                 };
                 let timeout = longest.min(Duration::from_millis(wait_ms));
                 let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Refuse, trace };

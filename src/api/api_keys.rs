@@ -5,14 +5,17 @@ use std::time::Duration;
 
 use super::actor::ApiHandle;
 use super::read::{ReadAnswer, ReadError};
+use crate::base::limits::limits;
 use crate::keys::ApiKeys;
 use crate::model::{ApiKeyState, SecretHash};
 use crate::raft::RaftRole;
 
-/// How often the leader looks for an API key that has expired: keys outlive their time by about this much.
-const EXPIRE_EVERY: Duration = Duration::from_secs(1);
-/// How long one attempt to advance log time may take.
-const ADVANCE_WAIT: Duration = Duration::from_secs(5);
+limits! {
+    /// How often the leader looks for an API key that has expired: keys outlive their time by about this much.
+    EXPIRE_EVERY: Duration = Duration::from_secs(1);
+    /// How long one attempt to advance log time may take.
+    ADVANCE_WAIT: Duration = Duration::from_secs(5);
+}
 
 impl ApiHandle {
     /// The API key of the cluster that has this secret, if the secret is known to be valid.
@@ -36,7 +39,7 @@ impl ApiHandle {
     pub async fn expire_api_keys(self) {
         let host = &self.shared.host;
         loop {
-            host.sleep(EXPIRE_EVERY).await;
+            host.sleep(EXPIRE_EVERY.get()).await;
             if self.shared.backend.status.borrow().role != RaftRole::Leader {
                 continue;
             }
@@ -47,7 +50,7 @@ impl ApiHandle {
             drop(view);
             if let Some(end) = due {
                 let _waiter = self.shared.log_time.wait(end);
-                host.until(host.clock.now().after(ADVANCE_WAIT), state.wait_log_time(end)).await;
+                host.until(host.clock.now().after(ADVANCE_WAIT.get()), state.wait_log_time(end)).await;
             }
         }
     }

@@ -9,12 +9,15 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::actor::{ApiHandle, Shared};
 use super::read::ReadError;
 use super::{OpenedBackup, Wanted};
+use crate::base::limits::limits;
 use crate::base::{LogId, WallTime};
 use crate::host::BoxFuture;
 
-/// How many backups one node serves at once. Each uses as much disk space as a snapshot until its client has received
-/// all of it, and can occupy one of the threads for files (`FILE_THREADS` in `real/open.rs`).
-pub(super) const BACKUPS_MAX: usize = 2;
+limits! {
+    /// How many backups one node serves at once. Each uses as much disk space as a snapshot until its client has received
+    /// all of it, and can occupy one of the threads for files (`FILE_THREADS` in `real/open.rs`).
+    pub(super) BACKUPS_MAX: usize = 2;
+}
 
 /// Begins a backup of the state at a log time, once log time has passed it. Fails with [`ReadError::Compacted`] if a
 /// later change is applied already.

@@ -4,10 +4,13 @@
 use std::time::Duration;
 
 use super::cluster::{Alarm, AlarmKind, MemberView};
+use crate::base::limits::limits;
 use crate::base::{NodeId, WallTime};
 
-/// How far a clock may be from the others. A report may be as old as its deadline, half a second.
-const OFF_MAX: Duration = Duration::from_secs(60);
+limits! {
+    /// How far a clock may be from the others. A report may be as old as its deadline, half a second.
+    OFF_MAX: Duration = Duration::from_secs(60);
+}
 
 /// An alarm for the members whose clocks are far from the median of all that responded. It names all that responded if
 /// no majority agrees.
@@ -43,7 +46,7 @@ pub(super) fn that_most_have_passed(mut clocks: Vec<WallTime>, voters: usize) ->
 }
 
 fn is_far(a: WallTime, b: WallTime) -> bool {
-    u128::from(a.0.abs_diff(b.0)) > OFF_MAX.as_millis()
+    u128::from(a.0.abs_diff(b.0)) > OFF_MAX.get().as_millis()
 }
 
 #[cfg(test)]

@@ -12,15 +12,18 @@ use super::actor::ApiHandle;
 use super::clocks;
 use super::forward;
 use super::upgrade::{Reads, Upgrade};
+use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId, Term, WallTime};
 use crate::config::{HistoryConfig, Unencrypted};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{Member, RaftRole, RaftStatus, Standing};
 
-/// How often the leader compares the states of all members.
-const COMPARE_EVERY: Duration = Duration::from_secs(10);
-/// How long to wait for a member's report.
-const REPORT_WAIT: Duration = Duration::from_millis(500);
+limits! {
+    /// How often the leader compares the states of all members.
+    COMPARE_EVERY: Duration = Duration::from_secs(10);
+    /// How long to wait for a member's report.
+    REPORT_WAIT: Duration = Duration::from_millis(500);
+}
 
 /// The report of one node about itself. It is sent between nodes, so the order of fields is fixed, also in nested
 /// types.
@@ -318,7 +321,7 @@ impl ApiHandle {
     pub async fn watch_states(self) {
         let mut told = Vec::new();
         loop {
-            self.shared.host.sleep(COMPARE_EVERY).await;
+            self.shared.host.sleep(COMPARE_EVERY.get()).await;
             if self.shared.backend.status.borrow().role != RaftRole::Leader {
                 told.clear();
                 self.shared.compared_alarms.lock().expect("no holder of this lock can panic").clear();
@@ -339,7 +342,7 @@ impl ApiHandle {
     }
 
     pub(super) async fn ask_members(&self) -> Vec<MemberView> {
-        let deadline = self.shared.host.clock.now().after(REPORT_WAIT);
+        let deadline = self.shared.host.clock.now().after(REPORT_WAIT.get());
         let status = &self.members();
         let reports = status.members.iter().map(|(&node, member)| async move {
             let report = self.report_of(node, member, deadline).await;
@@ -361,7 +364,7 @@ impl ApiHandle {
                 Err(_) => forward::decode(&answer),
             },
             Some(Err(error)) => Err(error.to_string()),
-            None => Err(format!("no answer within {} ms", REPORT_WAIT.as_millis())),
+            None => Err(format!("no answer within {} ms", REPORT_WAIT.get().as_millis())),
         }
     }
 
@@ -527,7 +530,7 @@ mod tests {
         node.peers.answer(2, Ok(forward::encode(&report(node.state.applied(), 8, 0))));
         let host = node.api.shared.host.clone();
         let watching = node.api.clone().watch_states();
-        let until = host.clock.now().after(COMPARE_EVERY * 2);
+        let until = host.clock.now().after(COMPARE_EVERY.get() * 2);
         assert!(world.run(async move { host.until(until, watching).await.is_none() }));
         assert_eq!(node.api.mismatches(&[]).len(), 1);
     }

@@ -9,13 +9,16 @@ use super::actor::ApiHandle;
 use super::cursor::Cursor;
 use super::past::Moment;
 use super::read::ReadError;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::StateView;
 use crate::raft::ReadIndexError;
 
-/// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely lags
-/// by more than this.
-const BEHIND_BRIEFLY: Duration = Duration::from_millis(20);
+limits! {
+    /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely lags
+    /// by more than this.
+    BEHIND_BRIEFLY: Duration = Duration::from_millis(20);
+}
 
 /// The requirements of a read on the state. The read waits until all of them are met.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -125,7 +128,7 @@ impl ApiHandle {
     /// Completes if the version's index is greater than the last committed index. Clients only learn committed
     /// versions. So such a version belongs to another history, which ended when a backup was restored.
     async fn is_beyond_the_log(&self, version: LogId, deadline: Monotonic) {
-        self.shared.host.sleep(BEHIND_BRIEFLY).await;
+        self.shared.host.sleep(BEHIND_BRIEFLY.get()).await;
         match self.shared.backend.consensus.committed(deadline).await {
             Ok(last) if last.index < version.index => {}
             // The version may exist: keep waiting.

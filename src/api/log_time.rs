@@ -9,14 +9,17 @@ use rand::RngExt;
 use tokio::sync::watch;
 
 use super::write::{LeaderRequest, OnFollower, Operation, Routing};
+use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
 use crate::model::Op;
 
-/// The minimum time between two ticks, however many reads wait.
-const TICK_EVERY: Duration = Duration::from_millis(100);
-/// The maximum pause while all reads wait for a time in the future. It is short, because clocks may differ.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
-const TICK_DEADLINE: Duration = Duration::from_secs(1);
+limits! {
+    /// The minimum time between two ticks, however many reads wait.
+    TICK_EVERY: Duration = Duration::from_millis(100);
+    /// The maximum pause while all reads wait for a time in the future. It is short, because clocks may differ.
+    LOOK_AGAIN: Duration = Duration::from_secs(1);
+    TICK_DEADLINE: Duration = Duration::from_secs(1);
+}
 
 /// The times that reads wait for, and the number of reads for each.
 type Waiting = BTreeMap<WallTime, usize>;
@@ -70,16 +73,16 @@ async fn run(routing: Arc<Routing>, mut waiting: watch::Receiver<Waiting>) {
             on_follower: OnFollower::Forward,
             trace: None,
         };
-        let deadline = routing.host().clock.now().after(TICK_DEADLINE);
+        let deadline = routing.host().clock.now().after(TICK_DEADLINE.get());
         if let Err(error) = routing.send(&request, deadline).await {
             tracing::debug!(%error, "log time does not pass");
         }
-        routing.host().sleep(TICK_EVERY).await;
+        routing.host().sleep(TICK_EVERY.get()).await;
         // A read at a future time needs no tick before that time. A new read ends the pause.
         let now = routing.backend.state.status().log_time;
         let earliest = waiting.borrow_and_update().first_key_value().map(|(time, _)| *time);
         if let Some(ahead) = earliest.and_then(|earliest| earliest.0.checked_sub(now.0)) {
-            let look_again = routing.host().clock.now().after(LOOK_AGAIN.min(Duration::from_millis(ahead)));
+            let look_again = routing.host().clock.now().after(LOOK_AGAIN.get().min(Duration::from_millis(ahead)));
             routing.host().until(look_again, waiting.changed()).await;
         }
     }

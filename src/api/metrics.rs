@@ -9,12 +9,15 @@ use std::time::Duration;
 use super::actor::ApiHandle;
 use super::cluster::{AlarmKind, Readiness};
 use crate::base::LogId;
+use crate::base::limits::limits;
 use crate::metrics::{Metrics, Report};
 use crate::model::{Grants, QuotaState, Role};
 use crate::raft::{RaftRole, RaftStatus, Standing};
 
-/// How long a scrape waits for the stores.
-const QUOTAS_WAIT: Duration = Duration::from_millis(500);
+limits! {
+    /// How long a scrape waits for the stores.
+    QUOTAS_WAIT: Duration = Duration::from_millis(500);
+}
 
 impl ApiHandle {
     /// Registers the metrics of this node and its Raft groups.
@@ -33,7 +36,7 @@ impl ApiHandle {
     /// Reads the quotas of all replicas for the next report. If a store is slow, the last result stays.
     pub async fn measure_quotas(&self) {
         let (host, everything) = (&self.shared.host, Arc::new(Grants::everywhere(Role::Reader)));
-        let deadline = host.clock.now().after(QUOTAS_WAIT);
+        let deadline = host.clock.now().after(QUOTAS_WAIT.get());
         let mut highest = 0.0_f64;
         for api in Vec::from_iter(self.all_replicas()) {
             let Some(quotas) = host.until(deadline, api.quotas(everything.clone())).await else { return };

@@ -11,16 +11,19 @@ use bytes::Bytes;
 use rand::RngExt;
 
 use super::actor::ApiHandle;
+use crate::base::limits::limits;
 use crate::base::{Monotonic, NodeId, sha256};
 use crate::host::Rng;
 use crate::peer::{FrameKind, PeerTarget};
 
-/// How long a ticket is valid.
-const GOOD_FOR: Duration = Duration::from_secs(30);
-/// The maximum number of valid tickets per node. It is more than the node has connections for.
-const TICKETS_MAX: usize = 20_000;
-/// How long to wait for the node that issued a ticket.
-const ASKED_FOR: Duration = Duration::from_secs(2);
+limits! {
+    /// How long a ticket is valid.
+    GOOD_FOR: Duration = Duration::from_secs(30);
+    /// The maximum number of valid tickets per node. It is more than the node has connections for.
+    TICKETS_MAX: usize = 20_000;
+    /// How long to wait for the node that issued a ticket.
+    ASKED_FOR: Duration = Duration::from_secs(2);
+}
 /// Longer than any ticket.
 const TICKET_CHARS_MAX: usize = 64;
 
@@ -47,12 +50,12 @@ impl Tickets {
         let secret: [u8; 24] = self.secrets.lock().expect("no holder of this lock can panic").random();
         let ticket = format!("{node}.{}", URL_SAFE_NO_PAD.encode(secret));
         let mut good = self.good();
-        if good.len() >= TICKETS_MAX {
+        if good.len() >= TICKETS_MAX.get() {
             good.retain(|_, (_, until)| *until > now);
         }
-        let has_room = good.len() < TICKETS_MAX;
+        let has_room = good.len() < TICKETS_MAX.get();
         if has_room {
-            good.insert(sha256(&[ticket.as_bytes()]), (holder, now.after(GOOD_FOR)));
+            good.insert(sha256(&[ticket.as_bytes()]), (holder, now.after(GOOD_FOR.get())));
         }
         has_room.then_some(ticket)
     }
@@ -81,7 +84,7 @@ impl ApiHandle {
         }
         let address = self.shared.backend.status.borrow().members.get(&giver)?.peer.clone();
         let (to, group) = (PeerTarget { node: giver, address }, self.shared.identity.group);
-        let (body, deadline) = (Bytes::copy_from_slice(ticket.as_bytes()), now.after(ASKED_FOR));
+        let (body, deadline) = (Bytes::copy_from_slice(ticket.as_bytes()), now.after(ASKED_FOR.get()));
         let call = self.shared.backend.peers.call(to, group, FrameKind::Ticket, body, deadline);
         let answer = self.shared.host.until(deadline, call).await?;
         answer.ok().filter(|holder| !holder.is_empty())

@@ -5,13 +5,16 @@ use rand::RngExt;
 
 use super::backend::Consensus;
 use super::write::{Attempt, Done, LeaderRequest, Operation, Routing};
+use crate::base::limits::limits;
 use crate::base::{LogIndex, Monotonic, NodeId, TraceContext};
 use crate::host::{Host, Rng, Span, SpanKind, Traces};
 use crate::model::Write;
 use crate::raft::Member;
 
-/// How long after a write its trace is exported. Slow followers respond after the client got its response.
-const FOLLOWERS_WAIT: Duration = Duration::from_secs(1);
+limits! {
+    /// How long after a write its trace is exported. Slow followers respond after the client got its response.
+    FOLLOWERS_WAIT: Duration = Duration::from_secs(1);
+}
 
 /// Creates the spans of this node. Does nothing until [`Tracer::start`].
 pub struct Tracer {
@@ -82,7 +85,7 @@ impl Tracer {
         // The steps have consecutive ids.
         let first_id: u64 = active.rng.lock().expect("no holder of this lock panics").random();
         self.host.spawn("trace-write", async move {
-            host.sleep(FOLLOWERS_WAIT).await;
+            host.sleep(FOLLOWERS_WAIT.get()).await;
             let steps = consensus.steps(index).unwrap_or_default();
             let mut add = |name: &str, from: Option<Monotonic>, to: Option<Monotonic>, attributes| {
                 let (Some(begin), Some(end)) = (from, to) else { return };

@@ -11,6 +11,7 @@ use super::actor::Identity;
 use super::backend::Backend;
 use super::forward::{self, ForwardReply, ForwardRequest};
 use super::trace::Tracer;
+use crate::base::limits::limits;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES};
 use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::Host;
@@ -18,18 +19,19 @@ use crate::model::{Applied, Command, Outcome, Write};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
 
-/// How long a request waits for a leader. An election takes less than this.
-const LEADER_WAIT_MAX: Duration = Duration::from_millis(1500);
-/// How long a membership change that a leader handed over waits for the next leader. This may take an election.
-const HANDED_OVER_WAIT_MAX: Duration = Duration::from_secs(5);
-/// The pause before the same leader is asked again. It doubles up to `RETRY_MAX`.
-const RETRY_FIRST: Duration = Duration::from_millis(20);
-const RETRY_MAX: Duration = Duration::from_millis(100);
-/// How often a forward that has no response looks for a new leader.
-const LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-
-/// How long a membership change waits until this node has applied it. A removed node never applies it.
-const MEMBERS_APPLIED_WAIT: Duration = Duration::from_secs(1);
+limits! {
+    /// How long a request waits for a leader. An election takes less than this.
+    LEADER_WAIT_MAX: Duration = Duration::from_millis(1500);
+    /// How long a membership change that a leader handed over waits for the next leader. This may take an election.
+    HANDED_OVER_WAIT_MAX: Duration = Duration::from_secs(5);
+    /// The pause before the same leader is asked again. It doubles up to `RETRY_MAX`.
+    RETRY_FIRST: Duration = Duration::from_millis(20);
+    RETRY_MAX: Duration = Duration::from_millis(100);
+    /// How often a forward that has no response looks for a new leader.
+    LEADER_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+    /// How long a membership change waits until this node has applied it. A removed node never applies it.
+    MEMBERS_APPLIED_WAIT: Duration = Duration::from_secs(1);
+}
 
 /// A request to the leader: a [`Write`], which includes its condition and its idempotency key, or a [`ChangeRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,9 +167,9 @@ impl Routing {
     /// Sends a request to the leader, and retries while the leader changes. Returns by `deadline`.
     pub async fn send(&self, request: &LeaderRequest<Operation>, deadline: Monotonic) -> Result<Done, WriteError> {
         let is_forwarded = request.on_follower == OnFollower::Refuse;
-        let mut give_up = deadline.min(self.host.clock.now().after(LEADER_WAIT_MAX));
+        let mut give_up = deadline.min(self.host.clock.now().after(LEADER_WAIT_MAX.get()));
         let (mut ruled_out, mut begun, mut is_in_doubt) = (None, false, false);
-        let mut retry = RETRY_FIRST;
+        let mut retry = RETRY_FIRST.get();
         loop {
             let status = self.backend.status.borrow().clone();
             if let Some((leader, member)) = status.leader_member() {
@@ -176,14 +178,14 @@ impl Routing {
                     Attempt::Ended(result) => return result,
                     Attempt::LeaderLost if request.operation.is_repeatable() => {
                         is_in_doubt = true;
-                        give_up = deadline.min(self.host.clock.now().after(LEADER_WAIT_MAX));
+                        give_up = deadline.min(self.host.clock.now().after(LEADER_WAIT_MAX.get()));
                     }
                     Attempt::LeaderLost => return Err(WriteError::OutcomeUnknown),
                     Attempt::TryAgain => {}
                     Attempt::HandedOver => {
                         begun = true;
                         if ruled_out != Some((status.term, leader)) {
-                            give_up = deadline.min(self.host.clock.now().after(HANDED_OVER_WAIT_MAX));
+                            give_up = deadline.min(self.host.clock.now().after(HANDED_OVER_WAIT_MAX.get()));
                         }
                     }
                 }
@@ -198,7 +200,7 @@ impl Routing {
                 });
             }
             let _ = self.host.until(give_up.min(now.after(retry)), self.another_leader(ruled_out)).await;
-            retry = RETRY_MAX.min(retry * 2);
+            retry = RETRY_MAX.get().min(retry * 2);
         }
     }
 
@@ -305,7 +307,7 @@ impl Routing {
         let mut call = pin!(call);
         let mut replaced_at = None;
         let reply = loop {
-            let look_at = deadline.min(self.host.clock.now().after(LEADER_CHECK_INTERVAL));
+            let look_at = deadline.min(self.host.clock.now().after(LEADER_CHECK_INTERVAL.get()));
             let reply = self.host.until(look_at, call.as_mut()).await;
             if reply.is_some() || look_at == deadline {
                 break reply;
@@ -357,7 +359,7 @@ impl Routing {
             Done::Written(applied) => (applied.revision.index, deadline),
             Done::MembersChanged(Changed { at: None, .. }) => return Ok(done),
             Done::MembersChanged(Changed { at: Some(at), .. }) => {
-                (at.index, deadline.min(self.host.clock.now().after(MEMBERS_APPLIED_WAIT)))
+                (at.index, deadline.min(self.host.clock.now().after(MEMBERS_APPLIED_WAIT.get())))
             }
         };
         let here = self.backend.state.wait_applied(index);

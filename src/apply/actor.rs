@@ -12,18 +12,21 @@ use super::pointer::Pointer;
 use super::published::{self, Published, SnapshotView, lock};
 use super::waiters::Waiters;
 use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, Fork, Stopped, scrub};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, WallTime};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::meta::Summary;
 use crate::keys::{CurrentRows, StateView, Views};
 use crate::model::Applied;
 
-/// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
-const INBOX_MAX: usize = 16;
-/// How often to check whether a replaced store is still in use.
-const RETIRE_PAUSE: Duration = Duration::from_secs(1);
-/// How often to check whether a store that must be reopened is still in use.
-const REOPEN_PAUSE: Duration = Duration::from_millis(20);
+limits! {
+    /// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
+    INBOX_MAX: usize = 16;
+    /// How often to check whether a replaced store is still in use.
+    RETIRE_PAUSE: Duration = Duration::from_secs(1);
+    /// How often to check whether a store that must be reopened is still in use.
+    REOPEN_PAUSE: Duration = Duration::from_millis(20);
+}
 
 /// The handle of the Apply actor. Cheap to clone.
 #[derive(Clone)]
@@ -42,7 +45,7 @@ impl ApplyHandle {
     pub async fn start(host: &Host, group: GroupId, settings: ApplySettings) -> Result<ApplyHandle, ApplyError> {
         let mut stores = StoreSet::new(host, group, settings);
         let Loaded { machine, membership } = stores.open_current().await?;
-        let (sender, inbox) = mpsc::channel(INBOX_MAX);
+        let (sender, inbox) = mpsc::channel(INBOX_MAX.get());
         let summary = machine.summary();
         let (status_sender, status) = watch::channel(summary_status(summary, None));
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
@@ -445,7 +448,7 @@ impl Actor {
             let gone = Arc::downgrade(&store);
             drop(store);
             while gone.strong_count() > 0 {
-                self.host.sleep(REOPEN_PAUSE).await;
+                self.host.sleep(REOPEN_PAUSE.get()).await;
             }
         }
     }
@@ -525,7 +528,7 @@ impl Actor {
         self.host.spawn("retire-store", async move {
             // The store is no longer published, so there are no new references.
             while Arc::strong_count(&old) > 1 {
-                host.sleep(RETIRE_PAUSE).await;
+                host.sleep(RETIRE_PAUSE.get()).await;
             }
             let name = old.name.clone();
             drop(old);

@@ -1,9 +1,14 @@
 use std::time::Duration;
 
+use crate::base::limits::limits;
 use crate::host::Host;
 
-/// How often to check a full disk again.
-const CHECK_INTERVAL: Duration = Duration::from_millis(200);
+limits! {
+    /// How often to check a full disk again.
+    CHECK_INTERVAL: Duration = Duration::from_millis(200);
+    /// How often a failed operation of the store is repeated while there is enough disk space.
+    RETRIES_MAX: u32 = 10;
+}
 
 /// Prevents the store from filling the disk. An engine cannot recover if the disk becomes full during its own work.
 /// Nothing is therefore written to the store while less than an eighth of the reserve is free. The node waits, and
@@ -14,9 +19,6 @@ pub struct DiskSpace {
     reserve_bytes: u64,
     floor_bytes: u64,
 }
-
-/// How often a failed operation of the store is repeated while there is enough disk space.
-const RETRIES_MAX: u32 = 10;
 
 /// Decides whether to repeat a failed operation of the store.
 pub struct Retries {
@@ -32,7 +34,7 @@ impl Retries {
         let plenty = self.space.reserve_bytes.saturating_add(bytes.saturating_mul(4));
         let is_short = self.space.host.files.free_bytes().await.is_ok_and(|free| free < plenty);
         self.failures = if is_short { 0 } else { self.failures + 1 };
-        if self.failures > RETRIES_MAX {
+        if self.failures > RETRIES_MAX.get() {
             return false;
         }
         self.space.pause().await;
@@ -71,7 +73,7 @@ impl DiskSpace {
                     break;
                 }
             }
-            self.host.sleep(CHECK_INTERVAL).await;
+            self.host.sleep(CHECK_INTERVAL.get()).await;
         }
         if warned {
             tracing::info!("the disk has space again: {who} continues");
@@ -85,7 +87,7 @@ impl DiskSpace {
 
     /// Waits before the next check.
     pub async fn pause(&self) {
-        self.host.sleep(CHECK_INTERVAL).await;
+        self.host.sleep(CHECK_INTERVAL.get()).await;
     }
 
     /// For an operation of the store that has just failed.

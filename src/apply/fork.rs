@@ -11,15 +11,18 @@ use tokio::sync::mpsc;
 
 use super::checked::CheckedView;
 use super::{ApplyEntry, row_hash};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::Summary;
 use crate::keys::{Space, StateView, Steps, audit, everything, meta, space_of, split};
 use crate::model::{Birth, Phase, Split};
 
-/// The batches that can wait for the log of the new group, which is on the same disk as that of group 0. It
-/// lags most while its first segment is created.
-const FEED_BATCHES_MAX: usize = 16 << 10;
+limits! {
+    /// The batches that can wait for the log of the new group, which is on the same disk as that of group 0. It
+    /// lags most while its first segment is created.
+    FEED_BATCHES_MAX: usize = 16 << 10;
+}
 
 /// The state of group 0 during a split, and what follows it.
 pub struct Fork {
@@ -52,7 +55,7 @@ impl Fork {
         membership: (LogId, Bytes),
     ) -> Option<(Fork, Option<mpsc::Sender<Vec<ApplyEntry>>>)> {
         let split = state.registry().split.clone().filter(|split| split.group == group)?;
-        let (sender, feed) = mpsc::channel(FEED_BATCHES_MAX);
+        let (sender, feed) = mpsc::channel(FEED_BATCHES_MAX.get());
         let Summary { applied, log_time, steady_time, cursor_key, receipts_from, floor, trimmed, level, .. } =
             *state.summary();
         let summary = Summary {

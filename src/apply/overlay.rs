@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::hash::row_hash;
 use super::{ApplyEntry, ApplyPayload};
+use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
@@ -19,8 +20,10 @@ use crate::model::{
     Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Registry, Usage, View,
 };
 
-/// The number of rows that are in memory at a time while a usage is counted. A value may have a megabyte.
-const ROWS_COUNTED_AT_ONCE: usize = 64;
+limits! {
+    /// The number of rows that are in memory at a time while a usage is counted. A value may have a megabyte.
+    ROWS_COUNTED_AT_ONCE: usize = 64;
+}
 
 /// The state during a batch: the store, overlaid with the rows that the batch has changed so far. Each entry sees the
 /// changes of the entries before it.
@@ -393,7 +396,7 @@ impl View for Overlay<'_> {
         let mut used = Usage::default();
         for mut range in config::ranges_with_below(self.group, prefix) {
             loop {
-                let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE)?;
+                let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE.get())?;
                 let Some((last, _)) = rows.last() else { break };
                 range.start = [&last[..], &[0]].concat().into();
                 for (key, value) in &rows {

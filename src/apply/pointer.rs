@@ -12,6 +12,7 @@ use bytes::Bytes;
 
 use super::ApplyError;
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::host::{File, Files, Host};
 
 const DIR: &str = "apply";
@@ -19,8 +20,10 @@ const MAGIC: &str = "confman current store, format ";
 const FORMAT: u32 = 1;
 /// The file has three short lines. A longer one is invalid.
 const BYTES_MAX: u64 = 4096;
-/// How often to try again while the disk is full.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+limits! {
+    /// How often to try again while the disk is full.
+    RETRY_INTERVAL: Duration = Duration::from_secs(1);
+}
 
 /// Reads and replaces the file of a group.
 #[derive(Clone)]
@@ -73,7 +76,7 @@ impl Pointer {
                 Ok(file) => break file,
                 Err(e) if matches!(e.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
                     tracing::warn!(file = self.path, "the disk is full: writing the file waits for space");
-                    self.host.sleep(RETRY_INTERVAL).await;
+                    self.host.sleep(RETRY_INTERVAL.get()).await;
                 }
                 Err(e) => return Err(self.failed("write", e)),
             }

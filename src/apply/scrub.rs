@@ -11,22 +11,25 @@ use bytes::Bytes;
 use super::actor::WeakApply;
 use super::hash::row_hash;
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::host::{Host, StoreError, StoreView};
 use crate::keys::{Space, Steps, everything, space_of};
 
-/// The pause after the start, so that recovery is not delayed.
-const FIRST_PAUSE: Duration = Duration::from_secs(5);
-/// The pause between two steps. A step reads at most a hundred rows or about a megabyte. The scrub thus uses a few
-/// percent of a core, and reads a few megabytes per second.
-const STEP_PAUSE: Duration = Duration::from_millis(50);
-/// The pause between two passes.
-const PASS_PAUSE: Duration = Duration::from_secs(60);
+limits! {
+    /// The pause after the start, so that recovery is not delayed.
+    FIRST_PAUSE: Duration = Duration::from_secs(5);
+    /// The pause between two steps. A step reads at most a hundred rows or about a megabyte. The scrub thus uses a few
+    /// percent of a core, and reads a few megabytes per second.
+    STEP_PAUSE: Duration = Duration::from_millis(50);
+    /// The pause between two passes.
+    PASS_PAUSE: Duration = Duration::from_secs(60);
+}
 
 /// Requests one step after the other until the actor ends.
 pub(super) async fn run(host: Host, apply: WeakApply) {
-    host.sleep(FIRST_PAUSE).await;
+    host.sleep(FIRST_PAUSE.get()).await;
     while let Some(ended) = apply.scrub().await {
-        host.sleep(if ended { PASS_PAUSE } else { STEP_PAUSE }).await;
+        host.sleep(if ended { PASS_PAUSE.get() } else { STEP_PAUSE.get() }).await;
     }
 }
 

@@ -5,13 +5,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::overlay::Overlay;
+use crate::base::limits::limits;
 use crate::base::limits::{TRIMMED_BYTES_MAX, TRIMMED_CHANGES};
 use crate::host::StoreError;
 use crate::keys::split;
 use crate::model::{Phase, Registry, Routes, Split};
 
-/// The rows that are in memory at a time. All nodes must use the same number.
-const ROWS_AT_ONCE: usize = 32;
+limits! {
+    /// The rows that are in memory at a time. All nodes must use the same number.
+    ROWS_AT_ONCE: usize = 32;
+}
 
 impl Overlay<'_> {
     /// Removes the next sealed rows, and ends the split after the last one.
@@ -37,7 +40,7 @@ impl Overlay<'_> {
                 if rows_left == 0 || bytes_left == 0 {
                     return Ok(Some(range.start));
                 }
-                let rows = self.scan(&range, ROWS_AT_ONCE.min(rows_left))?;
+                let rows = self.scan(&range, ROWS_AT_ONCE.get().min(rows_left))?;
                 if rows.is_empty() {
                     break;
                 }

@@ -4,20 +4,23 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::verifier::{self, Verification};
+use crate::base::limits::limits;
 use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
 use crate::base::{GroupId, LogId, json_bytes};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::{StateView, Views};
 use crate::model::{Action, ApiKeyName, AuditEvent, Digest, EventId, Grants, KeyState, Namespace, Role};
 
-/// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry later.
-const INBOX_MAX: usize = 64;
-/// The number of events that are read at once while a page is built.
-const STEP_EVENTS: usize = 64;
-/// The number of events that a page skips before it ends early, because they are not for its reader.
-const HIDDEN_EVENTS_MAX: usize = 20_000;
-/// The maximum number of concurrent verifications. Each one reads the whole audit log.
-const VERIFICATIONS_MAX: usize = 1;
+limits! {
+    /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry later.
+    INBOX_MAX: usize = 64;
+    /// The number of events that are read at once while a page is built.
+    STEP_EVENTS: usize = 64;
+    /// The number of events that a page skips before it ends early, because they are not for its reader.
+    HIDDEN_EVENTS_MAX: usize = 20_000;
+    /// The maximum number of concurrent verifications. Each one reads the whole audit log.
+    VERIFICATIONS_MAX: usize = 1;
+}
 
 /// A handle to the Audit actor. Cheap to clone.
 #[derive(Clone)]
@@ -73,11 +76,11 @@ pub enum AuditError {
 impl AuditHandle {
     /// Starts the actor and the background verification, which stops the node if the chain is broken.
     pub fn start(host: &Host, group: GroupId, views: Views) -> AuditHandle {
-        let (sender, inbox) = mpsc::channel(INBOX_MAX);
+        let (sender, inbox) = mpsc::channel(INBOX_MAX.get());
         let status = Arc::new(Mutex::new(AuditStatus::default()));
         host.spawn("audit", Actor { host: host.clone(), inbox, views: views.clone() }.run());
         host.spawn("audit-verify", verifier::run(host.clone(), group, views.clone(), Arc::downgrade(&status)));
-        let verifications = Arc::new(Semaphore::new(VERIFICATIONS_MAX));
+        let verifications = Arc::new(Semaphore::new(VERIFICATIONS_MAX.get()));
         AuditHandle { inbox: sender, status, host: host.clone(), views, verifications }
     }
 
@@ -152,7 +155,8 @@ fn page(
     let page = |records, next| Ok(AuditPage { records, next, applied: view.applied() });
     loop {
         // One more than needed, which shows whether there are more.
-        let events = view.audit_before(namespace, before, (limit + 1 - records.len()).max(hidden).min(STEP_EVENTS))?;
+        let events =
+            view.audit_before(namespace, before, (limit + 1 - records.len()).max(hidden).min(STEP_EVENTS.get()))?;
         let Some(last) = events.last() else {
             return page(records, None);
         };
@@ -175,7 +179,7 @@ fn page(
             records.push(record);
             before = Some(id);
         }
-        if hidden >= HIDDEN_EVENTS_MAX {
+        if hidden >= HIDDEN_EVENTS_MAX.get() {
             return page(records, Some(last));
         }
     }

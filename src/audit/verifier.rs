@@ -5,34 +5,37 @@ use serde::{Deserialize, Serialize};
 
 use super::actor::AuditStatus;
 use super::chain::{Broken, Verified, verify};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::{StateView, Views};
 use crate::model::{ChainHash, EventId};
 
-/// The number of events in one step, which takes a fraction of a millisecond.
-const STEP_EVENTS: usize = 128;
-/// The pause between two steps while there are unverified events: a million events take about half an hour, at less
-/// than one percent of a core.
-const STEP_PAUSE: Duration = Duration::from_millis(200);
-/// The pause if a client waits for the result: about as long as a step, so that other tasks get half of the time.
-const STEP_PAUSE_REQUESTED: Duration = Duration::from_millis(1);
-/// The pause once all events are verified.
-const IDLE_PAUSE: Duration = Duration::from_secs(1);
-/// The pause after the store could not be read, which does not improve by itself.
-const UNREADABLE_PAUSE: Duration = Duration::from_secs(60);
+limits! {
+    /// The number of events in one step, which takes a fraction of a millisecond.
+    STEP_EVENTS: usize = 128;
+    /// The pause between two steps while there are unverified events: a million events take about half an hour, at less
+    /// than one percent of a core.
+    STEP_PAUSE: Duration = Duration::from_millis(200);
+    /// The pause if a client waits for the result: about as long as a step, so that other tasks get half of the time.
+    STEP_PAUSE_REQUESTED: Duration = Duration::from_millis(1);
+    /// The pause once all events are verified.
+    IDLE_PAUSE: Duration = Duration::from_secs(1);
+    /// The pause after the store could not be read, which does not improve by itself.
+    UNREADABLE_PAUSE: Duration = Duration::from_secs(60);
+}
 
 /// Verifies the chain from its beginning, and then all new events, until the last handle of the actor is dropped. A
 /// broken chain stops the node, because its other data may be wrong too.
 pub(super) async fn run(host: Host, group: GroupId, views: Views, status: Weak<Mutex<AuditStatus>>) {
     let mut verified = Verified::START;
     loop {
-        host.sleep(STEP_PAUSE).await;
+        host.sleep(STEP_PAUSE.get()).await;
         let Some(status) = status.upgrade() else { return };
         match verify_next(&host, &views, verified).await {
             Ok(Step { now, .. }) if now == verified => {
                 drop(status);
-                host.sleep(IDLE_PAUSE).await;
+                host.sleep(IDLE_PAUSE.get()).await;
             }
             Ok(Step { now, done }) => {
                 if done {
@@ -55,7 +58,7 @@ pub(super) async fn run(host: Host, group: GroupId, views: Views, status: Weak<M
                 // The Apply actor and the scrub handle a failing store.
                 tracing::error!(%group, %error, "cannot verify the audit log");
                 drop(status);
-                host.sleep(UNREADABLE_PAUSE).await;
+                host.sleep(UNREADABLE_PAUSE.get()).await;
             }
         }
     }
@@ -122,7 +125,7 @@ pub(super) async fn verify_all(host: &Host, views: &Views) -> Result<Verificatio
             // The store fails, or a row is damaged. In both cases the chain cannot be verified.
             Err(Failed::Unreadable(error)) => break Some(Break { event: None, what: error.to_string() }),
         }
-        host.sleep(STEP_PAUSE_REQUESTED).await;
+        host.sleep(STEP_PAUSE_REQUESTED.get()).await;
     };
     Ok(Verification { applied, verified, first, broken })
 }
@@ -151,13 +154,13 @@ impl End {
 
 /// Verifies some of the events after `from`, but none after `end`.
 fn step(view: &StateView, from: Verified, end: End) -> Result<Step, Failed> {
-    let mut events = view.audit_after(from.position(), STEP_EVENTS).map_err(Failed::Unreadable)?;
+    let mut events = view.audit_after(from.position(), STEP_EVENTS.get()).map_err(Failed::Unreadable)?;
     if view.audit_events() > end.events {
         // Ignores later events.
         events.truncate(usize::try_from(end.events - from.events).unwrap_or(usize::MAX));
     }
     let now = verify(from, &events).map_err(Failed::Broken)?;
-    let done = events.len() < STEP_EVENTS;
+    let done = events.len() < STEP_EVENTS.get();
     if done && (now.head, now.events) != (end.head, end.events) {
         let broken = Broken {
             upto: now,

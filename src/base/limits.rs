@@ -1,7 +1,10 @@
 //! The limits of the public API and of the protocol between nodes, and limits that only large loads reach. The
 //! simulator lowers the latter.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 /// The maximum length of a value, in UTF-8 bytes.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -40,31 +43,97 @@ pub const TRIMMED_BYTES_MAX: usize = 4 << 20;
 /// A chunk of a snapshot ends at the latest with the row that reaches this length.
 pub const SNAPSHOT_CHUNK_BYTES_MAX: usize = 1 << 20;
 
-/// A limit that only large loads reach. The simulator lowers some limits for its whole process, so that small runs
-/// reach them too.
-pub struct Limit(AtomicUsize);
+/// An internal size, count or time. The simulator changes some limits for its whole process, so that small runs reach
+/// them too.
+pub struct Limit<T = usize> {
+    name: &'static str,
+    default: T,
+    /// A time is in milliseconds.
+    value: AtomicU64,
+}
+
+/// The value of a limit before its first use.
+const UNUSED: u64 = u64::MAX;
+
+static REPLACED: OnceLock<BTreeMap<String, usize>> = OnceLock::new();
+
+/// Replaces limits, before the first node of the process starts. Only the first call counts. A limit has its name of
+/// [`LIMITS`], or else its path, like `confman::keys::scan::ROWS_MAX`. Times are in milliseconds.
+pub fn replace(limits: BTreeMap<String, usize>) {
+    REPLACED.get_or_init(|| limits);
+}
+
+impl<T> Limit<T> {
+    #[doc(hidden)]
+    pub const fn new(name: &'static str, default: T) -> Limit<T> {
+        Limit { name, default, value: AtomicU64::new(UNUSED) }
+    }
+}
+
+#[inline]
+fn load(value: &AtomicU64, name: &str, default: u64) -> u64 {
+    #[cold]
+    fn first_use(value: &AtomicU64, name: &str, default: u64) -> u64 {
+        let first = REPLACED.get().and_then(|all| all.get(name)).map_or(default, |limit| *limit as u64);
+        value.compare_exchange(UNUSED, first, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(first)
+    }
+    match value.load(Ordering::Relaxed) {
+        UNUSED => first_use(value, name, default),
+        value => value,
+    }
+}
 
 impl Limit {
     pub fn get(&self) -> usize {
-        self.0.load(Ordering::Relaxed)
+        load(&self.value, self.name, self.default as u64) as usize
     }
 
     /// A limit that affects the state must be set before the first node of the process starts.
     pub fn set(&self, limit: usize) {
-        self.0.store(limit, Ordering::Relaxed);
+        self.value.store((limit as u64).min(UNUSED - 1), Ordering::Relaxed);
     }
 }
 
-macro_rules! limits {
-    ($($(#[doc = $doc:literal])+ $name:ident, $schedule_name:literal, $default:expr;)+) => {
-        $($(#[doc = $doc])+ pub static $name: Limit = Limit(AtomicUsize::new($default));)+
+impl Limit<u32> {
+    pub fn get(&self) -> u32 {
+        load(&self.value, self.name, self.default.into()) as u32
+    }
+}
 
-        /// All limits, with their names in the schedules of the simulator.
+impl Limit<u64> {
+    pub fn get(&self) -> u64 {
+        load(&self.value, self.name, self.default)
+    }
+}
+
+impl Limit<Duration> {
+    pub fn get(&self) -> Duration {
+        Duration::from_millis(load(&self.value, self.name, self.default.as_millis() as u64))
+    }
+}
+
+/// Declares the limits of a module, like constants.
+#[cfg(feature = "node")]
+macro_rules! limits {
+    ($($(#[doc = $doc:literal])* $visibility:vis $name:ident: $type:ty = $default:expr;)+) => {$(
+        $(#[doc = $doc])*
+        $visibility static $name: $crate::base::limits::Limit<$type> =
+            $crate::base::limits::Limit::new(concat!(module_path!(), "::", stringify!($name)), $default);
+    )+};
+}
+#[cfg(feature = "node")]
+pub(crate) use limits;
+
+macro_rules! shared_limits {
+    ($($(#[doc = $doc:literal])+ $name:ident, $schedule_name:literal, $default:expr;)+) => {
+        $($(#[doc = $doc])+ pub static $name: Limit = Limit::new($schedule_name, $default);)+
+
+        /// The limits of this module, with their names in the schedules of the simulator.
         pub static LIMITS: &[(&str, &Limit)] = &[$(($schedule_name, &$name),)+];
     };
 }
 
-limits! {
+shared_limits! {
     /// The part of a page for its items. The rest is for the JSON around them, mainly for a cursor of a kilobyte.
     PAGE_ITEMS_BYTES, "pageBytes", PAGE_BYTES_MAX - (4 << 10);
     /// The size of the entries in one append frame, in bytes. A single entry may be larger.

@@ -11,6 +11,7 @@ use subtle::ConstantTimeEq;
 use super::HttpState;
 use super::problem::{Problem, no_leader};
 use crate::api::{Freshness, ReadError};
+use crate::base::limits::limits;
 use crate::base::{WallTime, sha256};
 use crate::config::{self, ApiKey, certificate_digest};
 use crate::host::CertificateNames;
@@ -20,10 +21,12 @@ use crate::wire::Slug;
 
 pub(super) const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 
-/// How long a node that does not know a key waits for what other nodes have committed.
-const NEW_KEY_WAIT: Duration = Duration::from_secs(1);
-/// How many requests with unknown keys may wait at a time. Reads with valid keys need the same quorum.
-pub(super) const NEW_KEY_WAITS_MAX: usize = 16;
+limits! {
+    /// How long a node that does not know a key waits for what other nodes have committed.
+    NEW_KEY_WAIT: Duration = Duration::from_secs(1);
+    /// How many requests with unknown keys may wait at a time. Reads with valid keys need the same quorum.
+    pub(super) NEW_KEY_WAITS_MAX: usize = 16;
+}
 /// What the secrets of keys in the cluster begin with, so that secret scanners can find leaked ones.
 pub(super) const SECRET_PREFIX: &str = "cfm_";
 
@@ -227,7 +230,7 @@ impl HttpState {
         }
         // Another node may have created the key a moment ago.
         let _place = self.0.new_key_waits.try_acquire().map_err(|_| cannot_ask())?;
-        let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT), ..Freshness::default() };
+        let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT.get()), ..Freshness::default() };
         match self.api().fresh(&freshness).await {
             Ok(()) => Ok(self.find_key(sha256)),
             Err(ReadError::NoLeader) => {

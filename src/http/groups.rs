@@ -14,6 +14,7 @@ use super::write::write;
 use super::{HttpState, body, session, shape};
 use crate::api::{GroupView, MemberView};
 use crate::base::limits::ROUTED_PREFIXES_MAX;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
 use crate::wire;
@@ -23,8 +24,10 @@ const GROUPS: &str = "/api/v1/groups";
 const GROUP: &str = "/api/v1/groups/{group}";
 const NUMBER: Parameter =
     in_path("group", || serde_json::json!({ "type": "integer", "minimum": 0, "maximum": u32::MAX, "examples": [0] }));
-/// How long a request waits for the end of its change.
-const WAIT: Duration = Duration::from_secs(3);
+limits! {
+    /// How long a request waits for the end of its change.
+    WAIT: Duration = Duration::from_secs(3);
+}
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -116,7 +119,7 @@ async fn split(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         return preview(&state, take).await;
     }
     let (group, revision) = change(&state, call.again(), GroupOp::Prepare(take)).await?;
-    let has_ended = state.groups().wait_until(WAIT, |registry| registry.phase(group).is_none()).await;
+    let has_ended = state.groups().wait_until(WAIT.get(), |registry| registry.phase(group).is_none()).await;
     let found = find(&state, &call.caller().grants, group).await.map_err(|_| conflict("the split was cancelled"))?;
     let mut response =
         shape::json(if has_ended { StatusCode::CREATED } else { StatusCode::ACCEPTED }, Some(revision), &found);
@@ -174,7 +177,7 @@ async fn move_group(state: HttpState, mut call: Call) -> Result<Response, Proble
     let main = state.api().members().settled_members();
     let main = main.ok_or_else(|| conflict("the members of the cluster are changing: try again"))?;
     let (_, revision) = change(&state, call.again(), GroupOp::Move { group, target, main }).await?;
-    let has_ended = state.groups().wait_until(WAIT, |registry| !registry.groups[&group].is_moving()).await;
+    let has_ended = state.groups().wait_until(WAIT.get(), |registry| !registry.groups[&group].is_moving()).await;
     let found = find(&state, &call.caller().grants, group).await?;
     Ok(shape::json(if has_ended { StatusCode::OK } else { StatusCode::ACCEPTED }, Some(revision), &found))
 }

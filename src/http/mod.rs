@@ -154,7 +154,7 @@ impl HttpState {
                 requests,
                 request_ids,
                 secrets,
-                new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX),
+                new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX.get()),
             }),
             None,
         );

@@ -7,10 +7,13 @@ use std::time::Duration;
 use super::auth::Caller;
 use super::problem::Problem;
 use crate::base::Monotonic;
+use crate::base::limits::limits;
 use crate::wire::Slug;
 
-/// Principals are forgotten from this number on, if they could send at the full rate again.
-const PRINCIPALS_KEPT: usize = 1024;
+limits! {
+    /// Principals are forgotten from this number on, if they could send at the full rate again.
+    PRINCIPALS_KEPT: usize = 1024;
+}
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The requests of each principal on this node. A second's worth of them may come at once (the generic cell rate
@@ -37,7 +40,7 @@ impl Rates {
         let (is_of_cluster, principal) = (caller.has_key_in_cluster(), &caller.principal);
         let payer = (is_of_cluster, principal.clone());
         let mut paid_until = self.paid_until.lock().expect("no holder of this lock can panic");
-        if paid_until.len() >= PRINCIPALS_KEPT && !paid_until.contains_key(&payer) {
+        if paid_until.len() >= PRINCIPALS_KEPT.get() && !paid_until.contains_key(&payer) {
             paid_until.retain(|_, until| *until > now);
         }
         let next = paid_until.get(&payer).map_or(now, |until| now.max(*until)).after(interval);
@@ -87,10 +90,10 @@ mod tests {
     #[test]
     fn idle_principals_are_forgotten() {
         let rates = Rates::new(1);
-        for n in 0..3 * PRINCIPALS_KEPT as u64 {
+        for n in 0..3 * PRINCIPALS_KEPT.get() as u64 {
             let now = Monotonic(Duration::from_secs(n));
             assert!(rates.admit(&caller(&format!("p{n}"), false), now).is_ok());
         }
-        assert!(rates.paid_until.lock().unwrap().len() <= PRINCIPALS_KEPT);
+        assert!(rates.paid_until.lock().unwrap().len() <= PRINCIPALS_KEPT.get());
     }
 }

@@ -21,13 +21,16 @@ use super::metrics::{self, METRICS};
 use super::problem::Problem;
 use super::shape;
 use crate::base::RequestId;
+use crate::base::limits::limits;
 use crate::config::ApiKey;
 use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::wire::{Health, Slug};
 
-/// How long a request waits for the node to start. Most starts take less time, so clients hardly notice them.
-const PATIENCE: Duration = Duration::from_secs(2);
+limits! {
+    /// How long a request waits for the node to start. Most starts take less time, so clients hardly notice them.
+    PATIENCE: Duration = Duration::from_secs(2);
+}
 
 /// Describes what a starting node is doing.
 pub type Progress = Arc<dyn Fn() -> BoxFuture<'static, String> + Send + Sync>;
@@ -103,7 +106,7 @@ impl Service<Request> for Entrance {
 async fn serve(inner: Arc<Inner>, request: Request) -> Result<Response, Infallible> {
     let path = request.uri().path();
     if ![HEALTH, READY, METRICS].contains(&path) && inner.node.get().is_none() {
-        let (opened, patience) = (pin!(inner.node.wait()), inner.host.sleep(PATIENCE));
+        let (opened, patience) = (pin!(inner.node.wait()), inner.host.sleep(PATIENCE.get()));
         select(opened, patience).await;
     }
     if let Some(node) = inner.node.get() {
@@ -150,7 +153,7 @@ mod tests {
         assert_eq!(host.clock.now().0, Duration::ZERO, "both are told at once");
         assert_eq!(ask(&entrance, "/nothing").await, StatusCode::SERVICE_UNAVAILABLE, "a long start is told");
         let opens = async {
-            host.sleep(PATIENCE / 2).await;
+            host.sleep(PATIENCE.get() / 2).await;
             entrance.open(RestApi::new(Rest::node(1).state));
         };
         let (status, ()) = futures_util::future::join(ask(&entrance, "/nothing"), opens).await;

@@ -22,20 +22,23 @@ use super::{HttpState, consistency, session, shape};
 use crate::api::{Filter, GroupWatcher, ReadAnswer, ReadError};
 use crate::base::VersionVector;
 use crate::base::limits::PAGE_ITEMS_BYTES;
+use crate::base::limits::limits;
 use crate::config::parse_duration;
 use crate::model::{Namespace, Role};
 use crate::wire::{self, Slug};
 
 /// The media type of a stream (HTML standard, section 9.2).
 const EVENT_STREAM: &str = "text/event-stream";
-/// How often a stream sends its position if there are no matching changes. Otherwise history could be compacted beyond
-/// the last position that the client knows.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(15);
-/// The default duration of a long poll. Common proxies time out after 30 s.
-const WAIT: Duration = Duration::from_secs(25);
-const WAIT_MAX: Duration = Duration::from_secs(300);
-/// A message up to this size is copied into one buffer, so that it is sent in one piece.
-const SMALL_BYTES: usize = 16 << 10;
+limits! {
+    /// How often a stream sends its position if there are no matching changes. Otherwise history could be compacted beyond
+    /// the last position that the client knows.
+    SIGN_OF_LIFE: Duration = Duration::from_secs(15);
+    /// The default duration of a long poll. Common proxies time out after 30 s.
+    WAIT: Duration = Duration::from_secs(25);
+    WAIT_MAX: Duration = Duration::from_secs(300);
+    /// A message up to this size is copied into one buffer, so that it is sent in one piece.
+    SMALL_BYTES: usize = 16 << 10;
+}
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const X_ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
@@ -122,9 +125,9 @@ impl Asked {
         // reconnects.
         let last = headers.get(LAST_EVENT_ID).map(|value| value.to_str().unwrap_or_default());
         let from = last.or(query.get("from")).map(consistency::version).transpose()?.unwrap_or_default();
-        let wait = query.get("wait").map_or(Some(WAIT), parse_duration);
+        let wait = query.get("wait").map_or(Some(WAIT.get()), parse_duration);
         let wait = wait.ok_or_else(|| Problem::invalid("wait is a number and a unit: 500ms, 30s, 5m"))?;
-        Ok(Asked { filter, from, wait: wait.min(WAIT_MAX) })
+        Ok(Asked { filter, from, wait: wait.min(WAIT_MAX.get()) })
     }
 }
 
@@ -159,7 +162,7 @@ async fn page(state: &HttpState, watch: ReadAnswer<GroupWatcher>, wait: Duration
     let clock = &state.host().clock;
     let deadline = clock.now().after(wait);
     let mut next = loop {
-        let look_at = clock.now().after(SIGN_OF_LIFE).min(deadline);
+        let look_at = clock.now().after(SIGN_OF_LIFE.get()).min(deadline);
         match watcher.next(look_at).await {
             Ok(None) => {}
             // The client loses no change: its next poll continues from the same position.
@@ -242,7 +245,7 @@ async fn next_piece(mut telling: Telling) -> Option<(Result<Bytes, Infallible>, 
 impl Telling {
     /// Waits for the next message, and queues it.
     async fn next(&mut self) {
-        let deadline = self.state.host().clock.now().after(SIGN_OF_LIFE);
+        let deadline = self.state.host().clock.now().after(SIGN_OF_LIFE.get());
         let next = self.watcher.next(deadline).await;
         // The change is not sent if this node can no longer serve it, or if the key is no longer valid.
         match self.may_go_on().and(next.map_err(Problem::from)) {
@@ -255,7 +258,7 @@ impl Telling {
                 self.pieces.push_back(head.into());
                 self.pieces.extend(revision.events(self.watcher.filter()));
                 self.pieces.push_back(Bytes::from_static(b"]}\n\n"));
-                if self.pieces.iter().map(Bytes::len).sum::<usize>() <= SMALL_BYTES {
+                if self.pieces.iter().map(Bytes::len).sum::<usize>() <= SMALL_BYTES.get() {
                     let whole = self.pieces.make_contiguous().concat();
                     self.pieces.clear();
                     self.pieces.push_back(whole.into());

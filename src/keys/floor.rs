@@ -1,9 +1,12 @@
 use super::{RowError, StateView, changes, namespace_changes};
+use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex};
 use crate::host::{Direction, KeyRange, Row, StoreError};
 
-/// The number of changes of each kind that one call reads. This takes some milliseconds.
-const CHANGES_MAX: usize = 2048;
+limits! {
+    /// The number of changes of each kind that one call reads. This takes some milliseconds.
+    CHANGES_MAX: usize = 2048;
+}
 
 /// Decodes the index of a change, and the number of bytes that are freed when it is removed.
 type Read = fn(&StateView, &Row) -> Result<(LogIndex, u64), RowError>;
@@ -15,8 +18,8 @@ impl StateView {
         let Some((first, mut last)) = self.above_floor() else { return Ok(None) };
         let mut all = Vec::new();
         for (range, read) in self.kinds(first, last) {
-            let rows = self.raw().scan(&range, CHANGES_MAX, Direction::Forward)?;
-            let is_whole = rows.len() < CHANGES_MAX;
+            let rows = self.raw().scan(&range, CHANGES_MAX.get(), Direction::Forward)?;
+            let is_whole = rows.len() < CHANGES_MAX.get();
             for row in &rows {
                 all.push(read(self, row).map_err(|e| self.unreadable(e))?);
             }

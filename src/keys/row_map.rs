@@ -7,13 +7,16 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use crate::base::limits::MEMORY_BLOCK_BYTES;
+use crate::base::limits::limits;
 use crate::base::{PackedRows, RowRef};
 use crate::host::{Direction, KeyRange};
 
 /// The memory for a block in addition to its rows and its key: two allocations, and its share of the tree.
 const BLOCK_OVERHEAD_BYTES: usize = 192;
-/// With more children, a search visits fewer branches, and a change copies more references.
-const CHILDREN_MAX: usize = if cfg!(test) { 4 } else { 16 };
+limits! {
+    /// With more children, a search visits fewer branches, and a change copies more references.
+    CHILDREN_MAX: usize = if cfg!(test) { 4 } else { 16 };
+}
 
 /// A key, and what becomes of its row: `None` removes it, and `Some(None)` keeps the key without a value.
 pub(super) type Change<'a> = (&'a [u8], Option<Option<&'a [u8]>>);
@@ -171,7 +174,7 @@ impl Branch {
 /// Divides nodes among branches of similar size.
 fn branches(nodes: Vec<Node>) -> impl Iterator<Item = Node> {
     let mut nodes = nodes.into_iter();
-    (1..=nodes.len().div_ceil(CHILDREN_MAX)).rev().map(move |remaining| {
+    (1..=nodes.len().div_ceil(CHILDREN_MAX.get())).rev().map(move |remaining| {
         let count = nodes.len().div_ceil(remaining);
         let children = Vec::from_iter(nodes.by_ref().take(count));
         let keys = PackedRows::new(&Vec::from_iter(children.iter().map(|child| (child.last_key(), None))));
@@ -241,7 +244,7 @@ mod tests {
 
     fn height(node: &Node) -> usize {
         let Node::Branch(branch) = node else { return 0 };
-        assert!(branch.children.len() <= CHILDREN_MAX);
+        assert!(branch.children.len() <= CHILDREN_MAX.get());
         1 + branch.children.iter().map(height).max().unwrap()
     }
 

@@ -1,11 +1,14 @@
+use crate::base::limits::limits;
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
-/// The number of rows in the first step, when their size is unknown.
-const ROWS_FIRST: usize = 16;
-/// The maximum number of rows in a step, because values may be a thousand times as long as the previous ones.
-const ROWS_MAX: usize = 128;
-/// The approximate size of a step.
-const STEP_BYTES: usize = 1 << 20;
+limits! {
+    /// The number of rows in the first step, when their size is unknown.
+    ROWS_FIRST: usize = 16;
+    /// The maximum number of rows in a step, because values may be a thousand times as long as the previous ones.
+    ROWS_MAX: usize = 128;
+    /// The approximate size of a step.
+    STEP_BYTES: usize = 1 << 20;
+}
 
 /// Reads a range in steps. The number of rows in a step depends on the size of the previous ones, because a store
 /// limits a scan only by rows, and a row may have a megabyte.
@@ -20,7 +23,7 @@ impl Steps {
     /// Starts at the start of `range`.
     pub fn new(range: KeyRange) -> Steps {
         let done = range.start >= range.end;
-        Steps { range, direction: Direction::Forward, rows: ROWS_FIRST, done }
+        Steps { range, direction: Direction::Forward, rows: ROWS_FIRST.get(), done }
     }
 
     /// Starts at the end of `range`, and reads it backward.
@@ -43,8 +46,8 @@ impl Steps {
         self.done = rows.len() < asked;
         if let Some((last, _)) = rows.last() {
             let bytes: usize = rows.iter().map(|(key, value)| key.len() + value.len()).sum();
-            let fitting = STEP_BYTES / (bytes / rows.len()).max(1);
-            self.rows = fitting.min(self.rows * 4).clamp(1, ROWS_MAX);
+            let fitting = STEP_BYTES.get() / (bytes / rows.len()).max(1);
+            self.rows = fitting.min(self.rows * 4).clamp(1, ROWS_MAX.get());
             match self.direction {
                 // The next possible key, so that no key lies between the two.
                 Direction::Forward => self.range.start = [&last[..], &[0]].concat().into(),

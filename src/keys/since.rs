@@ -4,12 +4,15 @@ use super::changes;
 use super::past::state_bytes;
 use super::view::{StateView, entry_bytes};
 use crate::base::limits::CHANGES_PASSED;
+use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex};
 use crate::host::StoreError;
 use crate::model::{Entry, Key, KeyState, Namespace};
 
-/// The maximum length of all entries that one revision replaced, as JSON.
-const REPLACED_BYTES_MAX: usize = 16 << 20;
+limits! {
+    /// The maximum length of all entries that one revision replaced, as JSON.
+    REPLACED_BYTES_MAX: usize = 16 << 20;
+}
 
 /// The change of one key by one revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +98,7 @@ impl StateView {
         page: &mut ChangedPage,
     ) -> Result<usize, StoreError> {
         // The share depends on the number of all changes, wanted or not, so that all clients get the same event.
-        let share = REPLACED_BYTES_MAX / keys.len().max(1);
+        let share = REPLACED_BYTES_MAX.get() / keys.len().max(1);
         let (mut changes, mut revision, mut bytes) = (Vec::new(), None, 0);
         for (n, (namespace, key)) in keys.iter().filter(|(_, (namespace, key))| wanted(namespace, key)) {
             let after = self.key_state_at(namespace, key, at)?.filter(|state| state.revision().index == at);

@@ -6,13 +6,16 @@ use bytes::Bytes;
 
 use super::key::{KeyReader, KeyWriter};
 use super::{RowError, Space, StateView, Steps, changes, dedup, lists, namespace_changes, namespaces, space_of, terms};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Row, StoreError};
 use crate::model::{Namespace, Routes, Split};
 
 const MAIN: GroupId = GroupId::MAIN;
-/// The number of transactions that a [`SplitPreview`] names.
-const TRANSACTIONS_NAMED_MAX: usize = 100;
+limits! {
+    /// The number of transactions that a [`SplitPreview`] names.
+    TRANSACTIONS_NAMED_MAX: usize = 100;
+}
 
 /// The spaces whose rows move with their namespace, in the order of their keys. The audit log stays.
 pub const MOVED: [Space; 8] = [
@@ -91,7 +94,7 @@ impl StateView {
         let mut count = |index: LogIndex, changed: BTreeSet<Namespace>| {
             if changed.len() > 1 && changed.iter().any(moves) && !changed.iter().all(moves) {
                 preview.transactions += 1;
-                if preview.newest.len() < TRANSACTIONS_NAMED_MAX {
+                if preview.newest.len() < TRANSACTIONS_NAMED_MAX.get() {
                     preview.newest.push((LogId { term: self.term_at(index)?.unwrap_or_default(), index }, changed));
                 }
             }

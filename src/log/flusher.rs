@@ -15,12 +15,15 @@ use super::timeline::{Step, Timeline};
 use super::writer::Writer;
 use super::{LogEntry, LogError};
 use crate::base::limits::LOG_BATCH_BYTES;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic};
 use crate::host::Host;
 use crate::metrics::Durations;
 
-/// How long a committed id waits for an operation to be written with. A write of its own would delay that operation.
-const COMMITTED_DELAY: Duration = Duration::from_millis(10);
+limits! {
+    /// How long a committed id waits for an operation to be written with. A write of its own would delay that operation.
+    COMMITTED_DELAY: Duration = Duration::from_millis(10);
+}
 
 /// Called once an operation is durable, or has failed.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -190,7 +193,7 @@ impl Flusher {
         };
         if is_alone() {
             let queued = async { while is_alone() && wake.recv().await.is_some() {} };
-            shared.host.until(shared.host.clock.now().after(COMMITTED_DELAY), queued).await;
+            shared.host.until(shared.host.clock.now().after(COMMITTED_DELAY.get()), queued).await;
         }
     }
 

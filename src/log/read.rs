@@ -9,9 +9,12 @@ use super::record::{APPEND_HEAD_BYTES, FRAME_BYTES, Header, Record};
 use super::segment::{PIECE_BYTES, Segment};
 use super::{LogEntry, LogError};
 use crate::base::LogId;
+use crate::base::limits::limits;
 
-/// Records that are at most this far apart are read together.
-const GAP_BYTES_MAX: u64 = 4096;
+limits! {
+    /// Records that are at most this far apart are read together.
+    GAP_BYTES_MAX: u64 = 4096;
+}
 
 /// Reads the planned entries. Adjacent records of a segment are read with one call.
 pub async fn read_entries(
@@ -58,7 +61,7 @@ fn run_end(plan: &[(LogId, Source)], seq: u32, start: u64) -> u64 {
         match source {
             Source::File { seq: at, offset, payload_bytes } if *at == seq && *offset >= end => {
                 let next = offset + record_bytes(*payload_bytes);
-                let near = offset - end <= GAP_BYTES_MAX && next - start <= PIECE_BYTES as u64;
+                let near = offset - end <= GAP_BYTES_MAX.get() && next - start <= PIECE_BYTES as u64;
                 if end != start && !near {
                     break;
                 }

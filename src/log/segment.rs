@@ -9,6 +9,7 @@ use super::LogError;
 use super::error::is_full;
 use super::record::salt;
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::host::{File, Files, Host};
 
 /// The directory of the segments.
@@ -23,8 +24,10 @@ pub const MAGIC: &[u8; 8] = b"CONFMLOG";
 const PREFIX_BYTES: usize = 16;
 /// Files are read and filled in pieces of this size.
 pub const PIECE_BYTES: usize = 1 << 20;
-/// The interval between checks for free space while the disk is full.
-const SPACE_RETRY: Duration = Duration::from_millis(200);
+limits! {
+    /// The interval between checks for free space while the disk is full.
+    SPACE_RETRY: Duration = Duration::from_millis(200);
+}
 
 /// One open segment file.
 #[derive(Clone)]
@@ -143,7 +146,7 @@ impl Segment {
                 warned = true;
                 tracing::warn!(%group, file = path, free, needed = bytes, reserve_bytes, "the disk is full: the log waits for space");
             }
-            host.sleep(SPACE_RETRY).await;
+            host.sleep(SPACE_RETRY.get()).await;
         }
         Ok(None)
     }

@@ -3,12 +3,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use crate::base::limits::limits;
 use crate::base::{LogIndex, Monotonic, NodeId};
 
-/// The entries that are remembered: more than can wait for a response at a time, with the default settings.
-const ENTRIES: usize = 4096;
-/// The messages to followers that are remembered.
-const REPLICATIONS_MAX: usize = 1024;
+limits! {
+    /// The entries that are remembered: more than can wait for a response at a time, with the default settings.
+    ENTRIES: usize = 4096;
+    /// The messages to followers that are remembered.
+    REPLICATIONS_MAX: usize = 1024;
+}
 
 /// When the newest log entries passed each step on this node: for operators, never for decisions. A step costs a few
 /// atomic writes.
@@ -57,20 +60,20 @@ struct Slot {
 
 impl Default for Timeline {
     fn default() -> Timeline {
-        Timeline { slots: (0..ENTRIES).map(|_| Slot::default()).collect(), replications: OnceLock::new() }
+        Timeline { slots: (0..ENTRIES.get()).map(|_| Slot::default()).collect(), replications: OnceLock::new() }
     }
 }
 
 impl Timeline {
     fn slot(&self, index: u64) -> &Slot {
-        &self.slots[index as usize % ENTRIES]
+        &self.slots[index as usize % ENTRIES.get()]
     }
 
     /// The entries from `first` to `last` have passed a step.
     pub fn record(&self, step: Step, first: LogIndex, last: LogIndex, now: Monotonic) {
         let now = now.0.as_micros() as u64 + 1;
         // Of a longer batch, the last entries overwrite the first.
-        for index in first.0.max((last.0 + 1).saturating_sub(ENTRIES as u64))..=last.0 {
+        for index in first.0.max((last.0 + 1).saturating_sub(ENTRIES.get() as u64))..=last.0 {
             let slot = self.slot(index);
             if step == Step::Appended {
                 slot.at.iter().for_each(|at| at.store(0, Ordering::Relaxed));
@@ -90,7 +93,7 @@ impl Timeline {
     pub fn record_replication(&self, replication: Replication) {
         if let Some(replications) = self.replications.get() {
             let mut replications = replications.lock().unwrap_or_else(PoisonError::into_inner);
-            if replications.len() == REPLICATIONS_MAX {
+            if replications.len() == REPLICATIONS_MAX.get() {
                 replications.pop_front();
             }
             replications.push_back(replication);
@@ -137,7 +140,7 @@ mod tests {
         assert_eq!(timeline.steps(LogIndex(1)), Some(steps));
         assert_eq!(timeline.steps(LogIndex(2)), Some(Steps { synced: None, applied: None, ..steps }));
 
-        let (next, last) = (LogIndex(1 + ENTRIES as u64), LogIndex(3 * ENTRIES as u64));
+        let (next, last) = (LogIndex(1 + ENTRIES.get() as u64), LogIndex(3 * ENTRIES.get() as u64));
         timeline.record(Step::Appended, next, next, at(20));
         timeline.record(Step::Committed, LogIndex(1), LogIndex(1), at(21));
         assert_eq!(timeline.steps(LogIndex(1)), None, "it was overwritten");
@@ -160,7 +163,7 @@ mod tests {
         timeline.follow_replication();
         timeline.record_replication(sent);
         assert_eq!((timeline.replications(last), timeline.replications(last.next())), (vec![sent], vec![]));
-        (0..REPLICATIONS_MAX).for_each(|_| timeline.record_replication(Replication { first: last, ..sent }));
+        (0..REPLICATIONS_MAX.get()).for_each(|_| timeline.record_replication(Replication { first: last, ..sent }));
         assert_eq!(timeline.replications(first), [], "the oldest are forgotten");
     }
 }

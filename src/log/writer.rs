@@ -9,11 +9,14 @@ use super::record::{LogMeta, Place, Record};
 use super::recover::Recovered;
 use super::segment::{SEGMENT_HEADER_BYTES, Segment};
 use super::{LogError, WalSettings};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogIndex};
 use crate::host::Host;
 
-/// The maximum length of a write, not counting its last record.
-const WRITE_BYTES_MAX: usize = 8 << 20;
+limits! {
+    /// The maximum length of a write, not counting its last record.
+    WRITE_BYTES_MAX: usize = 8 << 20;
+}
 
 /// Writes new records after the last one. Nothing is durable before [`Writer::write_and_sync`] returns.
 pub struct Writer {
@@ -94,7 +97,7 @@ impl Writer {
 
     /// Whether the buffer is long enough to be written before more records are encoded.
     pub fn is_full(&self) -> bool {
-        self.buffer.len() >= WRITE_BYTES_MAX
+        self.buffer.len() >= WRITE_BYTES_MAX.get()
     }
 
     /// Writes the buffer without a sync.

@@ -18,19 +18,22 @@ use futures_util::future::join_all;
 use tokio::sync::mpsc;
 
 use super::identity;
+use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic, NodeId};
 use crate::config::MemberConfig;
 use crate::host::{Clock, Host};
 use crate::peer::{Addresses, PeerError, PeerHandle, Refusal, RefusalCode};
 use crate::raft::{ChangeRequest, Member, MemberChange, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at};
 
-/// How often a node compares the addresses of the members with the membership.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// After this pause, a caller that was a copy or was not reachable is probed again.
-const PROBE_PAUSE: Duration = Duration::from_secs(5);
-const UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
-/// How often a leader searches for members that do not respond.
-const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
+limits! {
+    /// How often a node compares the addresses of the members with the membership.
+    CHECK_INTERVAL: Duration = Duration::from_secs(1);
+    /// After this pause, a caller that was a copy or was not reachable is probed again.
+    PROBE_PAUSE: Duration = Duration::from_secs(5);
+    UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
+    /// How often a leader searches for members that do not respond.
+    SEARCH_INTERVAL: Duration = Duration::from_secs(5);
+}
 
 /// What this node knows about members whose addresses differ from the membership.
 pub(super) struct AddressBook {
@@ -132,7 +135,7 @@ impl AddressBook {
         // This applies to an earlier caller. The original node may move to the same address later, so the copy is told
         // only once, and soon.
         if let Some((_, at)) = claim.found.take_if(|(found, _)| *found == ProbeResult::Copy)
-            && now.since(at) < PROBE_PAUSE
+            && now.since(at) < PROBE_PAUSE.get()
         {
             let message = format!(
                 "node {node} runs at {known_address}, and the node at {} has a copy of its data directory: stop one of \
@@ -141,7 +144,7 @@ impl AddressBook {
             );
             return Err(Refusal { as_of, ..Refusal::new(RefusalCode::DuplicateNode, message) });
         }
-        claim.is_due |= claim.found.is_none_or(|(_, at)| now.since(at) >= PROBE_PAUSE);
+        claim.is_due |= claim.found.is_none_or(|(_, at)| now.since(at) >= PROBE_PAUSE.get());
         if claim.is_due {
             // If the channel is full, a signal is already waiting.
             let _ = self.wake.try_send(());
@@ -173,7 +176,7 @@ impl AddressBook {
         let is_due = |claim: &mut Claim| {
             let was_unreachable = claim
                 .found
-                .is_some_and(|(found, at)| found == ProbeResult::Unreachable && now.since(at) >= PROBE_PAUSE);
+                .is_some_and(|(found, at)| found == ProbeResult::Unreachable && now.since(at) >= PROBE_PAUSE.get());
             std::mem::take(&mut claim.is_due) || was_unreachable
         };
         let mut known = self.lock();
@@ -234,7 +237,7 @@ impl AddressUpdater {
     pub async fn run(mut self) {
         let mut searched = self.host.clock.now();
         loop {
-            let look_at = self.host.clock.now().after(CHECK_INTERVAL);
+            let look_at = self.host.clock.now().after(CHECK_INTERVAL.get());
             self.host.until(look_at, self.wakeups.recv()).await;
             let status = self.raft.status();
             self.address_book.membership_changed(&status.members);
@@ -251,7 +254,7 @@ impl AddressUpdater {
                 return self.end_as_copy().await;
             }
             let leads = status.leader == Some(self.node);
-            if status.leader.is_none() || (leads && self.host.clock.now().since(searched) >= SEARCH_INTERVAL) {
+            if status.leader.is_none() || (leads && self.host.clock.now().since(searched) >= SEARCH_INTERVAL.get()) {
                 self.search(&status).await;
                 searched = self.host.clock.now();
             }
@@ -272,7 +275,7 @@ impl AddressUpdater {
         );
         while let Err(error) = identity::mark_as_copy(&self.host).await {
             tracing::error!(%error, "cannot mark the data directory as a copy");
-            self.host.sleep(PROBE_PAUSE).await;
+            self.host.sleep(PROBE_PAUSE.get()).await;
         }
     }
 
@@ -353,7 +356,7 @@ impl AddressUpdater {
                 continue;
             }
             let change = MemberChange::Move { node: *node, peer, url };
-            let deadline = self.host.clock.now().after(UPDATE_TIMEOUT);
+            let deadline = self.host.clock.now().after(UPDATE_TIMEOUT.get());
             // This is repeated until both are the same.
             if let Err(why) = self.raft.change_members(ChangeRequest { change, force: false }, deadline).await {
                 tracing::debug!(member = node.0, %why, "cannot update the address of a member yet");
@@ -362,7 +365,7 @@ impl AddressUpdater {
     }
 
     async fn is_reachable_at(&self, address: &str) -> bool {
-        let until = self.host.clock.now().after(CHECK_INTERVAL);
+        let until = self.host.clock.now().after(CHECK_INTERVAL.get());
         matches!(self.host.until(until, self.host.peers.connect(address)).await, Some(Ok(_)))
     }
 
@@ -448,7 +451,7 @@ mod tests {
         address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Copy));
         assert_eq!([admit(), admit()], [Err(RefusalCode::DuplicateNode), Err(RefusalCode::NotAdmitted)]);
         address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Copy));
-        tokio::time::sleep(PROBE_PAUSE).await;
+        tokio::time::sleep(PROBE_PAUSE.get()).await;
         assert_eq!(admit(), Err(RefusalCode::NotAdmitted), "the copy was found long ago");
         address_book.set_result(NodeId(3), &at("new"), Some(ProbeResult::Unreachable));
         assert_eq!(admit(), Err(RefusalCode::NotAdmitted), "it responds at neither address");

@@ -5,6 +5,7 @@ use rand::RngExt;
 
 use crate::api::{ApiHandle, Upgrade, Waits};
 use crate::apply::ApplyHandle;
+use crate::base::limits::limits;
 use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};
 use crate::config::MemberConfig;
 use crate::host::Host;
@@ -13,20 +14,22 @@ use crate::model::{Command, CursorKey, Op};
 use crate::peer::PeerHandle;
 use crate::raft::{self, Member, RaftHandle, RaftRole};
 
-const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// The pause after finding that the cluster already exists.
-const EXISTS_PAUSE: Duration = Duration::from_secs(1);
-/// The pause before a follower checks again whether the cluster has its secrets.
-const SECRETS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How often a node without a leader asks the other nodes whether it is a member.
-const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// After this many rounds without a response from every node, the log names the missing ones.
-const ROUNDS_PER_WARNING: u32 = 50;
-/// How often the log names the members whose format level the first leader does not know.
-const LEVEL_WARNING_INTERVAL: Duration = Duration::from_secs(5);
-const SECRETS_DEADLINE: Duration = Duration::from_secs(5);
-/// The pause after a refused proposal.
-const SECRETS_PAUSE: Duration = Duration::from_millis(20);
+limits! {
+    PROBE_INTERVAL: Duration = Duration::from_millis(100);
+    /// The pause after finding that the cluster already exists.
+    EXISTS_PAUSE: Duration = Duration::from_secs(1);
+    /// The pause before a follower checks again whether the cluster has its secrets.
+    SECRETS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+    /// How often a node without a leader asks the other nodes whether it is a member.
+    MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+    /// After this many rounds without a response from every node, the log names the missing ones.
+    ROUNDS_PER_WARNING: u32 = 50;
+    /// How often the log names the members whose format level the first leader does not know.
+    LEVEL_WARNING_INTERVAL: Duration = Duration::from_secs(5);
+    SECRETS_DEADLINE: Duration = Duration::from_secs(5);
+    /// The pause after a refused proposal.
+    SECRETS_PAUSE: Duration = Duration::from_millis(20);
+}
 
 /// Forms a new cluster if there is none. The configured member with the smallest id asks all others, and makes them the
 /// first members only if all of them are empty. A node that has lost its data therefore cannot form a second cluster:
@@ -54,7 +57,7 @@ pub(super) async fn form_cluster(
                     found.insert(member.id, Member { peer, url, storage });
                 }
                 Ok(None) => {
-                    if rounds.is_multiple_of(ROUNDS_PER_WARNING) {
+                    if rounds.is_multiple_of(ROUNDS_PER_WARNING.get()) {
                         tracing::error!(
                             node = member.id.0,
                             "the data directory of this node is empty, but node {} has data: the cluster already \
@@ -64,7 +67,7 @@ pub(super) async fn form_cluster(
                             own.0
                         );
                     }
-                    host.sleep(EXISTS_PAUSE).await;
+                    host.sleep(EXISTS_PAUSE.get()).await;
                     waiting_for.push(member.id.to_string());
                 }
                 Err(reason) => waiting_for.push(format!("{} ({reason})", member.id)),
@@ -77,13 +80,13 @@ pub(super) async fn form_cluster(
             }
         }
         rounds += 1;
-        if rounds.is_multiple_of(ROUNDS_PER_WARNING) && !waiting_for.is_empty() {
+        if rounds.is_multiple_of(ROUNDS_PER_WARNING.get()) && !waiting_for.is_empty() {
             tracing::warn!(
                 waiting_for = waiting_for.join(", "),
                 "waiting until all members of the new cluster respond"
             );
         }
-        host.sleep(PROBE_INTERVAL).await;
+        host.sleep(PROBE_INTERVAL.get()).await;
     }
 }
 
@@ -105,13 +108,13 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
                 Step::CreateSecrets => Op::Bootstrap { cursor_key: CursorKey(rng.random()) }.into(),
                 Step::WaitFor(nodes) => {
                     let now = host.clock.now();
-                    let due = next_warning.get_or_insert(now.after(LEVEL_WARNING_INTERVAL));
+                    let due = next_warning.get_or_insert(now.after(LEVEL_WARNING_INTERVAL.get()));
                     if now >= *due {
-                        *due = now.after(LEVEL_WARNING_INTERVAL);
+                        *due = now.after(LEVEL_WARNING_INTERVAL.get());
                         let waiting_for = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
                         tracing::warn!(waiting_for, "the new cluster is not ready until these members respond once");
                     }
-                    host.sleep(SECRETS_PAUSE).await;
+                    host.sleep(SECRETS_PAUSE.get()).await;
                     continue;
                 }
             };
@@ -121,17 +124,17 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
                 request_id: RequestId::from_random(rng.random()),
                 write,
             };
-            match raft.propose(command, host.clock.now().after(SECRETS_DEADLINE)).await {
+            match raft.propose(command, host.clock.now().after(SECRETS_DEADLINE.get())).await {
                 Ok(_) => continue,
                 Err(error) => {
                     tracing::debug!(%error, "cannot create the secrets of the cluster yet");
-                    host.sleep(SECRETS_PAUSE).await;
+                    host.sleep(SECRETS_PAUSE.get()).await;
                     continue;
                 }
             }
         }
         // A follower receives the secrets with the log.
-        let next_check = host.clock.now().after(SECRETS_CHECK_INTERVAL);
+        let next_check = host.clock.now().after(SECRETS_CHECK_INTERVAL.get());
         if let Some(Err(_)) = host.until(next_check, status.changed()).await {
             return;
         }
@@ -185,7 +188,7 @@ pub(super) async fn check_membership(
         if status.wait_for(|status| status.leader.is_none()).await.is_err() {
             return;
         }
-        host.sleep(MEMBERSHIP_CHECK_INTERVAL).await;
+        host.sleep(MEMBERSHIP_CHECK_INTERVAL.get()).await;
         let others: BTreeMap<NodeId, String> = {
             let status = status.borrow();
             if status.leader.is_some() {

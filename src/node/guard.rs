@@ -5,6 +5,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::addresses::AddressBook;
+use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic, NodeId};
 use crate::config::MemberConfig;
 use crate::host::{Clock, Host};
@@ -12,10 +13,12 @@ use crate::log::Wal;
 use crate::peer::{Addresses, PeerClaim, PeerGuard, PeerHandle, Refusal, RefusalCode, Versions};
 use crate::raft::{Member, RaftHandle, RaftStatus, Standing};
 
-/// How long the links of a removed node stay open, so that it still gets the responses to its requests.
-const LINK_GRACE: Duration = Duration::from_secs(1);
-/// How often the log repeats that this node is not a member yet.
-const LOG_AGAIN: Duration = Duration::from_secs(60);
+limits! {
+    /// How long the links of a removed node stay open, so that it still gets the responses to its requests.
+    LINK_GRACE: Duration = Duration::from_secs(1);
+    /// How often the log repeats that this node is not a member yet.
+    LOG_AGAIN: Duration = Duration::from_secs(60);
+}
 
 /// The protocol versions that a node currently supports. They depend on the format level of its cluster.
 pub(super) type SpokenVersions = Box<dyn Fn() -> Versions + Send + Sync>;
@@ -70,7 +73,7 @@ impl Guard {
     fn should_log(&self) -> bool {
         let now = self.clock.now();
         let mut last_logged = self.last_logged.lock().unwrap_or_else(PoisonError::into_inner);
-        let due = last_logged.is_none_or(|last_logged| now.since(last_logged) >= LOG_AGAIN);
+        let due = last_logged.is_none_or(|last_logged| now.since(last_logged) >= LOG_AGAIN.get());
         if due {
             *last_logged = Some(now);
         }
@@ -85,7 +88,7 @@ pub(super) async fn end_links_of_removed(host: Host, peers: PeerHandle, mut stat
         if status.wait_for(|status| status.members_at != known).await.is_err() {
             return;
         }
-        host.sleep(LINK_GRACE).await;
+        host.sleep(LINK_GRACE.get()).await;
         let (at, members): (_, BTreeSet<NodeId>) = {
             let status = status.borrow_and_update();
             (status.members_at, status.members.keys().copied().collect())

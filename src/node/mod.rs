@@ -47,6 +47,7 @@ use tracing::Instrument;
 use crate::api::{self, ApiHandle};
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
+use crate::base::limits::limits;
 use crate::base::{GroupId, StorageId};
 use crate::config::{ApiKey, NodeConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
@@ -60,13 +61,15 @@ pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
 pub use startup::Startup;
 
-/// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
-/// writes in the meantime, and a membership change can take much longer.
-const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a stopping leader waits for another node to become the leader.
-const TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a node that stops waits for its store. A disk that hangs must not prevent the stop.
-const PERSIST_TIMEOUT: Duration = Duration::from_secs(5);
+limits! {
+    /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
+    /// writes in the meantime, and a membership change can take much longer.
+    FINISH_TIMEOUT: Duration = Duration::from_secs(1);
+    /// How long a stopping leader waits for another node to become the leader.
+    TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
+    /// How long a node that stops waits for its store. A disk that hangs must not prevent the stop.
+    PERSIST_TIMEOUT: Duration = Duration::from_secs(5);
+}
 
 /// A running node.
 #[derive(Clone)]
@@ -242,6 +245,14 @@ impl Node {
         Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas })
     }
 
+    /// The Apply actor of a group, if this node has a replica of it.
+    pub fn apply_of(&self, group: GroupId) -> Option<ApplyHandle> {
+        match group {
+            GroupId::MAIN => Some(self.apply.clone()),
+            _ => Some(self.replicas.get(group)?.storage.apply.clone()),
+        }
+    }
+
     /// Replaces the API keys.
     pub fn reload_keys(&self, keys: Vec<ApiKey>) {
         self.http.reload_keys(keys);
@@ -268,8 +279,8 @@ impl Node {
 }
 
 async fn stop_replica(host: &Host, api: &ApiHandle, raft: &RaftHandle, apply: &ApplyHandle) {
-    finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT)).await;
-    let deadline = host.clock.now().after(PERSIST_TIMEOUT);
+    finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())).await;
+    let deadline = host.clock.now().after(PERSIST_TIMEOUT.get());
     if let Some(Err(error)) = host.until(deadline, apply.persist(host)).await {
         tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
     }
@@ -313,7 +324,7 @@ async fn finish_and_transfer(
     transfer: impl Future<Output = ()> + Send,
 ) {
     let mut finish = pin!(finish);
-    let finished = host.until(host.clock.now().after(FINISH_TIMEOUT), finish.as_mut()).await;
+    let finished = host.until(host.clock.now().after(FINISH_TIMEOUT.get()), finish.as_mut()).await;
     transfer.await;
     if finished.is_none() {
         finish.await;

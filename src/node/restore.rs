@@ -27,6 +27,7 @@ use openraft::AsyncRuntime;
 
 use super::ReplicaRecord;
 use super::groups::Scope;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId, Term};
 use crate::host::{File, Files, Host};
 use crate::keys::meta;
@@ -37,7 +38,9 @@ const DIR: &str = "restore";
 /// The backup that the next start will restore.
 pub const STAGED: &str = "restore/backup";
 const BEFORE_RENAME: &str = "restore/backup.tmp";
-const PIECE_BYTES: usize = 1 << 20;
+limits! {
+    PIECE_BYTES: usize = 1 << 20;
+}
 
 /// A backup that cannot be restored. Every message says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -85,7 +88,7 @@ pub async fn stage(files: &dyn Files, source: Arc<dyn File>) -> Result<(), Resto
     let file = files.create(BEFORE_RENAME).await?;
     let mut at = 0;
     loop {
-        let piece = source.read_at(at, PIECE_BYTES).await?;
+        let piece = source.read_at(at, PIECE_BYTES.get()).await?;
         if piece.is_empty() {
             break;
         }

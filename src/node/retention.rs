@@ -6,24 +6,27 @@ use rand::RngExt;
 
 use crate::api::{ApiHandle, HistoryLimits};
 use crate::apply::ApplyHandle;
+use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
 use crate::host::{Host, Rng, StoreError, Work};
 use crate::model::{Command, Op};
 use crate::raft::{RaftHandle, RaftRole};
 
-/// How often a leader checks the size of the history, and the minimum time between two floors.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The maximum time between two checks of the age of the history. With a short retention they are more frequent.
-const AGE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(600);
-/// History is removed by age only if this node itself has had it for this long, or for the retention if that is
-/// shorter. The times in the log are from clocks, which may have been wrong on all nodes.
-const HELD_MIN: Duration = Duration::from_secs(24 * 3600);
-/// The minimum time between two rounds of trimming. Each pause is at least as long as the round before it, so that half
-/// of the time remains for writes.
-const PAUSE_MIN: Duration = Duration::from_millis(10);
-/// The maximum number of steps in one round. The number doubles as long as there is more to trim.
-const STEPS_MAX: usize = 16;
-const STEP_DEADLINE: Duration = Duration::from_secs(5);
+limits! {
+    /// How often a leader checks the size of the history, and the minimum time between two floors.
+    CHECK_INTERVAL: Duration = Duration::from_secs(1);
+    /// The maximum time between two checks of the age of the history. With a short retention they are more frequent.
+    AGE_CHECK_INTERVAL_MAX: Duration = Duration::from_secs(600);
+    /// History is removed by age only if this node itself has had it for this long, or for the retention if that is
+    /// shorter. The times in the log are from clocks, which may have been wrong on all nodes.
+    HELD_MIN: Duration = Duration::from_secs(24 * 3600);
+    /// The minimum time between two rounds of trimming. Each pause is at least as long as the round before it, so that half
+    /// of the time remains for writes.
+    PAUSE_MIN: Duration = Duration::from_millis(10);
+    /// The maximum number of steps in one round. The number doubles as long as there is more to trim.
+    STEPS_MAX: usize = 16;
+    STEP_DEADLINE: Duration = Duration::from_secs(5);
+}
 
 /// While this node is the leader, decides how much history is kept, and has all nodes remove older history.
 pub(super) struct Trimmer {
@@ -64,7 +67,7 @@ impl Trimmer {
             });
             let pause = match floor {
                 Some(floor) => self.trim(floor).await,
-                None => CHECK_INTERVAL,
+                None => CHECK_INTERVAL.get(),
             };
             self.host.sleep(pause).await;
         }
@@ -78,7 +81,7 @@ impl Trimmer {
 
     /// How long this node must have had history before it is removed by age.
     fn held_min(&self) -> Duration {
-        self.limits().retention().min(HELD_MIN)
+        self.limits().retention().min(HELD_MIN.get())
     }
 
     fn add_checkpoint(&mut self) {
@@ -107,12 +110,12 @@ impl Trimmer {
         if now < self.next_check || !(is_too_large || is_age_check_due) {
             return Ok(None);
         }
-        self.next_check = now.after(CHECK_INTERVAL);
+        self.next_check = now.after(CHECK_INTERVAL.get());
         let log_time = view.log_time();
         // The view would keep the rows that are replaced in the meantime.
         drop(view);
         if is_age_check_due {
-            let every = (self.own.retention() / 64).clamp(CHECK_INTERVAL, AGE_CHECK_INTERVAL_MAX);
+            let every = (self.own.retention() / 64).clamp(CHECK_INTERVAL.get(), AGE_CHECK_INTERVAL_MAX.get());
             self.next_age_check = now.after(every);
             // Without writes, log time must advance by itself.
             if log_time.after(every) < self.host.clock.wall() {
@@ -150,21 +153,21 @@ impl Trimmer {
     async fn trim(&mut self, floor: LogId) -> Duration {
         let began = self.host.clock.now();
         let steps: Vec<Command> = (0..self.steps).map(|_| self.command(Op::Trim { floor })).collect();
-        self.steps = STEPS_MAX.min(self.steps * 2);
-        let deadline = began.after(STEP_DEADLINE);
+        self.steps = STEPS_MAX.get().min(self.steps * 2);
+        let deadline = began.after(STEP_DEADLINE.get());
         let done = join_all(steps.into_iter().map(|step| self.raft.propose(step, deadline))).await;
         match done.into_iter().find_map(Result::err) {
-            None => self.host.clock.now().since(began).max(PAUSE_MIN),
+            None => self.host.clock.now().since(began).max(PAUSE_MIN.get()),
             Some(error) => {
                 tracing::debug!(%error, %floor, "cannot trim the history");
-                CHECK_INTERVAL
+                CHECK_INTERVAL.get()
             }
         }
     }
 
     async fn propose(&mut self, op: Op) {
         let command = self.command(op);
-        if let Err(error) = self.raft.propose(command, self.host.clock.now().after(STEP_DEADLINE)).await {
+        if let Err(error) = self.raft.propose(command, self.host.clock.now().after(STEP_DEADLINE.get())).await {
             tracing::debug!(%error, "cannot advance log time");
         }
     }

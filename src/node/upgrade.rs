@@ -5,20 +5,23 @@ use std::time::Duration;
 use rand::RngExt;
 
 use crate::api::ApiHandle;
+use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
 use crate::host::Host;
 use crate::model::Command;
 use crate::raft::{RaftHandle, RaftRole};
 
-/// How often the leader checks whether an upgrade can be finished.
-const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(10);
-const CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
-const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+limits! {
+    /// How often the leader checks whether an upgrade can be finished.
+    CHECK_INTERVAL_MAX: Duration = Duration::from_secs(10);
+    CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
+    PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+}
 
 /// Finishes upgrades while this node is the leader. Runs until the node ends.
 pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_after: Duration) {
     let mut rng = host.entropy.fork("upgrade");
-    let pause = (finish_after / 10).clamp(CHECK_INTERVAL_MIN, CHECK_INTERVAL_MAX);
+    let pause = (finish_after / 10).clamp(CHECK_INTERVAL_MIN.get(), CHECK_INTERVAL_MAX.get());
     loop {
         host.sleep(pause).await;
         if raft.status().role != RaftRole::Leader {
@@ -36,7 +39,7 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 request_id: RequestId::from_random(rng.random()),
                 write: upgrade.finish().into(),
             };
-            match raft.propose(command, host.clock.now().after(PROPOSAL_TIMEOUT)).await {
+            match raft.propose(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
                 Ok(_) => tracing::info!(level = %upgrade.newest, "the upgrade is finished: new formats are in use"),
                 Err(error) => tracing::debug!(%error, "cannot finish the upgrade yet"),
             }

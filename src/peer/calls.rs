@@ -7,16 +7,19 @@ use tokio::sync::oneshot;
 
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::{PeerError, text};
+use crate::base::limits::limits;
 use crate::base::limits::{LINK_CALLS, SEND_BYTES};
 use crate::base::{GroupId, Monotonic};
 
-/// The size of the frames of a link that are queued or being sent. Two frames of the maximum size.
-const QUEUE_BYTES_MAX: usize = 32 << 20;
-/// A link is considered dead after this many calls in a row without a response...
-const TIMEOUTS_IN_A_ROW: u32 = 3;
-/// ...if nothing was received for this long. Many calls may time out at the same time, which is not sufficient by
-/// itself.
-const SILENCE: Duration = Duration::from_millis(500);
+limits! {
+    /// The size of the frames of a link that are queued or being sent. Two frames of the maximum size.
+    QUEUE_BYTES_MAX: usize = 32 << 20;
+    /// A link is considered dead after this many calls in a row without a response...
+    TIMEOUTS_IN_A_ROW: u32 = 3;
+    /// ...if nothing was received for this long. Many calls may time out at the same time, which is not sufficient by
+    /// itself.
+    SILENCE: Duration = Duration::from_millis(500);
+}
 
 /// The result of a call.
 pub(super) type CallResult = Result<Bytes, PeerError>;
@@ -95,7 +98,7 @@ impl Calls {
             table.backoff = None;
         }
         let bytes = table.queued_bytes + table.sending_bytes + body.len();
-        if table.queued.len() + table.in_flight.len() >= LINK_CALLS.get() || bytes > QUEUE_BYTES_MAX {
+        if table.queued.len() + table.in_flight.len() >= LINK_CALLS.get() || bytes > QUEUE_BYTES_MAX.get() {
             return Err(PeerError::Unreachable("queue full".to_owned()));
         }
         let call = table.next;
@@ -164,7 +167,8 @@ impl Calls {
             return GiveUp::Completed;
         }
         table.timeouts_in_a_row += 1;
-        let link_is_dead = table.timeouts_in_a_row >= TIMEOUTS_IN_A_ROW && now.since(table.heard) >= SILENCE;
+        let link_is_dead =
+            table.timeouts_in_a_row >= TIMEOUTS_IN_A_ROW.get() && now.since(table.heard) >= SILENCE.get();
         GiveUp::MaybeSent { link_is_dead }
     }
 
@@ -260,18 +264,18 @@ mod tests {
     fn a_link_is_dead_after_several_timeouts_and_a_silence() {
         let calls = Calls::new();
         calls.link_opened(NOW);
-        let late = NOW.after(SILENCE);
+        let late = NOW.after(SILENCE.get());
         let give_up = |at| {
             let (call, _answer) = queue(&calls, b"x");
             calls.take_batch();
             calls.give_up(at, call)
         };
-        for _ in 0..TIMEOUTS_IN_A_ROW * 2 {
+        for _ in 0..TIMEOUTS_IN_A_ROW.get() * 2 {
             assert_eq!(give_up(NOW), GiveUp::MaybeSent { link_is_dead: false }, "many timeouts at once are not enough");
         }
         calls.handle_response(late, response(1, FrameRole::Response)); // Late, but the peer is alive.
-        let later = late.after(SILENCE);
-        let verdicts: Vec<_> = (0..TIMEOUTS_IN_A_ROW).map(|_| give_up(later)).collect();
+        let later = late.after(SILENCE.get());
+        let verdicts: Vec<_> = (0..TIMEOUTS_IN_A_ROW.get()).map(|_| give_up(later)).collect();
         assert_eq!(verdicts[1], GiveUp::MaybeSent { link_is_dead: false });
         assert_eq!(verdicts[2], GiveUp::MaybeSent { link_is_dead: true });
     }
@@ -292,7 +296,7 @@ mod tests {
     #[test]
     fn the_size_of_unsent_calls_is_limited() {
         let calls = Calls::new();
-        let half = Bytes::from(vec![0; QUEUE_BYTES_MAX / 2]);
+        let half = Bytes::from(vec![0; QUEUE_BYTES_MAX.get() / 2]);
         let enqueue = || calls.enqueue(NOW, GroupId::MAIN, FrameKind::Append, half.clone());
         let (_one, _two) = (enqueue().unwrap(), enqueue().unwrap());
         assert!(enqueue().is_err());
@@ -315,13 +319,13 @@ mod tests {
         assert_eq!(in_flight.try_recv(), Ok(Err(PeerError::Broken("cut".into()))));
         assert!(queued.try_recv().is_err(), "it can go over the next link");
         let gone = PeerError::Unreachable("gone".into());
-        calls.fail_until(NOW.after(SILENCE), gone.clone());
+        calls.fail_until(NOW.after(SILENCE.get()), gone.clone());
         assert_eq!(queued.try_recv(), Ok(Err(gone.clone())));
         let enqueue = |at| calls.enqueue(at, GroupId::MAIN, FrameKind::Vote, Bytes::new()).map(|(call, _)| call);
         assert_eq!(enqueue(NOW), Err(gone));
-        assert!(enqueue(NOW.after(SILENCE)).is_ok(), "the backoff is over");
-        calls.fail_until(NOW.after(SILENCE * 3), PeerError::Unreachable("gone".into()));
+        assert!(enqueue(NOW.after(SILENCE.get())).is_ok(), "the backoff is over");
+        calls.fail_until(NOW.after(SILENCE.get() * 3), PeerError::Unreachable("gone".into()));
         calls.end_backoff();
-        assert!(enqueue(NOW.after(SILENCE)).is_ok(), "the backoff was ended");
+        assert!(enqueue(NOW.after(SILENCE.get())).is_ok(), "the backoff was ended");
     }
 }

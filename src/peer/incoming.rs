@@ -14,18 +14,21 @@ use super::handshake::{Acceptor, Remote, Step, refusal_in};
 use super::load::{Load, Permit};
 use super::{Caller, Lane, PeerGuard, Refusal, RepeatWindow, text};
 use crate::base::NodeId;
+use crate::base::limits::limits;
 use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX, LINK_REQUESTS};
 use crate::host::{Link, LinkReceiver, LinkSender, TaskHandle};
 
-/// The time for a caller to complete the handshake.
-const HANDSHAKE_MAX: Duration = Duration::from_secs(2);
-/// The maximum number of links in the handshake. It limits the memory that unauthenticated callers can use, together
-/// with [`HELLO_BYTES_MAX`].
-const HANDSHAKES_MAX: usize = 64;
-/// The pause after a failed accept, for example without free file descriptors.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
-/// The responses that are sent together.
-const RESPONSES_PER_SEND_MAX: usize = 128;
+limits! {
+    /// The time for a caller to complete the handshake.
+    HANDSHAKE_MAX: Duration = Duration::from_secs(2);
+    /// The maximum number of links in the handshake. It limits the memory that unauthenticated callers can use, together
+    /// with [`HELLO_BYTES_MAX`].
+    HANDSHAKES_MAX: usize = 64;
+    /// The pause after a failed accept, for example without free file descriptors.
+    ACCEPT_PAUSE: Duration = Duration::from_millis(200);
+    /// The responses that are sent together.
+    RESPONSES_PER_SEND_MAX: usize = 128;
+}
 
 /// The incoming links after their handshake, one for each peer and lane. If a peer opens a new link, it has abandoned
 /// the previous one, and this node may not know it.
@@ -96,7 +99,7 @@ impl Sessions {
 
 /// Accepts links until the task is aborted.
 pub(super) async fn accept(context: Arc<Context>) {
-    let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
+    let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX.get()));
     loop {
         match context.host.peers.accept().await {
             Ok(link) => match handshakes.clone().try_acquire_owned() {
@@ -111,7 +114,7 @@ pub(super) async fn accept(context: Arc<Context>) {
             },
             Err(error) => {
                 tracing::warn!("cannot accept a link from another node: {error}");
-                context.host.sleep(ACCEPT_PAUSE).await;
+                context.host.sleep(ACCEPT_PAUSE.get()).await;
             }
         }
     }
@@ -119,7 +122,7 @@ pub(super) async fn accept(context: Arc<Context>) {
 
 /// Authenticates the caller and starts its session.
 async fn authenticate(context: &Arc<Context>, mut link: Link) {
-    let end = context.host.clock.now().after(HANDSHAKE_MAX);
+    let end = context.host.clock.now().after(HANDSHAKE_MAX.get());
     match context.host.until(end, perform_handshake(context, &mut link)).await {
         Some(Ok(remote)) => {
             context.refusals.clear(remote.node, Caller::Them);
@@ -263,9 +266,9 @@ fn message(request: &Frame, role: FrameRole, what: &str) -> Frame {
 }
 
 async fn write_responses(sender: &mut dyn LinkSender, mut outbox: mpsc::Receiver<Outbound>) -> String {
-    let mut batch = Vec::with_capacity(RESPONSES_PER_SEND_MAX);
+    let mut batch = Vec::with_capacity(RESPONSES_PER_SEND_MAX.get());
     loop {
-        if outbox.recv_many(&mut batch, RESPONSES_PER_SEND_MAX).await == 0 {
+        if outbox.recv_many(&mut batch, RESPONSES_PER_SEND_MAX.get()).await == 0 {
             return "there are no more requests".to_owned();
         }
         let (frames, permits): (Vec<_>, Vec<_>) = batch.drain(..).unzip();

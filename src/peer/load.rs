@@ -2,9 +2,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::FrameKind;
 use crate::base::limits::LINK_REQUESTS;
+use crate::base::limits::limits;
 
-/// The total size of these requests and responses. A single request is always admitted, whatever its size.
-const REQUEST_BYTES_MAX: usize = 32 << 20;
+limits! {
+    /// The total size of these requests and responses. A single request is always admitted, whatever its size.
+    REQUEST_BYTES_MAX: usize = 32 << 20;
+}
 
 /// The load that an incoming link causes on this node.
 ///
@@ -32,7 +35,7 @@ impl Load {
         let class = usize::from(matches!(kind, FrameKind::Forward | FrameKind::Group));
         let mut classes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = &mut classes[class];
-        let full = now.requests >= LINK_REQUESTS.get() || now.bytes.saturating_add(bytes) > REQUEST_BYTES_MAX;
+        let full = now.requests >= LINK_REQUESTS.get() || now.bytes.saturating_add(bytes) > REQUEST_BYTES_MAX.get();
         if full && now.requests > 0 {
             return None;
         }
@@ -72,7 +75,7 @@ mod tests {
         assert!(load.admit(FrameKind::Append, 1).is_none());
         drop(permits);
         let mut large =
-            load.admit(FrameKind::Append, REQUEST_BYTES_MAX + 1).expect("a single request is always admitted");
+            load.admit(FrameKind::Append, REQUEST_BYTES_MAX.get() + 1).expect("a single request is always admitted");
         assert!(load.admit(FrameKind::Append, 1).is_none());
         large.executed(1);
         assert!(load.admit(FrameKind::Append, 1).is_some());

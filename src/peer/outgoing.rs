@@ -12,15 +12,18 @@ use super::calls::{CallResult, Calls, GiveUp};
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::handshake::{Claims, Initiator, Step};
 use super::{Caller, Lane, PeerError, PeerTarget, Refusal};
+use crate::base::limits::limits;
 use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX};
 use crate::base::{GroupId, Monotonic};
 use crate::host::{Link, LinkReceiver, LinkSender};
 use crate::metrics::Durations;
 
-/// The time limit for connecting. A call does not wait longer for a connection that hangs.
-const CONNECT_MAX: Duration = Duration::from_secs(1);
-/// The time limit for the handshake of two round trips. A lost frame costs this much.
-const HANDSHAKE_MAX: Duration = Duration::from_secs(1);
+limits! {
+    /// The time limit for connecting. A call does not wait longer for a connection that hangs.
+    CONNECT_MAX: Duration = Duration::from_secs(1);
+    /// The time limit for the handshake of two round trips. A lost frame costs this much.
+    HANDSHAKE_MAX: Duration = Duration::from_secs(1);
+}
 
 /// An outgoing link to a peer at a certain address, for one lane.
 ///
@@ -168,13 +171,13 @@ impl Actor {
     async fn open(&mut self) -> Result<Link, PeerError> {
         let host = &self.context.host;
         let PeerTarget { node, address } = &self.to;
-        let connected = host.until(host.clock.now().after(CONNECT_MAX), host.peers.connect(address)).await;
+        let connected = host.until(host.clock.now().after(CONNECT_MAX.get()), host.peers.connect(address)).await;
         let mut link = match connected {
             Some(Ok(link)) => link,
             Some(Err(error)) => return Err(PeerError::Unreachable(format!("connecting to {address}: {error}"))),
             None => return Err(PeerError::Unreachable(format!("connecting to {address} took too long"))),
         };
-        let end = host.clock.now().after(HANDSHAKE_MAX);
+        let end = host.clock.now().after(HANDSHAKE_MAX.get());
         host.until(end, self.perform_handshake(&mut link))
             .await
             .unwrap_or_else(|| Err(PeerError::Unreachable(format!("the handshake with {address} took too long"))))?;

@@ -3,14 +3,17 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use super::Refusal;
+use crate::base::limits::limits;
 use crate::base::{Monotonic, NodeId};
 
-/// The number of unknown callers that are remembered and logged. Callers can claim any node id.
-const UNKNOWN_CALLERS_MAX: usize = 64;
-/// The interval at which the same refusal is logged again.
-const LOG_AGAIN: Duration = Duration::from_secs(60);
-/// The minimum interval between log lines about the same peer, even if its refusals change.
-const LOG_PAUSE: Duration = Duration::from_secs(1);
+limits! {
+    /// The number of unknown callers that are remembered and logged. Callers can claim any node id.
+    UNKNOWN_CALLERS_MAX: usize = 64;
+    /// The interval at which the same refusal is logged again.
+    LOG_AGAIN: Duration = Duration::from_secs(60);
+    /// The minimum interval between log lines about the same peer, even if its refusals change.
+    LOG_PAUSE: Duration = Duration::from_secs(1);
+}
 
 /// The node that opened a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,11 +49,11 @@ impl LastRefusals {
     pub fn record(&self, node: NodeId, caller: Caller, refusal: &Refusal, now: Monotonic) -> bool {
         let mut refusals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // Nodes that are called from here are members, so they are always recorded.
-        let room = caller == Caller::Us || refusals.len() < UNKNOWN_CALLERS_MAX;
+        let room = caller == Caller::Us || refusals.len() < UNKNOWN_CALLERS_MAX.get();
         match refusals.get_mut(&(node, caller)) {
             Some(recorded) => {
                 let since = now.since(recorded.logged);
-                let worth_it = since >= LOG_AGAIN || (since >= LOG_PAUSE && recorded.refusal != *refusal);
+                let worth_it = since >= LOG_AGAIN.get() || (since >= LOG_PAUSE.get() && recorded.refusal != *refusal);
                 let logged = if worth_it { now } else { recorded.logged };
                 *recorded = Recorded { refusal: refusal.clone(), at: now, logged };
                 worth_it
@@ -94,7 +97,7 @@ mod tests {
         let refusal = Refusal::new(RefusalCode::WrongSecret, "no");
         let lines =
             (0..1000).filter(|n| refusals.record(NodeId(*n), Caller::Them, &refusal, Monotonic::default())).count();
-        assert_eq!((lines, refusals.all().len()), (UNKNOWN_CALLERS_MAX, UNKNOWN_CALLERS_MAX));
+        assert_eq!((lines, refusals.all().len()), (UNKNOWN_CALLERS_MAX.get(), UNKNOWN_CALLERS_MAX.get()));
     }
 
     #[test]

@@ -1,7 +1,10 @@
+use crate::base::limits::limits;
 use std::collections::BTreeSet;
 
-/// The number of remembered calls. Much larger than the number of calls in progress on a link.
-const REMEMBERED_MAX: usize = 4096;
+limits! {
+    /// The number of remembered calls. Much larger than the number of calls in progress on a link.
+    REMEMBERED_MAX: usize = 4096;
+}
 
 /// Remembers the calls of a link, so that a repeated frame is not executed twice.
 ///
@@ -21,7 +24,7 @@ impl RepeatWindow {
         if call < self.floor || !self.seen.insert(call) {
             return false;
         }
-        if self.seen.len() > REMEMBERED_MAX
+        if self.seen.len() > REMEMBERED_MAX.get()
             && let Some(oldest) = self.seen.pop_first()
         {
             self.floor = oldest.saturating_add(1);
@@ -48,9 +51,9 @@ mod tests {
     #[test]
     fn forgotten_calls_count_as_seen() {
         let mut window = RepeatWindow::default();
-        let calls = 3 * REMEMBERED_MAX as u64;
+        let calls = 3 * REMEMBERED_MAX.get() as u64;
         assert!((1..=calls).all(|call| window.is_new(call)));
-        assert_eq!(window.seen.len(), REMEMBERED_MAX);
+        assert_eq!(window.seen.len(), REMEMBERED_MAX.get());
         assert!((0..=calls).all(|call| !window.is_new(call)));
         assert!(window.is_new(calls + 1));
     }

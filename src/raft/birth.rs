@@ -17,13 +17,16 @@ use super::state_machine::{StateMachine, apply_entry};
 use super::types::{Membership, RaftEntry, StoredMembership, raft_log_id};
 use super::{GroupStorage, codec};
 use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, DiskSpace, Fork};
+use crate::base::limits::limits;
 use crate::base::limits::{APPEND_BYTES, BATCH_ENTRIES};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Host, Work};
 use crate::log::{LogEntry, SnapshotMeta, Wal};
 
-/// A replica that lags by more entries than this would delay the switch.
-const PREPARED_LAG_MAX: u64 = 2048;
+limits! {
+    /// A replica that lags by more entries than this would delay the switch.
+    PREPARED_LAG_MAX: u64 = 2048;
+}
 
 /// Fills an empty storage, and returns the entry of the switch once the storage is durable up to there. `prepared` is
 /// told whether the replica keeps up with group 0. After an error the storage is useless.
@@ -64,7 +67,7 @@ pub async fn derive_replica<R: AsyncRuntime>(
         machine.install_rows(&snapshot, &Arc::default()).await.map_err(io::Error::other)?;
         let mut applied = last;
         while apply.view().registry().is_unused() {
-            prepared(wal.last().is_some_and(|last| last.index.0 - applied.index.0 <= PREPARED_LAG_MAX));
+            prepared(wal.last().is_some_and(|last| last.index.0 - applied.index.0 <= PREPARED_LAG_MAX.get()));
             let next = applied.index.next();
             wal.wait_synced(next).await?;
             let end = wal.synced().unwrap_or(applied).index.next().min(LogIndex(next.0 + BATCH_ENTRIES.get() as u64));

@@ -8,12 +8,15 @@ use openraft::async_runtime::WatchReceiver;
 
 use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
+use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic, NodeId};
 
-/// A learner that neither responds nor makes progress for this long remains a learner.
-const CATCH_UP_STALL_MAX: Duration = Duration::from_secs(60);
-/// A request that waits for a learner gets its response this long before its deadline. The change continues.
-const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
+limits! {
+    /// A learner that neither responds nor makes progress for this long remains a learner.
+    CATCH_UP_STALL_MAX: Duration = Duration::from_secs(60);
+    /// A request that waits for a learner gets its response this long before its deadline. The change continues.
+    RESPONSE_MARGIN: Duration = Duration::from_millis(500);
+}
 
 impl<R: AsyncRuntime> MembershipChange<R> {
     /// Waits until a learner has caught up. If that takes too long, responds before the requester's deadline and
@@ -73,7 +76,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             if deadline.is_some_and(|deadline| now >= deadline) {
                 return Err(CatchUpError::DeadlinePassed { lag });
             }
-            let give_up = progress.1.after(CATCH_UP_STALL_MAX);
+            let give_up = progress.1.after(CATCH_UP_STALL_MAX.get());
             if now >= give_up {
                 return Err(CatchUpError::Stalled { lag });
             }
@@ -117,7 +120,7 @@ impl CatchUpError {
             CatchUpError::Stalled { lag } => ChangeError::Conflict(format!(
                 "node {node} remains a learner: it lags by {lag} entries and has made no progress for {} s. Check its \
                  log, then try again",
-                CATCH_UP_STALL_MAX.as_secs()
+                CATCH_UP_STALL_MAX.get().as_secs()
             )),
             CatchUpError::Cancelled => ChangeError::Conflict(format!("node {node} is being removed")),
         }
@@ -125,5 +128,5 @@ impl CatchUpError {
 }
 
 pub(super) fn response_deadline(deadline: Monotonic) -> Monotonic {
-    Monotonic(deadline.0.saturating_sub(RESPONSE_MARGIN))
+    Monotonic(deadline.0.saturating_sub(RESPONSE_MARGIN.get()))
 }

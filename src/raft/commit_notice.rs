@@ -10,11 +10,14 @@ use std::time::Duration;
 use futures_util::{Stream, StreamExt, stream};
 
 use crate::base::limits::BUSY_APPENDS;
+use crate::base::limits::limits;
 use crate::host::{Clock, until};
 
-/// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is a
-/// pause.
-const DELAY: Duration = Duration::from_millis(1);
+limits! {
+    /// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is a
+    /// pause.
+    DELAY: Duration = Duration::from_millis(1);
+}
 
 /// The appends for one follower, without the notices that the next append replaces in time. That one continues at the
 /// same place in the log, and its commit index is at least as high.
@@ -30,9 +33,9 @@ pub(super) fn merge<A: Send>(
         let idle_since = clock.now();
         let mut append = appends.next().await?;
         let now = clock.now();
-        let mut without_pause = if now.since(idle_since) > DELAY { 0 } else { without_pause + 1 };
+        let mut without_pause = if now.since(idle_since) > DELAY.get() { 0 } else { without_pause + 1 };
         while without_pause > BUSY_APPENDS.get() && is_notice(&append) {
-            match until(&*clock, now.after(DELAY), appends.next()).await.flatten() {
+            match until(&*clock, now.after(DELAY.get()), appends.next()).await.flatten() {
                 Some(next) => append = next,
                 None => without_pause = 0,
             }
@@ -80,7 +83,7 @@ mod tests {
         }
         let [before, .., after] = appends.last_chunk::<11>().unwrap();
         assert_eq!(after - before, 20);
-        tokio::time::sleep(DELAY * 3).await;
+        tokio::time::sleep(DELAY.get() * 3).await;
         assert!(cluster.nodes.iter().all(|node| node.apply.status() == leader.apply.status()));
     }
 

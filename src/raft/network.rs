@@ -21,19 +21,22 @@ use super::commit_notice;
 use super::status::Member;
 use super::types::{Types, Vote};
 use crate::base::limits::SNAPSHOT_CHUNK_BYTES;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, NodeId};
 use crate::host::{BoxFuture, Host};
 use crate::log::{LogError, Replication, SnapshotFile, Wal};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
-/// An append with entries may wait for the disk of the other node. A lost frame costs this much time.
-const APPEND_DEADLINE: Duration = Duration::from_secs(2);
-/// For one chunk of a snapshot, including the write at the other node.
-const CHUNK_DEADLINE: Duration = Duration::from_secs(5);
-/// The receiver verifies and installs the whole snapshot before it responds to the last chunk, and gets one more second
-/// for each so many bytes. If it needs longer, it continues, refuses repeated chunks as busy, and responds immediately
-/// to the first one after the installation.
-const INSTALL_BYTES_PER_S_MIN: u64 = 8 << 20;
+limits! {
+    /// An append with entries may wait for the disk of the other node. A lost frame costs this much time.
+    APPEND_DEADLINE: Duration = Duration::from_secs(2);
+    /// For one chunk of a snapshot, including the write at the other node.
+    CHUNK_DEADLINE: Duration = Duration::from_secs(5);
+    /// The receiver verifies and installs the whole snapshot before it responds to the last chunk, and gets one more second
+    /// for each so many bytes. If it needs longer, it continues, refuses repeated chunks as busy, and responds immediately
+    /// to the first one after the installation.
+    INSTALL_BYTES_PER_S_MIN: u64 = 8 << 20;
+}
 
 /// Creates openraft's connections to other nodes.
 pub(super) struct Network<R> {
@@ -156,8 +159,8 @@ impl<R: AsyncRuntime> Client<R> {
                 total,
                 data,
             };
-            let install = Duration::from_secs(if is_last { total / INSTALL_BYTES_PER_S_MIN } else { 0 });
-            let within = CHUNK_DEADLINE + install;
+            let install = Duration::from_secs(if is_last { total / INSTALL_BYTES_PER_S_MIN.get() } else { 0 });
+            let within = CHUNK_DEADLINE.get() + install;
             let response =
                 self.call(Lane::Bulk, FrameKind::SnapshotChunk, RPCTypes::InstallSnapshot, &chunk, within).await;
             if is_last && response.is_err() {
@@ -189,7 +192,7 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         let (lane, within) = if rpc.entries.is_empty() {
             (Lane::Control, option.soft_ttl())
         } else {
-            (Lane::Append, APPEND_DEADLINE.max(option.soft_ttl()))
+            (Lane::Append, APPEND_DEADLINE.get().max(option.soft_ttl()))
         };
         let indexes = rpc.entries.first().zip(rpc.entries.last());
         let indexes = indexes.map(|(first, last)| (LogIndex(first.log_id.index), LogIndex(last.log_id.index)));

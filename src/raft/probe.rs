@@ -8,13 +8,16 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::status::Member;
+use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId, StorageId};
 use crate::host::Host;
 use crate::log::Wal;
 use crate::peer::{Addresses, FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
-/// A node that was just started responds after it has opened its data directory.
-const DEADLINE: Duration = Duration::from_secs(5);
+limits! {
+    /// A node that was just started responds after it has opened its data directory.
+    DEADLINE: Duration = Duration::from_secs(5);
+}
 const FORMAT: u8 = 1;
 
 /// What a node reports about itself.
@@ -53,7 +56,7 @@ pub fn answer_probe(own: &Member, wal: &Wal, members: &BTreeMap<NodeId, Addresse
 /// Probes the node that is expected at `address`.
 pub async fn probe(host: &Host, peers: &PeerHandle, node: NodeId, address: &str) -> Result<ProbeResponse, ProbeError> {
     let target = PeerTarget { node, address: address.to_owned() };
-    let deadline = host.clock.now().after(DEADLINE);
+    let deadline = host.clock.now().after(DEADLINE.get());
     read(&peers.call(&target, Lane::Control, GroupId::MAIN, FrameKind::Probe, Bytes::new(), deadline).await?)
 }
 
@@ -66,7 +69,7 @@ pub async fn probe_at(
     address: &str,
 ) -> Result<ProbeResponse, ProbeError> {
     let target = PeerTarget { node, address: address.to_owned() };
-    read(&peers.call_at(&target, FrameKind::Probe, host.clock.now().after(DEADLINE)).await?)
+    read(&peers.call_at(&target, FrameKind::Probe, host.clock.now().after(DEADLINE.get())).await?)
 }
 
 fn read(bytes: &[u8]) -> Result<ProbeResponse, ProbeError> {

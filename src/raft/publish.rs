@@ -15,14 +15,17 @@ use super::status::{RaftRole, RaftStatus, Standing};
 use super::types::{Types, log_id_of};
 use crate::apply::ApplyHandle;
 use crate::base::limits::SNAPSHOT_ENTRIES;
+use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic, Term};
 use crate::host::Host;
 use crate::log::{Snapshots, Wal};
 
-/// The pause between requesting a snapshot and checking the size of the log again.
-const SNAPSHOT_PAUSE: Duration = Duration::from_millis(200);
-/// In multiples of `silence_max`. See [`RaftStatus::is_stranded`].
-const STRANDED_AFTER: u32 = 5;
+limits! {
+    /// The pause between requesting a snapshot and checking the size of the log again.
+    SNAPSHOT_PAUSE: Duration = Duration::from_millis(200);
+    /// In multiples of `silence_max`. See [`RaftStatus::is_stranded`].
+    STRANDED_AFTER: u32 = 5;
+}
 
 /// Converts openraft's metrics to [`RaftStatus`], logs changes of the role, follows log time, requests snapshots, and
 /// stops the node if consensus has stopped.
@@ -49,7 +52,7 @@ impl<R: AsyncRuntime> Publisher<R> {
         let mut members_at = None;
         let mut led_at = None;
         let mut asked_at = None;
-        let mut stranded_at = Some(self.host.clock.now().after(self.silence_max * STRANDED_AFTER));
+        let mut stranded_at = Some(self.host.clock.now().after(self.silence_max * STRANDED_AFTER.get()));
         // Silence does not change the metrics, so it is also checked at intervals.
         let mut next_check = self.host.sleep(self.silence_max / 2);
         loop {
@@ -175,7 +178,7 @@ impl<R: AsyncRuntime> Publisher<R> {
             return;
         }
         let now = self.host.clock.now();
-        let pending = asked_at.is_some_and(|(then, at)| then == last_id && now.since(at) < SNAPSHOT_PAUSE);
+        let pending = asked_at.is_some_and(|(then, at)| then == last_id && now.since(at) < SNAPSHOT_PAUSE.get());
         if !pending {
             *asked_at = Some((last_id, now));
             self.raft.trigger().snapshot().await.ok();

@@ -25,16 +25,19 @@ use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
 use super::types::{Types, log_id_of};
 use crate::apply::ApplyStatus;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, NodeId};
 use crate::host::Host;
 use crate::peer::{FrameKind, Lane, PeerHandle, PeerTarget};
 
-/// Reads that can wait on this node, for an index or until it is applied. Above this, reads fail with `Overloaded`.
-/// This is more than the number of requests that a node may have open.
-pub(super) const READERS_MAX: usize = 16 << 10;
-/// Rounds of other nodes that can wait here. Each node has one at a time; the others are frames repeated by the
-/// network.
-pub(super) const PEER_ROUNDS_MAX: usize = 64;
+limits! {
+    /// Reads that can wait on this node, for an index or until it is applied. Above this, reads fail with `Overloaded`.
+    /// This is more than the number of requests that a node may have open.
+    pub(super) READERS_MAX: usize = 16 << 10;
+    /// Rounds of other nodes that can wait here. Each node has one at a time; the others are frames repeated by the
+    /// network.
+    pub(super) PEER_ROUNDS_MAX: usize = 64;
+}
 /// Requests and responses between nodes are a few numbers. Anything longer is not decoded.
 const BODY_BYTES_MAX: usize = 64;
 
@@ -116,7 +119,7 @@ impl ReadIndexHandle {
     /// Starts the actor.
     pub fn start<R: AsyncRuntime>(host: &Host, settings: ReadIndexSettings<R>) -> ReadIndexHandle {
         // Each message has a permit of a semaphore until its caller leaves.
-        let (inbox, messages) = mpsc::channel(READERS_MAX + PEER_ROUNDS_MAX);
+        let (inbox, messages) = mpsc::channel(READERS_MAX.get() + PEER_ROUNDS_MAX.get());
         // There is one round at a time.
         let (ended, completions) = mpsc::channel(1);
         let round = Arc::new(Round {
@@ -137,7 +140,8 @@ impl ReadIndexHandle {
         let confirm_within = round.confirm_within;
         let actor = Actor { round, readers: Vec::new(), peers: Vec::new(), round_is_running: false, ended };
         host.spawn("read-index", actor.run(messages, completions));
-        let (readers, peer_rounds) = (Arc::new(Semaphore::new(READERS_MAX)), Arc::new(Semaphore::new(PEER_ROUNDS_MAX)));
+        let (readers, peer_rounds) =
+            (Arc::new(Semaphore::new(READERS_MAX.get())), Arc::new(Semaphore::new(PEER_ROUNDS_MAX.get())));
         ReadIndexHandle { host: host.clone(), inbox, readers, peer_rounds, confirm_within }
     }
 
@@ -232,7 +236,7 @@ impl<R: AsyncRuntime> Actor<R> {
             (0..inbox.len()).map_while(|_| inbox.try_recv().ok()).for_each(|msg| self.add(msg));
             // The permits limit the number of waiting reads. Cancelled reads are removed before there are more of them
             // than that.
-            if self.readers.len() > 2 * READERS_MAX || self.peers.len() > 2 * PEER_ROUNDS_MAX {
+            if self.readers.len() > 2 * READERS_MAX.get() || self.peers.len() > 2 * PEER_ROUNDS_MAX.get() {
                 self.remove_cancelled();
             }
             let is_needed = !self.readers.is_empty() || !self.peers.is_empty();

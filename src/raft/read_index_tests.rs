@@ -155,7 +155,7 @@ async fn too_many_reads_are_refused_immediately_and_cancelled_ones_free_their_pl
     let node = cluster.leader().await;
     cluster.net.cut_off(node.id);
     for _ in 0..2 {
-        let mut waiting: Vec<_> = (0..READERS_MAX).map(|_| Box::pin(read(node, 60_000))).collect();
+        let mut waiting: Vec<_> = (0..READERS_MAX.get()).map(|_| Box::pin(read(node, 60_000))).collect();
         for reader in &mut waiting {
             assert!(futures_util::poll!(reader.as_mut()).is_pending());
         }
@@ -165,7 +165,7 @@ async fn too_many_reads_are_refused_immediately_and_cancelled_ones_free_their_pl
         drop(waiting);
         assert_eq!(read(node, 10).await, Err(ReadIndexError::NoLeader), "there is room");
     }
-    let mut asking: Vec<_> = (0..PEER_ROUNDS_MAX).map(|_| Box::pin(ask(node, 60_000))).collect();
+    let mut asking: Vec<_> = (0..PEER_ROUNDS_MAX.get()).map(|_| Box::pin(ask(node, 60_000))).collect();
     for peer in &mut asking {
         assert!(futures_util::poll!(peer.as_mut()).is_pending());
     }

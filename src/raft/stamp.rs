@@ -1,14 +1,16 @@
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use crate::base::limits::limits;
 use crate::base::{Monotonic, WallTime};
 
-/// How far a leader's clock may be ahead of the expected log time.
-const AHEAD_MAX: Duration = Duration::from_secs(60);
-
-/// If log time is further ahead of the expected one than this, the node has missed some time. Must be clearly more than
-/// `AHEAD_MAX`: capped timestamps are ahead by that much, and slow writes by a little more.
-const MISSED_MIN: Duration = Duration::from_secs(2 * 60);
+limits! {
+    /// How far a leader's clock may be ahead of the expected log time.
+    AHEAD_MAX: Duration = Duration::from_secs(60);
+    /// If log time is further ahead of the expected one than this, the node has missed some time. Must be clearly more than
+    /// `AHEAD_MAX`: capped timestamps are ahead by that much, and slow writes by a little more.
+    MISSED_MIN: Duration = Duration::from_secs(2 * 60);
+}
 
 /// Creates timestamps for proposals. A clock that jumps ahead must not move log time forward permanently. A timestamp
 /// is therefore at most the log time that this node has seen, plus the monotonic time since then, plus a minute.
@@ -49,7 +51,7 @@ impl Stamper {
             // A timestamp of this node that was capped must not raise the cap for the next one. Log time therefore
             // advances at most twice as fast as the monotonic clock, unless this node has missed some time.
             let most = self.seen.map(|(seen, at)| seen.after(now.since(at) * 2));
-            let most = most.filter(|most| log_time <= most.after(MISSED_MIN));
+            let most = most.filter(|most| log_time <= most.after(MISSED_MIN.get()));
             self.seen = Some((most.map_or(log_time, |most| most.min(log_time)), now));
         }
     }
@@ -58,7 +60,7 @@ impl Stamper {
     pub(super) fn stamp(&self, wall: WallTime, now: Monotonic) -> Stamp {
         match self.seen {
             Some((seen, at)) => {
-                let most = seen.after(now.since(at)).after(AHEAD_MAX);
+                let most = seen.after(now.since(at)).after(AHEAD_MAX.get());
                 Stamp { at: wall.min(most), capped: wall > most }
             }
             None => Stamp { at: wall, capped: false },

@@ -12,22 +12,24 @@ use super::read_index::{ReadIndexHandle, ReadIndexSettings};
 use super::state_machine::StateMachine;
 use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, Types, log_store, publish, stamp, stuck_disk};
 use crate::apply::{ApplyHandle, DiskSpace};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::config::{RaftConfig, StorageConfig};
 use crate::host::Host;
 use crate::log::{Snapshots, Wal};
 use crate::peer::PeerHandle;
 
-/// Proposals that wait for the actor. The API admits fewer than this. Above it, proposals fail with `Overloaded`.
-const RAFT_INBOX_MAX: usize = 4096;
-/// How often a replica that may not vote yet looks at its log.
-const ABSTAIN_INTERVAL: Duration = Duration::from_millis(50);
-const DISK_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// How often a leader tries to finish a membership change that an earlier leader left.
-const FINISH_INTERVAL: Duration = Duration::from_secs(1);
-
-/// A leader hands over if its disk has not completed a write for this many of the longest election timeouts.
-const STUCK_AFTER: u32 = 4;
+limits! {
+    /// Proposals that wait for the actor. The API admits fewer than this. Above it, proposals fail with `Overloaded`.
+    RAFT_INBOX_MAX: usize = 4096;
+    /// How often a replica that may not vote yet looks at its log.
+    ABSTAIN_INTERVAL: Duration = Duration::from_millis(50);
+    DISK_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+    /// How often a leader tries to finish a membership change that an earlier leader left.
+    FINISH_INTERVAL: Duration = Duration::from_secs(1);
+    /// A leader hands over if its disk has not completed a write for this many of the longest election timeouts.
+    STUCK_AFTER: u32 = 4;
+}
 
 /// What the consensus of a group is stored in.
 #[derive(Clone)]
@@ -112,7 +114,7 @@ pub async fn start<R: AsyncRuntime>(
     host.spawn("raft-status", publisher.run());
     host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
 
-    let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX);
+    let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX.get());
     // There is one change at a time.
     let (change_ended, completions) = mpsc::channel(1);
     let actor = Actor {
@@ -131,7 +133,7 @@ pub async fn start<R: AsyncRuntime>(
     };
     host.spawn("raft", actor.run(messages, completions));
     host.spawn("raft-joint", watch_joint(host.clone(), status.clone(), inbox.downgrade()));
-    let patience = settings.raft.election_timeout_max * STUCK_AFTER;
+    let patience = settings.raft.election_timeout_max * STUCK_AFTER.get();
     let stuck = stuck_disk::hand_over(host.clone(), raft.clone(), storage.wal.clone(), patience, inbox.downgrade());
     host.spawn("raft-stuck-disk", stuck);
     let (wal, votes_from) = (storage.wal.clone(), settings.votes_from);
@@ -170,7 +172,7 @@ async fn watch_joint(host: Host, mut status: watch::Receiver<RaftStatus>, inbox:
         // If the inbox is full or closed, the next attempt will do it.
         inbox.try_send(Msg::FinishChange).ok();
         drop(inbox);
-        host.sleep(FINISH_INTERVAL).await;
+        host.sleep(FINISH_INTERVAL.get()).await;
     }
 }
 
@@ -201,7 +203,7 @@ async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<R
             }
             Err(e) => tracing::warn!(error = %e, "cannot read the free disk space"),
         }
-        host.sleep(DISK_CHECK_INTERVAL).await;
+        host.sleep(DISK_CHECK_INTERVAL.get()).await;
     }
 }
 
@@ -213,7 +215,7 @@ async fn abstain<R: AsyncRuntime>(
     votes_from: Option<LogId>,
 ) {
     while wal.last() < votes_from {
-        host.sleep(ABSTAIN_INTERVAL).await;
+        host.sleep(ABSTAIN_INTERVAL.get()).await;
     }
     raft.runtime_config().elect(true);
 }

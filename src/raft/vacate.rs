@@ -11,14 +11,17 @@ use super::catch_up::response_deadline;
 use super::members::conflict;
 use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
+use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
 use crate::model::{Command, GroupOp, GroupState, Op, Outcome};
 
-const CHECK_INTERVAL: Duration = Duration::from_millis(50);
-/// How long a replacement waits for the groups. The new node gets a snapshot of each.
-const REPLACE_WAIT_MAX: Duration = Duration::from_secs(3600);
-/// A forced change ends its wait this long before it must respond.
-const FORCED_MARGIN: Duration = Duration::from_secs(15);
+limits! {
+    CHECK_INTERVAL: Duration = Duration::from_millis(50);
+    /// How long a replacement waits for the groups. The new node gets a snapshot of each.
+    REPLACE_WAIT_MAX: Duration = Duration::from_secs(3600);
+    /// A forced change ends its wait this long before it must respond.
+    FORCED_MARGIN: Duration = Duration::from_secs(15);
+}
 
 impl<R: AsyncRuntime> MembershipChange<R> {
     /// The groups that a node has or should have, if this change is of group 0.
@@ -100,10 +103,10 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             return conflict(why);
         }
         let respond_at = response_deadline(waiter.deadline);
-        let give_up = if successor.is_some() { respond_at.after(REPLACE_WAIT_MAX) } else { respond_at };
+        let give_up = if successor.is_some() { respond_at.after(REPLACE_WAIT_MAX.get()) } else { respond_at };
         loop {
             let (left, now) = (self.other_groups_of(node), self.host.clock.now());
-            let may_force = force && now >= Monotonic(respond_at.0.saturating_sub(FORCED_MARGIN));
+            let may_force = force && now >= Monotonic(respond_at.0.saturating_sub(FORCED_MARGIN.get()));
             if left.is_empty() || (may_force && !self.keeps_a_group_alive(node).await?) {
                 return Ok(());
             }
@@ -118,7 +121,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 waiter.respond(Ok(Changed { at: base.at, pending: true }));
             }
             self.base()?;
-            self.host.sleep(CHECK_INTERVAL).await;
+            self.host.sleep(CHECK_INTERVAL.get()).await;
         }
     }
 }

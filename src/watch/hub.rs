@@ -9,30 +9,33 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use super::recent::Recent;
 use super::watcher::Watcher;
 use super::{EncodeEvent, Ended, EventRange, Filter, Revision, Since, Source};
+use crate::base::limits::limits;
 use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::Changed;
 use crate::model::{Key, Namespace};
 
-/// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
-/// request of 8 MiB, and 16 MiB of the values that they replaced.
-const READ_BYTES_MAX: usize = 28 << 20;
-/// The maximum memory for events that clients have not received yet. There is one budget for events that are read when
-/// they are new, and an equal one for watchers that have to catch up. So neither group delays the other, however slow
-/// its clients are. Clients that receive almost nothing are disconnected.
-const EVENTS_BYTES_MAX: usize = 128 << 20;
+limits! {
+    /// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
+    /// request of 8 MiB, and 16 MiB of the values that they replaced.
+    READ_BYTES_MAX: usize = 28 << 20;
+    /// The maximum memory for events that clients have not received yet. There is one budget for events that are read when
+    /// they are new, and an equal one for watchers that have to catch up. So neither group delays the other, however slow
+    /// its clients are. Clients that receive almost nothing are disconnected.
+    EVENTS_BYTES_MAX: usize = 128 << 20;
+    /// The number of log entries before the first watcher that are also kept in memory, for watchers that follow it, for
+    /// example from another node.
+    ENTRIES_BEFORE_FIRST: u64 = 1024;
+    /// The pause before the store is read again after an error.
+    RETRY_PAUSE: Duration = Duration::from_secs(1);
+}
 /// The budgets are counted in kilobytes.
 const UNIT: usize = 1 << 10;
-/// The number of log entries before the first watcher that are also kept in memory, for watchers that follow it, for
-/// example from another node.
-const ENTRIES_BEFORE_FIRST: u64 = 1024;
-/// The pause before the store is read again after an error.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// New changes wait for the old ones, so no more are read than fit into memory, and into one read.
 fn entries_before_first() -> u64 {
-    ENTRIES_BEFORE_FIRST.min(WATCH_REVISIONS.get().min(CHANGES_PASSED.get()) as u64)
+    ENTRIES_BEFORE_FIRST.get().min(WATCH_REVISIONS.get().min(CHANGES_PASSED.get()) as u64)
 }
 
 /// All watches of one node. Cheap to clone.
@@ -54,7 +57,7 @@ pub(super) struct Shared {
 impl Hub {
     /// Nothing runs, and nothing is read, until there is a watcher.
     pub fn new(host: &Host, source: Arc<dyn Source>, encode: EncodeEvent) -> Hub {
-        let budget = || Arc::new(Semaphore::new(EVENTS_BYTES_MAX / UNIT));
+        let budget = || Arc::new(Semaphore::new(EVENTS_BYTES_MAX.get() / UNIT));
         Hub(Arc::new(Shared {
             host: host.clone(),
             source,
@@ -134,7 +137,7 @@ impl Shared {
             } else if let Err(error) = read {
                 // The watchers miss nothing: they get the changes once the store can be read again.
                 tracing::warn!(%error, "cannot read new changes for watchers: trying again");
-                self.host.sleep(RETRY_PAUSE).await;
+                self.host.sleep(RETRY_PAUSE.get()).await;
                 continue;
             }
             yield_now().await;
@@ -155,7 +158,7 @@ impl Shared {
                     let woken = self.recent().reset(last);
                     wake(&woken);
                 }
-                Err(_) => self.host.sleep(RETRY_PAUSE).await,
+                Err(_) => self.host.sleep(RETRY_PAUSE.get()).await,
             },
         }
     }
@@ -179,7 +182,7 @@ impl Shared {
     fn read_next_changes(&self) -> Result<Option<OwnedSemaphorePermit>, StoreError> {
         let upto = self.recent().upto();
         // If slow clients use the whole budget, each watcher reads for itself.
-        let woken = match self.new_budget.clone().try_acquire_many_owned(units(READ_BYTES_MAX)) {
+        let woken = match self.new_budget.clone().try_acquire_many_owned(units(READ_BYTES_MAX.get())) {
             Err(_) => {
                 let last = self.source.before_last(0)?;
                 self.recent().reset(last)
@@ -205,8 +208,12 @@ impl Shared {
         filter: &Filter,
     ) -> Result<(Vec<Arc<Revision>>, LogId), Ended> {
         // The budget first, because others may hold it for long. Nobody holds the turn for long.
-        let budget =
-            self.catch_up_budget.clone().acquire_many_owned(units(READ_BYTES_MAX)).await.expect("it is never closed");
+        let budget = self
+            .catch_up_budget
+            .clone()
+            .acquire_many_owned(units(READ_BYTES_MAX.get()))
+            .await
+            .expect("it is never closed");
         let turn = self.catch_up_turn.acquire().await.expect("it is never closed");
         let filter = filter.clone();
         let read = self.read_store(move |hub| {

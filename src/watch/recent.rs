@@ -5,11 +5,14 @@ use tokio::sync::Notify;
 
 use super::{Ended, Filter, Revision};
 use crate::base::limits::WATCH_REVISIONS;
+use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic};
 use crate::model::Namespace;
 
-/// The maximum size of the revisions in memory, besides [`WATCH_REVISIONS`].
-const BYTES_MAX: usize = 32 << 20;
+limits! {
+    /// The maximum size of the revisions in memory, besides [`WATCH_REVISIONS`].
+    BYTES_MAX: usize = 32 << 20;
+}
 
 /// The newest changes, and the watchers that wait for more. A single lock guards all of it, so each lookup is
 /// consistent.
@@ -159,7 +162,8 @@ impl Recent {
         }
         self.upto = upto;
         // The newest revision stays, however large it is.
-        while self.revisions.len() > WATCH_REVISIONS.get() || (self.bytes > BYTES_MAX && self.revisions.len() > 1) {
+        while self.revisions.len() > WATCH_REVISIONS.get() || (self.bytes > BYTES_MAX.get() && self.revisions.len() > 1)
+        {
             let oldest = self.revisions.pop_front().expect("it is not empty");
             self.bytes -= oldest.bytes();
             self.all_namespaces.from = oldest.id.index;

@@ -45,6 +45,14 @@ fn tests_of_host_may_import_what_stands_on_it_and_others_may_not() {
 }
 
 #[test]
+fn a_constant_that_should_be_a_limit_is_found() {
+    let text = "const FORMAT: u32 = 1;\npub const PAUSE: Duration = Duration::ZERO;\nconst NAME: &str = \"\";";
+    assert_eq!(found_in(limits::check, "src/apply/pointer.rs", text), [2]);
+    assert_eq!(found_in(limits::check, "src/apply/actor.rs", text), [1, 2]);
+    assert_eq!(found_in(limits::check, "src/cli/set.rs", text), [0; 0]);
+}
+
+#[test]
 fn each_ban_bites() {
     for (scope, patterns, _) in BANS {
         for pattern in *patterns {

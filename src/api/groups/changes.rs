@@ -11,16 +11,19 @@ use crate::api::actor::WeakApi;
 use crate::api::watch::{encode_event, swept_after};
 use crate::api::{ApiHandle, Filter, Freshness, ReadError, Readiness, Watcher};
 use crate::base::limits::WATCH_BYTES;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError, Work};
 use crate::keys::{Changed, ChangedPage, KeyChange};
 use crate::model::{Key, Namespace};
 use crate::watch::{Ended, Hub, Since, Source};
 
-/// The pause after no replica has responded.
-const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// After so many questions without a change, the hub gets to check whether it still has watchers.
-const IDLE_ROUNDS_MAX: usize = 20;
+limits! {
+    /// The pause after no replica has responded.
+    RETRY_PAUSE: Duration = Duration::from_millis(200);
+    /// After so many questions without a change, the hub gets to check whether it still has watchers.
+    IDLE_ROUNDS_MAX: usize = 20;
+}
 
 impl Groups {
     /// Watches one group after `from`, which defaults to its newest revision.
@@ -154,13 +157,13 @@ impl Source for RemoteChanges {
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
         let (main, group) = (self.main.clone(), self.group);
         Box::pin(async move {
-            for _ in 0..IDLE_ROUNDS_MAX {
+            for _ in 0..IDLE_ROUNDS_MAX.get() {
                 let Some(groups) = main.upgrade().map(|main| main.groups()) else { return false };
                 if groups.note_seen(group, None).is_some_and(|seen| seen.index >= index) {
                     return true;
                 }
                 if groups.ask::<()>(group, &Wanted::default(), Question::Advanced(index)).await.is_err() {
-                    groups.host().sleep(RETRY_PAUSE).await;
+                    groups.host().sleep(RETRY_PAUSE.get()).await;
                 }
             }
             true

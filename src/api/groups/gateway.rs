@@ -13,17 +13,20 @@ use super::replica::{GroupRequest, Inquiry, Question, Reply};
 use super::streams::ByteStream;
 use super::{Groups, Readied, Wanted};
 use crate::api::{Freshness, LeaderRequest, PeerError, ReadError, WriteError, forward};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::model::{Applied, Write};
 use crate::peer::{FrameKind, PeerTarget};
 
-/// How long a request looks for a replica. The start of a group takes less than this.
-const SEARCH_MAX: Duration = Duration::from_millis(1500);
-const SEARCH_PAUSE: Duration = Duration::from_millis(10);
-/// While an answer is late, its node must show at this interval that it is alive.
-const PING_INTERVAL: Duration = Duration::from_secs(1);
-/// A verification reads a whole audit log.
-const VERIFY_TIMEOUT: Duration = Duration::from_secs(3600);
+limits! {
+    /// How long a request looks for a replica. The start of a group takes less than this.
+    SEARCH_MAX: Duration = Duration::from_millis(1500);
+    SEARCH_PAUSE: Duration = Duration::from_millis(10);
+    /// While an answer is late, its node must show at this interval that it is alive.
+    PING_INTERVAL: Duration = Duration::from_secs(1);
+    /// A verification reads a whole audit log.
+    VERIFY_TIMEOUT: Duration = Duration::from_secs(3600);
+}
 
 /// A question without an answer.
 enum Unanswered {
@@ -45,7 +48,7 @@ impl Groups {
 
     /// How far a node is with its first replica of a group. `None` if it does not respond.
     pub async fn readied(&self, node: NodeId, group: GroupId) -> Option<Readied> {
-        self.call(node, group, GroupRequest::Readied, PING_INTERVAL).await.ok()
+        self.call(node, group, GroupRequest::Readied, PING_INTERVAL.get()).await.ok()
     }
 
     pub(super) async fn ask<T: DeserializeOwned + Send + 'static>(
@@ -116,7 +119,9 @@ impl Groups {
 
     /// Asks one node after the other. A write that may have been executed is not repeated.
     async fn search(&self, group: GroupId, inquiry: Arc<Inquiry>) -> Result<ByteStream, Unanswered> {
-        let give_up = self.host().clock.now().after(SEARCH_MAX);
+        let give_up = self.host().clock.now().after(SEARCH_MAX.get());
+        let timeout = inquiry.timeout.unwrap_or(Duration::MAX).min(self.main.shared.read_timeout);
+        let read_deadline = give_up.max(self.host().clock.now().after(timeout));
         let is_write = matches!(inquiry.question, Question::Write(_));
         let is_of_watch = matches!(inquiry.question, Question::Advanced(_));
         let mut asked = 0;
@@ -143,11 +148,13 @@ impl Groups {
                 Err(error) if is_write && !error.is_not_executed() => {
                     return Err(Unanswered::Failed(ReadError::GroupUnavailable(group)));
                 }
+                // Each node that is silent costs seconds. The next read begins with the node after this one.
+                Err(_) if !is_write && self.host().clock.now() >= read_deadline => return Err(Unanswered::NoReplica),
                 Ok(None) | Err(_) => {}
             }
             asked += 1;
             if asked.is_multiple_of(hosts.len()) {
-                self.host().sleep(SEARCH_PAUSE * (asked / hosts.len()) as u32).await;
+                self.host().sleep(SEARCH_PAUSE.get() * (asked / hosts.len()) as u32).await;
             }
         }
     }
@@ -162,14 +169,14 @@ impl Groups {
     async fn ask_node(&self, node: NodeId, group: GroupId, inquiry: Arc<Inquiry>) -> Result<Option<Reply>, PeerError> {
         let longest = match inquiry.question {
             Question::Write(_) => self.main.shared.write_timeout,
-            Question::Verify => VERIFY_TIMEOUT,
+            Question::Verify => VERIFY_TIMEOUT.get(),
             _ => self.main.shared.read_timeout,
         };
-        let reply = self.call(node, group, GroupRequest::Ask(inquiry), longest + PING_INTERVAL);
+        let reply = self.call(node, group, GroupRequest::Ask(inquiry), longest + PING_INTERVAL.get());
         let is_lost = async {
-            self.host().sleep(PING_INTERVAL).await;
+            self.host().sleep(PING_INTERVAL.get()).await;
             while self.readied(node, group).await.is_some() {
-                self.host().sleep(PING_INTERVAL).await;
+                self.host().sleep(PING_INTERVAL.get()).await;
             }
         };
         match select(pin!(reply), pin!(is_lost)).await {

@@ -15,13 +15,16 @@ use super::{Groups, Readied};
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
 use crate::model::{AuditEvent, Grants, Write};
 use crate::watch::Source;
 
-/// How long [`Question::Advanced`] waits.
-const ADVANCE_WAIT: Duration = Duration::from_millis(800);
+limits! {
+    /// How long [`Question::Advanced`] waits.
+    ADVANCE_WAIT: Duration = Duration::from_millis(800);
+}
 
 /// The comments name the responses.
 #[derive(Serialize, Deserialize)]
@@ -149,7 +152,7 @@ impl Groups {
         let bytes = match question {
             Question::Head => forward::encode(&api.view()?.applied().unwrap_or_default()),
             Question::Advanced(index) => {
-                host.until(host.clock.now().after(ADVANCE_WAIT), state.wait_applied(index)).await;
+                host.until(host.clock.now().after(ADVANCE_WAIT.get()), state.wait_applied(index)).await;
                 forward::encode(&())
             }
             Question::LastChange => {

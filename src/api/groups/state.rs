@@ -9,11 +9,14 @@ use super::Groups;
 use super::replica::GroupRequest;
 use super::streams::{ByteStream, Piece};
 use crate::api::ReadError;
+use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId};
 use crate::host::BoxFuture;
 
-/// The time until the first bytes.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(3);
+limits! {
+    /// The time until the first bytes.
+    OPEN_TIMEOUT: Duration = Duration::from_secs(3);
+}
 
 /// The state of a replica on its way.
 pub struct SentState {
@@ -32,7 +35,7 @@ pub(super) type FirstPiece = Option<Result<(Bytes, Piece), ReadError>>;
 impl Groups {
     /// The state of a group on another node. `None` if that node does not have it, or does not respond.
     pub async fn fetch_state(&self, node: NodeId, group: GroupId) -> Option<Result<SentState, ReadError>> {
-        let first = self.call::<FirstPiece>(node, group, GroupRequest::State, OPEN_TIMEOUT).await.ok()??;
+        let first = self.call::<FirstPiece>(node, group, GroupRequest::State, OPEN_TIMEOUT.get()).await.ok()??;
         Some(first.map(|(head, first)| SentState { head, snapshot: self.pull(node, group, first) }))
     }
 

@@ -15,16 +15,19 @@ use super::Groups;
 use super::replica::GroupRequest;
 use crate::api::ReadError;
 use crate::base::limits::SEND_BYTES;
+use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic, NodeId};
 use crate::host::Host;
 
-/// The streams that a node keeps. Each may have some megabytes in memory.
-const STREAMS_MAX: usize = 128;
-/// A stream is dropped if its reader is silent for this long.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
-const KEEP_INTERVAL: Duration = Duration::from_secs(4);
-/// Each piece costs a round trip.
-const PIECE_BYTES_MIN: usize = 4 << 10;
+limits! {
+    /// The streams that a node keeps. Each may have some megabytes in memory.
+    STREAMS_MAX: usize = 128;
+    /// A stream is dropped if its reader is silent for this long.
+    SILENCE_MAX: Duration = Duration::from_secs(20);
+    KEEP_INTERVAL: Duration = Duration::from_secs(4);
+    /// Each piece costs a round trip.
+    PIECE_BYTES_MIN: usize = 4 << 10;
+}
 
 pub(super) type ByteStream = BoxStream<'static, Result<Bytes, String>>;
 
@@ -68,14 +71,14 @@ impl OpenStreams {
         mut next: Bytes,
         mut rest: ByteStream,
     ) -> Result<Piece, ReadError> {
-        let bytes = next.split_to(next.len().min(SEND_BYTES.get().max(PIECE_BYTES_MIN)));
+        let bytes = next.split_to(next.len().min(SEND_BYTES.get().max(PIECE_BYTES_MIN.get())));
         if next.is_empty() {
             let Some(following) = rest.try_next().await.map_err(ReadError::Failed)? else {
                 return Ok(Piece { bytes, more: None });
             };
             next = following;
         }
-        if id.is_none() && self.lock().len() >= STREAMS_MAX {
+        if id.is_none() && self.lock().len() >= STREAMS_MAX.get() {
             return Err(ReadError::Overloaded);
         }
         let id = id.unwrap_or_else(|| host.entropy.fork("stream").random());
@@ -96,7 +99,7 @@ impl Groups {
     /// Drops the streams whose readers are gone. To be called every few seconds.
     pub fn expire_streams(&self) {
         let now = self.host().clock.now();
-        self.table().streams.lock().retain(|_, open| now.since(open.used) < SILENCE_MAX);
+        self.table().streams.lock().retain(|_, open| now.since(open.used) < SILENCE_MAX.get());
     }
 
     /// The answer that begins with this piece.
@@ -107,14 +110,15 @@ impl Groups {
         self.host().spawn("group-stream", async move {
             let host = groups.host();
             // If these calls fail, the stream expires.
-            while host.until(host.clock.now().after(KEEP_INTERVAL), &mut gone).await.is_none() {
-                let _ = groups.call::<()>(node, group, GroupRequest::Keep(id), KEEP_INTERVAL).await;
+            while host.until(host.clock.now().after(KEEP_INTERVAL.get()), &mut gone).await.is_none() {
+                let _ = groups.call::<()>(node, group, GroupRequest::Keep(id), KEEP_INTERVAL.get()).await;
             }
-            let _ = groups.call::<()>(node, group, GroupRequest::Discard(id), KEEP_INTERVAL).await;
+            let _ = groups.call::<()>(node, group, GroupRequest::Discard(id), KEEP_INTERVAL.get()).await;
         });
         let rest = stream::try_unfold(Some((self.clone(), reader)), move |open| async move {
             let Some((groups, reader)) = open else { return Ok(None) };
-            let piece = groups.call::<Result<Piece, ReadError>>(node, group, GroupRequest::More(id), SILENCE_MAX).await;
+            let piece =
+                groups.call::<Result<Piece, ReadError>>(node, group, GroupRequest::More(id), SILENCE_MAX.get()).await;
             let piece = piece.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
             Ok(Some((piece.bytes, piece.more.map(|_| (groups, reader)))))
         });

@@ -19,17 +19,20 @@ use tokio::sync::oneshot;
 use super::lists::is_watched;
 use super::{Groups, Wanted};
 use crate::api::{Filter, ReadAnswer, ReadError, Watcher};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
 use crate::model::{GroupState, Registry};
 use crate::watch::{Revision, Step};
 
-/// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always end
-/// with the changes of the fastest group.
-const START_WAIT: Duration = Duration::from_secs(1);
-/// The pause before a group is tried again.
-const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// How often a busy watch checks whether its replicas are still the right ones.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+limits! {
+    /// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always end
+    /// with the changes of the fastest group.
+    START_WAIT: Duration = Duration::from_secs(1);
+    /// The pause before a group is tried again.
+    RETRY_PAUSE: Duration = Duration::from_millis(100);
+    /// How often a busy watch checks whether its replicas are still the right ones.
+    CHECK_INTERVAL: Duration = Duration::from_secs(1);
+}
 
 /// See the module.
 pub struct GroupWatcher {
@@ -73,7 +76,7 @@ impl Groups {
             registry: registry.clone(),
             parts: VecDeque::new(),
             from,
-            next_check: self.host().clock.now().after(CHECK_INTERVAL),
+            next_check: self.host().clock.now().after(CHECK_INTERVAL.get()),
         };
         if registry.groups.is_empty() {
             let ReadAnswer { applied, value: watcher } = self.main.watch(in_main, filter).await?;
@@ -114,7 +117,7 @@ impl Groups {
             watch.parts.push_back(part);
         }
         watch.follow_splits();
-        let deadline = self.host().clock.now().after(START_WAIT);
+        let deadline = self.host().clock.now().after(START_WAIT.get());
         for part in &mut watch.parts {
             if let PartState::Busy(opened) = &mut part.state
                 && !self.is_cut_off(part.group)
@@ -218,7 +221,7 @@ impl GroupWatcher {
         let mut next = Ok(None);
         let now = self.groups.host().clock.now();
         if now >= self.next_check {
-            self.next_check = now.after(CHECK_INTERVAL);
+            self.next_check = now.after(CHECK_INTERVAL.get());
             for part in &mut self.parts {
                 if matches!(&part.state, PartState::Idle(watcher) if self.groups.must_reopen(part.group, watcher)) {
                     part.state = PartState::Failed(ReadError::GroupUnavailable(part.group));
@@ -254,7 +257,7 @@ impl GroupWatcher {
                     Part { group, position, state }
                 }
                 // For example, the group has moved away from this node.
-                PartState::Failed(_) => self.open(group, position, RETRY_PAUSE),
+                PartState::Failed(_) => self.open(group, position, RETRY_PAUSE.get()),
                 _ => Part { group, position, state },
             };
             self.parts.push_back(part);

@@ -7,11 +7,14 @@ use futures_util::future::join_all;
 
 use super::{Groups, Wanted};
 use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, SessionToken, WallTime};
 use crate::model::{Applied, Credential, Outcome, Write};
 
-/// A session that is further ahead of this node's clock and of all log times is from another cluster.
-const SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
+limits! {
+    /// A session that is further ahead of this node's clock and of all log times is from another cluster.
+    SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
+}
 /// The resolution of log time.
 const TIME_STEP: Duration = Duration::from_millis(1);
 
@@ -94,7 +97,7 @@ impl Groups {
             if session.time > known() && heads.iter().any(Result::is_err) {
                 return Err(WriteError::NoLeader);
             }
-            if session.time > heard.get().max(clock.wall().after(SESSION_AHEAD_MAX)) {
+            if session.time > heard.get().max(clock.wall().after(SESSION_AHEAD_MAX.get())) {
                 return Ok(false);
             }
         }

@@ -360,7 +360,7 @@ fn an_unknown_key_is_refused_only_with_a_quorum() {
         assert_eq!(get("of-no-cluster").status, 401);
     }
     rest.node.consensus.confirm(Ok(LogId::new(5, 0)));
-    let places = rest.state.0.new_key_waits.try_acquire_many(NEW_KEY_WAITS_MAX as u32).expect("all are free");
+    let places = rest.state.0.new_key_waits.try_acquire_many(NEW_KEY_WAITS_MAX.get() as u32).expect("all are free");
     assert_eq!(get("cfm_new").slug().as_deref(), Some("overloaded"));
     drop(places);
     assert_eq!(get("cfm_new").status, 401);

@@ -5,12 +5,15 @@ use tokio::sync::watch;
 
 use super::stream::SnapshotStream;
 use super::{LogError, is_full};
+use crate::base::limits::limits;
 use crate::host::{File, Host, TaskHandle};
 
-/// The maximum length of one read.
-const PIECE_BYTES: usize = 1 << 20;
-/// The free space of the disk is checked each time that this much was written.
-const CHECK_SPACE_EVERY_BYTES: u64 = 8 << 20;
+limits! {
+    /// The maximum length of one read.
+    PIECE_BYTES: usize = 1 << 20;
+    /// The free space of the disk is checked each time that this much was written.
+    CHECK_SPACE_EVERY_BYTES: u64 = 8 << 20;
+}
 
 /// A snapshot file that is read while it is written. The writer runs at the speed of the disk, so that it releases its
 /// view of the store early, however slow the reader is. The file has no name, and is deleted when this is dropped.
@@ -52,7 +55,7 @@ impl SnapshotCopy {
                 Progress::Failed(what) => return Err(what),
             };
             if self.at < upto {
-                let length = (upto - self.at).min(PIECE_BYTES as u64) as usize;
+                let length = (upto - self.at).min(PIECE_BYTES.get() as u64) as usize;
                 let bytes = self.file.read_at(self.at, length).await.map_err(|error| error.to_string())?;
                 if bytes.is_empty() {
                     return Err("cannot read the bytes that were written".to_owned());
@@ -103,7 +106,7 @@ impl Writer {
                 if is_full(&error) { "the disk of this node is full".to_owned() } else { error.to_string() }
             })?;
             at += len;
-            if at - checked_at >= CHECK_SPACE_EVERY_BYTES {
+            if at - checked_at >= CHECK_SPACE_EVERY_BYTES.get() {
                 checked_at = at;
                 let free = self.host.files.free_bytes().await.map_err(|error| error.to_string())?;
                 if free < self.reserve_bytes {

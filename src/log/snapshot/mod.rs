@@ -32,13 +32,16 @@ pub use stream::SnapshotStream;
 
 use super::LogError;
 use super::error::is_full;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{File, Files, Host, KeyRange, StoreView};
 
 /// The directory of the snapshots.
 pub const SNAPSHOT_DIR: &str = "snapshot";
-/// A new snapshot is synced in parts of this size. One sync of a large file would delay the syncs of the log.
-const SYNC_BYTES: u64 = 8 << 20;
+limits! {
+    /// A new snapshot is synced in parts of this size. One sync of a large file would delay the syncs of the log.
+    SYNC_BYTES: u64 = 8 << 20;
+}
 
 /// Which state a snapshot contains.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -301,7 +304,7 @@ async fn write_stream(host: &Host, file: &dyn File, path: &str, mut stream: Snap
         let len = bytes.len() as u64;
         file.write_at(at, bytes).await.map_err(LogError::io(path))?;
         at += len;
-        if at % SYNC_BYTES < len {
+        if at % SYNC_BYTES.get() < len {
             file.sync().await.map_err(LogError::io(path))?;
         }
     }

@@ -6,12 +6,15 @@ use bytes::Bytes;
 use super::SnapshotMeta;
 use super::format::Encoder;
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::host::{Direction, Host, KeyRange, Row, StoreView, Work};
 
 /// The number of rows of one scan. It is chosen so that the scan returns about [`SCAN_BYTES`], according to the
 /// previous scan.
 const SCAN_ROWS: std::ops::RangeInclusive<usize> = 8..=2048;
-const SCAN_BYTES: usize = 1 << 20;
+limits! {
+    SCAN_BYTES: usize = 1 << 20;
+}
 
 /// The snapshot file of a view, as a stream of bytes: [`super::Snapshots::build`] writes it, and a backup consists of
 /// it. Holds the rows of one scan, a few megabytes at most.
@@ -78,6 +81,6 @@ fn successor(key: &Bytes) -> Bytes {
 
 fn next_limit(rows: &[Row]) -> usize {
     let bytes: usize = rows.iter().map(|(key, value)| key.len() + value.len()).sum();
-    let fitting = SCAN_BYTES / (bytes / rows.len().max(1)).max(1);
+    let fitting = SCAN_BYTES.get() / (bytes / rows.len().max(1)).max(1);
     fitting.clamp(*SCAN_ROWS.start(), *SCAN_ROWS.end())
 }

@@ -27,6 +27,7 @@ use tracing::Instrument;
 
 use crate::api::{ApiHandle, Groups, LeaderRequest, OnFollower};
 use crate::apply::ApplyHandle;
+use crate::base::limits::limits;
 use crate::base::{GroupId, RequestId};
 use crate::config::NodeConfig;
 use crate::host::{Host, Traces};
@@ -37,8 +38,10 @@ use crate::raft::{GroupStorage, RaftHandle, RaftServer};
 pub use record::ReplicaRecord;
 pub(super) use scope::Scope;
 
-/// How often the tasks look at what changes without the registry, like the leader of a group.
-const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+limits! {
+    /// How often the tasks look at what changes without the registry, like the leader of a group.
+    CHECK_INTERVAL: Duration = Duration::from_millis(500);
+}
 
 /// What the tasks of all groups share.
 pub(super) struct Context {
@@ -104,7 +107,7 @@ impl Context {
     fn next_check(&self) -> impl Future<Output = ()> + Send {
         let changed = self.groups.registry_changed();
         async {
-            self.host.until(self.host.clock.now().next_multiple(CHECK_INTERVAL), changed).await;
+            self.host.until(self.host.clock.now().next_multiple(CHECK_INTERVAL.get()), changed).await;
         }
     }
 

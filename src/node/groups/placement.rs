@@ -7,14 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Context;
+use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId};
 use crate::model::{GroupMembers, GroupOp, Registry};
 use crate::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
 
-/// How long a change may take, including a learner's catching up. The next attempt goes on from there.
-const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The status of a group shows a change a moment after it has ended.
-const STEP_PAUSE: Duration = Duration::from_millis(10);
+limits! {
+    /// How long a change may take, including a learner's catching up. The next attempt goes on from there.
+    CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+    /// The status of a group shows a change a moment after it has ended.
+    STEP_PAUSE: Duration = Duration::from_millis(10);
+}
 
 pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
     let Context { host, groups, .. } = &*context;
@@ -29,13 +32,16 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
             }
             Some(Step::Change(change)) => {
                 // The change logs why it has failed.
-                raft.change_members(ChangeRequest { change, force: false }, host.clock.now().after(CHANGE_TIMEOUT))
-                    .await
-                    .is_ok()
+                raft.change_members(
+                    ChangeRequest { change, force: false },
+                    host.clock.now().after(CHANGE_TIMEOUT.get()),
+                )
+                .await
+                .is_ok()
             }
             None => false,
         };
-        if is_done { host.sleep(STEP_PAUSE).await } else { pause.await }
+        if is_done { host.sleep(STEP_PAUSE.get()).await } else { pause.await }
     }
 }
 

@@ -10,6 +10,7 @@ use openraft::AsyncRuntime;
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
 use crate::api::{Formats, HistoryLimits, Readied};
 use crate::audit::AuditHandle;
+use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Term};
 use crate::log::{LOG_DIR, LogError};
 use crate::model::GroupState;
@@ -17,11 +18,13 @@ use crate::node::{StartError, retention, start_api, storage, upgrade};
 use crate::raft;
 use crate::raft::{GroupStorage, RaftHandle, RaftRole, RaftSettings};
 
-/// The pause after a copy has failed, and while the disk is full.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take over.
-const CAMPAIGN_INTERVAL: Duration = Duration::from_millis(30);
-const CAMPAIGNS: u32 = 4;
+limits! {
+    /// The pause after a copy has failed, and while the disk is full.
+    RETRY_PAUSE: Duration = Duration::from_secs(1);
+    /// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take over.
+    CAMPAIGN_INTERVAL: Duration = Duration::from_millis(30);
+    CAMPAIGNS: u32 = 4;
+}
 
 /// Keeps the replica as the registry wants it, for as long as the node runs.
 pub(super) async fn run<R: AsyncRuntime>(context: Arc<Context>, group: GroupId) {
@@ -170,7 +173,7 @@ impl Keeper {
             // Those nodes may lack the disk space for a copy. A leader needs none to send its snapshot.
             return self.join::<R>(state.birth, None).await.map(Some);
         }
-        host.sleep(RETRY_PAUSE).await;
+        host.sleep(RETRY_PAUSE.get()).await;
         Ok(None)
     }
 
@@ -179,7 +182,7 @@ impl Keeper {
         tracing::warn!(error, "the copy for a new group has ended: it begins again if it is still needed");
         storage.apply.stop().await;
         scope.close().await;
-        self.context.host.sleep(RETRY_PAUSE).await;
+        self.context.host.sleep(RETRY_PAUSE.get()).await;
     }
 
     /// Makes an empty replica, which gets a snapshot from the group's leader.
@@ -206,7 +209,7 @@ impl Keeper {
         loop {
             match record.write(&*host.files, self.group).await {
                 Err(error) if matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded) => {
-                    host.sleep(RETRY_PAUSE).await
+                    host.sleep(RETRY_PAUSE.get()).await
                 }
                 written => return written,
             }
@@ -302,13 +305,13 @@ impl Keeper {
         if voters.iter().cycle().nth(self.group.0 as usize) != Some(&config.node) {
             return;
         }
-        for _ in 0..CAMPAIGNS {
+        for _ in 0..CAMPAIGNS.get() {
             let status = raft.status();
             if status.leader.is_some() || matches!(status.role, RaftRole::Candidate | RaftRole::Leader) {
                 return;
             }
             raft.campaign().await;
-            host.sleep(CAMPAIGN_INTERVAL).await;
+            host.sleep(CAMPAIGN_INTERVAL.get()).await;
         }
     }
 }

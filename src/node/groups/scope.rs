@@ -10,14 +10,17 @@ use futures_util::future::{AbortHandle, Abortable};
 use tokio::sync::{RwLock, oneshot};
 use tracing::Instrument;
 
+use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Clock, File, Files, Host, Lifeline, Spawn, TaskHandle};
 
-/// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the node
-/// at times of their own.
-const EXACT_SLEEP_MAX: Duration = Duration::from_millis(100);
-/// The default interval of heartbeats.
-const TIMER_STEP: Duration = Duration::from_millis(50);
+limits! {
+    /// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the node
+    /// at times of their own.
+    EXACT_SLEEP_MAX: Duration = Duration::from_millis(100);
+    /// The default interval of heartbeats.
+    TIMER_STEP: Duration = Duration::from_millis(50);
+}
 
 /// The span for the log lines of a replica.
 pub(super) fn span(node: NodeId, group: GroupId) -> tracing::Span {
@@ -119,8 +122,8 @@ impl Clock for Inner {
 
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()> {
         // A multiple of the step stays as it is.
-        let rounded = Monotonic(at.0.saturating_sub(Duration::from_nanos(1))).next_multiple(TIMER_STEP);
-        self.outer.clock.sleep_until(if at.since(self.now()) > EXACT_SLEEP_MAX { rounded } else { at })
+        let rounded = Monotonic(at.0.saturating_sub(Duration::from_nanos(1))).next_multiple(TIMER_STEP.get());
+        self.outer.clock.sleep_until(if at.since(self.now()) > EXACT_SLEEP_MAX.get() { rounded } else { at })
     }
 }
 

@@ -7,16 +7,19 @@ use futures_util::future::join_all;
 
 use super::Context;
 use crate::api::{LeaderRequest, Readied};
+use crate::base::limits::limits;
 use crate::model::{GroupOp, Phase};
 use crate::raft::RaftRole;
 
-/// How often the voters are asked how far they are.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far, and at
-/// least this. Until they are ready too, the new group survives fewer failures.
-const STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
-/// Each pause between two parts of a sweep is as long as the part, and at least this.
-const SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);
+limits! {
+    /// How often the voters are asked how far they are.
+    POLL_INTERVAL: Duration = Duration::from_millis(50);
+    /// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far, and at
+    /// least this. Until they are ready too, the new group survives fewer failures.
+    STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
+    /// Each pause between two parts of a sweep is as long as the part, and at least this.
+    SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);
+}
 
 pub(super) async fn run(context: Arc<Context>) {
     let (Context { host, groups, .. }, mut split_since, mut majority_since) = (&*context, None, None);
@@ -43,7 +46,7 @@ pub(super) async fn run(context: Arc<Context>) {
             (Phase::Sweeping { .. }, _) => {
                 split_since = None;
                 context.change_registry(context.request(GroupOp::Sweep)).await;
-                host.sleep(host.clock.now().since(began).max(SWEEP_PAUSE_MIN)).await;
+                host.sleep(host.clock.now().since(began).max(SWEEP_PAUSE_MIN.get())).await;
                 continue;
             }
         };
@@ -54,7 +57,7 @@ pub(super) async fn run(context: Arc<Context>) {
             let first = *split_since.get_or_insert(began);
             let is_due = |since| {
                 ready == answers.iter().flatten().count()
-                    || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN)
+                    || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN.get())
             };
             if majority_since.is_some_and(is_due) {
                 let (what, actor, request_id) = (op.to_string(), split.actor.clone(), split.request_id.clone());
@@ -64,6 +67,6 @@ pub(super) async fn run(context: Arc<Context>) {
                 }
             }
         }
-        host.sleep(POLL_INTERVAL).await;
+        host.sleep(POLL_INTERVAL.get()).await;
     }
 }
