@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::Router;
 use confman::api::Groups;
-use confman::base::{Level, LogId, NodeId};
+use confman::base::{GroupId, Level, LogId, NodeId};
 use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, UpgradeConfig,
@@ -19,6 +19,7 @@ use sha2::{Digest, Sha256};
 use crate::coverage::Point;
 use crate::host::net::FrameTap;
 use crate::laws::votes::VoteTap;
+use crate::laws::waiting::Waits;
 use crate::runtime::cause::{Caused, aside};
 use crate::runtime::{Guarded, Panicked, elapsed, within};
 use crate::schedule::{self, Schedule};
@@ -47,8 +48,8 @@ pub trait SimNode: Send + Sync {
         Arc::default()
     }
 
-    /// The history that the node keeps, with the changes from the log index `from` on. `None` while it cannot be read.
-    fn history(&self, _from: u64) -> Option<KeptHistory> {
+    /// The history of a group, with the changes from the log index `from` on. `None` while it cannot be read.
+    fn history(&self, _group: GroupId, _from: u64) -> Option<KeptHistory> {
         None
     }
 
@@ -57,8 +58,8 @@ pub trait SimNode: Send + Sync {
         None
     }
 
-    /// All rows of the state, from memory as far as they are there. `None` while they cannot be read.
-    fn rows(&self) -> Option<Vec<Row>> {
+    /// All rows of a group, from memory as far as they are there. `None` while they cannot be read.
+    fn rows(&self, _group: GroupId) -> Option<Vec<Row>> {
         None
     }
 }
@@ -163,6 +164,7 @@ struct Inner {
     upgraded: Mutex<BTreeSet<u64>>,
     /// The state of stopped nodes, which is dropped later.
     buried: Mutex<Vec<Served>>,
+    waits: Waits,
 }
 
 impl Cluster {
@@ -180,7 +182,7 @@ impl Cluster {
 
     /// Creates a cluster that does not include the nodes of the world.
     pub fn apart(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule) -> Cluster {
-        let (serving, outages, given_up, ending, moves, url_changes, upgraded, buried) = Default::default();
+        let (serving, outages, given_up, ending, moves, url_changes, upgraded, buried, waits) = Default::default();
         let members = Mutex::new((1..=schedule.nodes).collect());
         Cluster(Arc::new(Inner {
             world,
@@ -195,6 +197,7 @@ impl Cluster {
             url_changes,
             upgraded,
             buried,
+            waits,
         }))
     }
 
@@ -300,6 +303,11 @@ impl Cluster {
 
     fn outages(&self) -> MutexGuard<'_, BTreeMap<u64, BTreeSet<u64>>> {
         self.0.outages.lock().expect("no panic under this lock")
+    }
+
+    /// Checks how long the nodes let requests wait.
+    pub fn waits(&self) -> &Waits {
+        &self.0.waits
     }
 
     pub fn world(&self) -> &Arc<World> {

@@ -65,13 +65,7 @@ impl SimNode for RealNode {
         Observation {
             term: raft.term.0,
             leads: raft.role == RaftRole::Leader,
-            role: match raft.role {
-                RaftRole::Learner => "learner",
-                RaftRole::Follower => "follower",
-                RaftRole::Candidate => "candidate",
-                RaftRole::Leader => "leader",
-                RaftRole::Stopped => "stopped",
-            },
+            role: role_name(raft.role),
             leader: raft.leader.map(|leader| leader.0),
             last_log: raft.last_log,
             snapshot: raft.snapshot,
@@ -107,23 +101,33 @@ impl SimNode for RealNode {
         Some(self.node.api.groups())
     }
 
-    fn rows(&self) -> Option<Vec<Row>> {
-        let view = self.node.apply.view();
-        let scan = |space: Space| view.raw().scan(&space.range(GroupId::MAIN), usize::MAX, Direction::Forward).ok();
+    fn rows(&self, group: GroupId) -> Option<Vec<Row>> {
+        let view = self.node.apply_of(group)?.view();
+        let scan = |space: Space| view.raw().scan(&space.range(group), usize::MAX, Direction::Forward).ok();
         Some(at_work(|| Space::ALL.into_iter().map(scan).collect::<Option<Vec<_>>>())?.concat())
     }
 
-    fn history(&self, from: u64) -> Option<KeptHistory> {
-        let view = self.node.apply.view();
+    fn history(&self, group: GroupId, from: u64) -> Option<KeptHistory> {
+        let view = self.node.apply_of(group)?.view();
         let applied = view.applied()?;
-        let added = at_work(|| added(&view, LogIndex(from), applied.index))?;
+        let added = at_work(|| added(&view, group, LogIndex(from), applied.index))?;
         Some(KeptHistory { applied, floor: view.floor(), bytes: view.history_bytes(), added })
     }
 }
 
+/// The name of a role in the trace.
+pub fn role_name(role: RaftRole) -> &'static str {
+    match role {
+        RaftRole::Learner => "learner",
+        RaftRole::Follower => "follower",
+        RaftRole::Candidate => "candidate",
+        RaftRole::Leader => "leader",
+        RaftRole::Stopped => "stopped",
+    }
+}
+
 /// By how much each change from `first` to `last` has enlarged the history. `None` if the store cannot be read.
-fn added(view: &StateView, first: LogIndex, last: LogIndex) -> Option<Vec<(u64, u64)>> {
-    let group = GroupId::MAIN;
+fn added(view: &StateView, group: GroupId, first: LogIndex, last: LogIndex) -> Option<Vec<(u64, u64)>> {
     let scan = |range: KeyRange| view.raw().scan(&range, usize::MAX, Direction::Forward).ok();
     let mut added = Vec::new();
     for (key, row) in scan(changes::range(group, first, last))? {

@@ -277,6 +277,11 @@ impl World {
         }
     }
 
+    /// Whether a fault has paused the process on a machine.
+    pub fn is_paused(&self, node: u64) -> bool {
+        self.machine(node, |machine| !machine.paused_by.is_empty())
+    }
+
     /// The process that runs on a machine.
     pub fn running(&self, node: u64) -> Option<Arc<Incarnation>> {
         self.machine(node, |machine| machine.current.clone())

@@ -9,6 +9,9 @@ use super::{Became, Change, Changed, Differs, Heard, Name, Outcome, Request, Sho
 /// The problem type for an idempotency key that was used for another request.
 pub(super) const MISMATCH: &str = "idempotency-mismatch";
 
+/// The problem type for a request that names several groups.
+pub const DIFFERENT_GROUPS: &str = "different-groups";
+
 pub(super) type Answer = axum::http::Response<Bytes>;
 
 /// The outcome that a response means for the client. `None` for a redirect, which the caller must follow.
@@ -44,6 +47,9 @@ pub(super) fn read(request: &Request, answer: &Answer) -> Option<Outcome> {
         (_, StatusCode::GONE) if slug() == "compacted" => json(answer).and_then(|problem| compacted(&problem)),
         (_, StatusCode::UNPROCESSABLE_ENTITY) if request.is_write() && slug() == MISMATCH => {
             Ok(Outcome::Refused(format!("422 {MISMATCH}")))
+        }
+        (_, StatusCode::UNPROCESSABLE_ENTITY) if slug() == DIFFERENT_GROUPS => {
+            Ok(Outcome::Refused(format!("422 {DIFFERENT_GROUPS}")))
         }
         (_, StatusCode::SERVICE_UNAVAILABLE | StatusCode::INSUFFICIENT_STORAGE) => {
             Ok(Outcome::Refused(format!("{} {}", status.as_u16(), slug())))

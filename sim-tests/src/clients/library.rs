@@ -11,7 +11,7 @@ use confman::host::{BoxFuture, ClientHost, Connection, Entropy, Rng, SendError, 
 use confman::wire::{self, Slug};
 use serde::de::DeserializeOwned;
 
-use super::answer::{compacted, unlike};
+use super::answer::{DIFFERENT_GROUPS, compacted, unlike};
 use super::transport::{Reply, call};
 use super::{
     Became, Change, Changed, Compare, Differs, Heard, Moment, Name, Outcome, PageEnd, Request, Shown, Watched,
@@ -229,6 +229,9 @@ pub(super) fn refused(error: Error) -> Outcome {
     match error {
         Error::Refused(Refusal { problem: Some(problem), .. }) if problem.slug() == Some(Slug::Compacted) => {
             compacted(&problem.members.into()).unwrap_or_else(Outcome::Wrong)
+        }
+        Error::Refused(refusal) if refusal.slug() == Some(Slug::DifferentGroups) => {
+            Outcome::Refused(format!("422 {DIFFERENT_GROUPS}"))
         }
         Error::Unavailable { why } => Outcome::Refused(why),
         Error::OutcomeUnknown { why } => Outcome::Unknown(why),

@@ -62,9 +62,7 @@ impl Memory {
     pub fn told(&mut self, request: &Request, outcome: &Outcome) {
         if let Some(applied) = outcome.applied() {
             self.revisions.push(applied);
-            if self.newest.is_none_or(|newest| newest.index < applied.index) {
-                self.newest = Some(applied);
-            }
+            self.newest = self.newest.max(Some(applied));
         }
         let set = |value: &String| Was::Set(value.clone());
         match (request, outcome) {

@@ -28,6 +28,7 @@ mod worker;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
+pub use answer::DIFFERENT_GROUPS;
 pub use auditor::verify_audits;
 pub use namespaces::namespace_is_shown;
 pub use operations::Issued;

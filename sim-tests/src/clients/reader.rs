@@ -1,7 +1,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman::base::{GroupId, LogId};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use tokio::sync::oneshot;
@@ -104,9 +104,13 @@ impl IndexReader {
 }
 
 impl History {
-    /// The newest revision that was acknowledged to a client.
+    /// The newest revision of group 0 that was acknowledged to a client.
     fn newest_acknowledged(&self) -> Option<LogId> {
         let records = self.records.lock().expect("no panic under this lock");
-        records.iter().filter_map(|record| record.acknowledged()).max()
+        records
+            .iter()
+            .filter_map(|record| record.acknowledged())
+            .filter(|revision| revision.group() == GroupId::MAIN)
+            .max()
     }
 }

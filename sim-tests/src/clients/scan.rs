@@ -53,10 +53,10 @@ pub struct AuditEvent {
     pub hash: String,
 }
 
-/// Reads the complete state of these namespaces from a node.
+/// Reads the complete state of these namespaces from a node. They must be in one group.
 pub async fn scan(cluster: &Cluster, node: u64, namespaces: &[String]) -> Result<Scan, String> {
     let began = elapsed();
-    let (floor, floor_as_of) = floor(cluster, node).await?;
+    let (floor, floor_as_of) = floor(cluster, node, namespaces.last().map_or("probe", String::as_str)).await?;
     let (entries, audit) = Default::default();
     let mut values = Values::default();
     let mut scan = Scan { node, began, ended: began, entries, floor, floor_as_of, audit, contradiction: None };
@@ -106,8 +106,10 @@ pub(super) async fn pages(cluster: &Cluster, node: u64, path: &str) -> Result<Ve
 
 /// The oldest revision of the history, and the revision at which it was read. A read of the distant past returns it as
 /// an error.
-async fn floor(cluster: &Cluster, node: u64) -> Result<(Option<LogId>, LogId), String> {
-    let answer = ask(cluster, node, "/api/v1/config/probe?at=1970-01-01T00:00:00Z&limit=1", StatusCode::GONE).await?;
+async fn floor(cluster: &Cluster, node: u64, namespace: &str) -> Result<(Option<LogId>, LogId), String> {
+    let answer =
+        ask(cluster, node, &format!("/api/v1/config/{namespace}?at=1970-01-01T00:00:00Z&limit=1"), StatusCode::GONE)
+            .await?;
     let floor = match answer.status() {
         StatusCode::GONE => answer::json(&answer).and_then(|problem| answer::revision(&problem, "oldest")).map(Some)?,
         _ => None,

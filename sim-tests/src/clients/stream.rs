@@ -25,11 +25,13 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub(super) struct Listens(pub Duration);
 
 impl Listens {
-    /// Reads the body for this time.
-    pub async fn to(self, mut body: Body) -> Bytes {
+    /// Reads the body for this time, and calls `arrives` with each part.
+    pub async fn to(self, mut body: Body, mut arrives: impl FnMut(&[u8])) -> Bytes {
         let (until, mut heard) = (elapsed() + self.0, Vec::new());
         while let Some(Some(Ok(frame))) = within(until.saturating_sub(elapsed()), body.frame()).await {
-            heard.extend(frame.into_data().unwrap_or_default());
+            let part = frame.into_data().unwrap_or_default();
+            arrives(&part);
+            heard.extend(part);
         }
         heard.into()
     }

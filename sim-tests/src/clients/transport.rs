@@ -1,22 +1,29 @@
+use std::time::Duration;
+
 use axum::body::Body;
+use axum::http::{Request, Response};
 use bytes::Bytes;
+use confman::base::{GroupId, LogId};
+use confman::model::GroupState;
 use http_body_util::BodyExt;
 use madsim::task::AbortHandle;
 use tokio::sync::oneshot;
 use tower::ServiceExt;
 
-use super::stream::Listens;
-use crate::cluster::Cluster;
+use super::answer;
+use super::stream::{Listens, changed_revisions};
+use crate::cluster::{Cluster, SimNode};
 use crate::coverage::Point;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
+use crate::laws::waiting::{self, Needs};
 use crate::runtime::cause::{self, Caused};
-use crate::runtime::{Guarded, sleep};
+use crate::runtime::{Guarded, elapsed, sleep};
 use crate::schedule;
 use crate::trace::{Actor, Event, Member, Trace};
 
 /// The result of sending a request.
 pub enum Reply {
-    Answer(axum::http::Response<Bytes>),
+    Answer(Response<Bytes>),
     /// The request was definitely not delivered.
     NotDelivered(String),
     /// The connection broke after the request was sent.
@@ -28,7 +35,7 @@ const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// Sends a request over the simulated network to the router of a node. The request and the response can be lost
 /// separately. Then this function never returns, so the caller must use a timeout.
-pub async fn call(cluster: &Cluster, client: Place, node: u64, request: axum::http::Request<Bytes>) -> Reply {
+pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<Bytes>) -> Reply {
     let (net, trace) = (&cluster.world().net, &cluster.world().trace);
     let asking = Actor::Client(client - FIRST_CLIENT);
     let message = net.number();
@@ -58,21 +65,10 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: axum::ht
     let serving_actor = Actor::Node { node, incarnation: process.number };
     sent.received(serving_actor, client);
     let (answer, answered) = oneshot::channel();
-    let listens = request.extensions().get::<Listens>().copied();
-    let router = sim_node.router();
-    let server = process.clone();
+
+    let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {
-        let handled = Guarded::new(async move {
-            // The error type of a router has no values.
-            let Ok(response) = router.oneshot(request.map(Body::from)).await;
-            let (parts, body) = response.into_parts();
-            if let Some(listens) = listens {
-                return Some(axum::http::Response::from_parts(parts, listens.to(body).await));
-            }
-            let body = http_body_util::Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?.to_bytes();
-            Some(axum::http::Response::from_parts(parts, body))
-        });
-        let handled = handled.await;
+        let handled = Guarded::new(respond(&cluster, node, &*sim_node, request)).await;
         server.reach(schedule::Point::BeforeReply);
         match handled {
             Ok(response) if server.is_alive() => {
@@ -100,6 +96,63 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: axum::ht
     sleep(net.delay(node, client, &back)).await;
     sent.received(asking, node);
     Reply::Answer(response)
+}
+
+/// The complete response of a node, or `None` if its body fails. Tells the laws how long the request has waited.
+async fn respond(
+    cluster: &Cluster,
+    node: u64,
+    sim_node: &dyn SimNode,
+    request: Request<Bytes>,
+) -> Option<Response<Bytes>> {
+    let (head, body) = request.into_parts();
+    let (mut since, asked) = (elapsed(), Request::from_parts(head.clone(), ()));
+    let mut answered = |at: Duration, needs: &dyn Fn() -> Option<Needs>| {
+        if at > since + waiting::WITHIN
+            && let Some(needs) = needs().filter(|needs| is_at_hand(sim_node, &asked, needs.entry()))
+        {
+            cluster.waits().answered(node, (since, at), needs, &format!("{} {}", asked.method(), asked.uri()));
+        }
+        since = at;
+    };
+    // The error type of a router has no values.
+    let Ok(response) = sim_node.router().oneshot(Request::from_parts(head, Body::from(body))).await;
+    let ((parts, body), at) = (response.into_parts(), elapsed());
+    if let Some(listens) = asked.extensions().get::<Listens>() {
+        let first = |part: &[u8]| changed_revisions(&String::from_utf8_lossy(part)).first().copied();
+        answered(at, &|| None);
+        let heard = listens.to(body, |part| answered(elapsed(), &|| first(part).map(Needs::Applied))).await;
+        return Some(Response::from_parts(parts, heard));
+    }
+    let body = http_body_util::Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?.to_bytes();
+    let response = Response::from_parts(parts, body);
+    let version = answer::version(&response).ok();
+    // The group of a response is unknown without a version, and for the first entry of a new group.
+    let is_unclear = |state: &GroupState| version.is_none_or(|version| version == state.birth);
+    let has_no_group = || sim_node.groups().is_some_and(|groups| groups.registry().groups.values().any(is_unclear));
+    answered(at, &|| match asked.uri().path() {
+        _ if has_no_group() => None,
+        "/api/v1/watch" => first_change(&response).map(Needs::Applied),
+        _ => Needs::of(&asked, response.status(), version),
+    });
+    Some(response)
+}
+
+/// Whether one replica on this node is enough. After a split, a watch must be a long poll that began in one new
+/// group.
+fn is_at_hand(node: &dyn SimNode, request: &Request<()>, needed: LogId) -> bool {
+    let query = request.uri().query().unwrap_or_default();
+    let from = query.split('&').find_map(|it| it.strip_prefix("from=")?.replace("%3A", ":").parse::<LogId>().ok());
+    let is_in_new_group = from.is_some_and(|from| from.group() == needed.group() && from.group() != GroupId::MAIN);
+    let has_splits = node.groups().is_some_and(|groups| groups.splits() > 0);
+    request.uri().path() != "/api/v1/watch"
+        || !has_splits
+        || (query.contains("namespace=") && is_in_new_group && request.extensions().get::<Listens>().is_none())
+}
+
+/// The revision of the first event in the response to a long poll.
+fn first_change(response: &Response<Bytes>) -> Option<LogId> {
+    answer::revision(&answer::json(response).ok()?["events"][0], "revision").ok()
 }
 
 /// One direction of a request or of its response.

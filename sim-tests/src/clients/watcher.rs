@@ -54,7 +54,8 @@ impl Watcher {
         let namespaces = if let Work::Drawn(drawn) = &schedule.workload.work { drawn.namespaces.max(1) } else { 1 };
         let namespace = format!("app-{}", rng.random_range(0..namespaces));
         let of = Watched {
-            namespace: rng.random_bool(0.6).then_some(namespace),
+            // With groups, the followers watch all namespaces.
+            namespace: (rng.random_bool(0.6) || schedule.groups.is_some()).then_some(namespace),
             prefix: if rng.random_bool(0.3) { format!("key.{}", rng.random_range(0..10)) } else { String::new() },
         };
         let streams = stream(schedule.seed, &format!("watcher/{number}/streams")).random_bool(0.5);
@@ -85,6 +86,10 @@ impl Watcher {
             sleep(Duration::from_millis(self.rng.random_range(0..=AGAIN_WITHIN_MS))).await;
         }
         self
+    }
+
+    pub fn namespace(&self) -> Option<&str> {
+        self.of.namespace.as_deref()
     }
 
     /// Reads all remaining changes up to `applied`, which all nodes have applied. Fails after `give_up_at`.

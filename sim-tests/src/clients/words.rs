@@ -1,11 +1,15 @@
 //! Records the requests and responses of clients in the trace.
 
+use std::fmt::Arguments;
+
 use confman::base::LogId;
 
 use super::{Last, Moment, MustBe, Name, Outcome, PageEnd, Request, Terms, Watched};
 use crate::runtime::cause;
 use crate::schedule::Consistency;
 use crate::trace::{Actor, Event, Member, Trace};
+
+const ANY_NODE: Member<'static> = Member::Text("any node");
 
 /// Records a request.
 pub(super) fn ask(
@@ -29,14 +33,47 @@ pub(super) fn ask(
         Request::Diff { .. } => "diff",
         Request::Watch { .. } => "watch",
     };
-    let members = [("op", Member::Text(request_id)), ("to", Member::Place(node)), ("what", Member::Text(what))];
+
     let fresh = match consistency {
         Consistency::Session if !request.is_write() => ", session",
         Consistency::Linearizable if !request.is_write() => ", linearizable",
         _ => "",
     };
     let detail = format_args!("{}{}{fresh}", brief(request), on_terms(terms));
+    begin_operation(trace, client, request_id, Some(node), what, detail)
+}
+
+/// Records the start of any operation. `to` is the node, unless the client library chooses it.
+pub(super) fn begin_operation(
+    trace: &Trace,
+    client: u64,
+    id: &str,
+    to: Option<u64>,
+    what: &str,
+    detail: Arguments<'_>,
+) -> u64 {
+    let members = [("op", Member::Text(id)), ("to", to.map_or(ANY_NODE, Member::Place)), ("what", Member::Text(what))];
     trace.record(Event { actor: Actor::Client(client), kind: "ask", cause: None, members: &members, detail })
+}
+
+/// Records the end of any operation.
+pub(super) fn end_operation(
+    trace: &Trace,
+    client: u64,
+    id: &str,
+    by: Option<u64>,
+    outcome: &str,
+    detail: Arguments<'_>,
+) -> u64 {
+    let members =
+        [("op", Member::Text(id)), ("from", by.map_or(ANY_NODE, Member::Place)), ("outcome", Member::Text(outcome))];
+    trace.record(Event {
+        actor: Actor::Client(client),
+        kind: "told",
+        cause: cause::current(),
+        members: &members,
+        detail,
+    })
 }
 
 /// Records a response.
@@ -56,9 +93,7 @@ pub(super) fn tell(trace: &Trace, client: u64, request_id: &str, by: u64, outcom
         Outcome::Unknown(_) => "unknown",
         Outcome::Wrong(_) => "wrong",
     };
-    let members = [("op", Member::Text(request_id)), ("from", Member::Place(by)), ("outcome", Member::Text(short))];
-    let (actor, cause) = (Actor::Client(client), cause::current());
-    trace.record(Event { actor, kind: "told", cause, members: &members, detail: format_args!("{}", told(outcome)) })
+    end_operation(trace, client, request_id, Some(by), short, format_args!("{}", told(outcome)))
 }
 
 fn brief(request: &Request) -> String {

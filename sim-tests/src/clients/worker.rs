@@ -51,7 +51,7 @@ impl Worker {
     /// Creates a client that starts now. The times of operations are relative to this.
     pub fn new(number: u64, cluster: Cluster, schedule: &Schedule, history: History, issued: Issued) -> Worker {
         let (seed, patience) = (schedule.seed, Duration::from_millis(schedule.workload.patience_ms));
-        let by = if number <= schedule.workload.with_library {
+        let by = if number <= schedule.writers() + schedule.workload.with_library {
             let place = FIRST_CLIENT + number;
             By::Library(Library::new(cluster.clone(), place, seed, patience, bears(number)))
         } else {

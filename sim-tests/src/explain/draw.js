@@ -146,6 +146,7 @@ class Drawing {
       last = x1;
       this.role(part, at, x0, Math.max(x1, x0 + 1));
     }
+    this.groupRoles(lane, at);
     for (const pause of lane.pauses) {
       if (pause.t1 < view.t0 || pause.t0 > view.t1) continue;
       const [x0, x1] = [view.x(pause.t0), view.x(Math.min(pause.t1, this.events.lasts))];
@@ -156,6 +157,24 @@ class Drawing {
     }
     for (const outage of lane.outages) this.outage(outage, at);
     this.syncs(lane, at);
+  }
+
+  /** A thin bar for each other group, above that of group 0. */
+  groupRoles(lane, at) {
+    const { context, view } = this;
+    [...lane.groupRoles].sort(([a], [b]) => a - b).forEach(([group, roles], row) => {
+      const y = at.barTop - (row + 1) * GROUP_H;
+      for (const part of roles.filter((part) => part.t1 >= view.t0 && part.t0 <= view.t1)) {
+        const x0 = Math.max(NAMES_W, view.x(part.t0));
+        const x1 = Math.max(x0 + 1, Math.min(view.width, view.x(Math.min(part.t1, this.events.lasts))));
+        context.fillStyle = view.colours[part.role] || view.colours.follower;
+        context.fillRect(x0, y, x1 - x0, GROUP_H - 1);
+        const style = { size: 9, colour: part.role === "leader" ? "on-leader" : "on-role", width: x1 - x0 - 6 };
+        const label = `group ${group}: ${part.role}, term +${part.term % GROUP_TERMS}`;
+        if (style.width > 30) this.text(label, x0 + 3, y + GROUP_H / 2, style);
+        this.hit(x0, y, x1, y + GROUP_H, part.e);
+      }
+    });
   }
 
   role(part, at, x0, x1) {

@@ -3,6 +3,8 @@
 /** The width of the lanes' names. */
 const NAMES_W = 92;
 const NODE_H = [58, 116];
+/** The bar of a group other than group 0. */
+const GROUP_H = 11;
 const CLIENT_H = [15, 32];
 /** The shortest stretch that is shown, in seconds. */
 const SPAN_MIN = 2e-6;
@@ -33,13 +35,14 @@ class View {
     const clients = this.model.lanes.length - nodes;
     const clamp = (value, [least, most]) => Math.max(least, Math.min(most, Math.floor(value)));
     const clientH = clamp((room * 0.3) / Math.max(1, clients), CLIENT_H);
-    const nodeH = clamp((room - clientH * clients - 6) / Math.max(1, nodes), NODE_H);
+    const groups = this.model.lanes.reduce((sum, lane) => sum + lane.groupRoles.size, 0);
+    const nodeH = clamp((room - clientH * clients - GROUP_H * groups - 6) / Math.max(1, nodes), NODE_H);
     let top = 0;
-    this.lanes = this.model.lanes.map(({ isNode }) => {
-      const height = isNode ? nodeH : clientH;
+    this.lanes = this.model.lanes.map(({ isNode, groupRoles }) => {
+      const height = isNode ? nodeH + groupRoles.size * GROUP_H : clientH;
       const lane = { top, height, bar: 14, barTop: 0, line: 0, disk: 0, log: 0, bottom: top + height };
       if (isNode) {
-        lane.barTop = top + Math.round(height * 0.34);
+        lane.barTop = top + Math.round(nodeH * 0.34) + groupRoles.size * GROUP_H;
         lane.disk = lane.barTop + lane.bar + 4;
         lane.log = lane.disk + 9;
       } else {

@@ -9,6 +9,8 @@ const LATE_S = 0.3;
 
 /** Clients from this number on belong to the run: they check whether a node serves requests, and scan it at the end. */
 const CHECKS_FROM = 900;
+/** The number of terms of each group. */
+const GROUP_TERMS = 2 ** 40;
 
 /** The reports of the nodes. The run requests them every 10 ms, so their time is not exact, and they have no cause. */
 const SAMPLES = new Set(["role", "commit", "apply"]);
@@ -70,6 +72,8 @@ class Model {
         number: this.lanes.length,
         title: isCheck(name) ? "the run's own checks" : (isNode ? "node " : "client ") + name.slice(1),
         roles: [],
+        /** By group, the roles in the other groups than group 0. */
+        groupRoles: new Map(),
         /** By path, the names that its file had: `{ e, name }`. */
         names: new Map(),
         outages: [],
@@ -143,8 +147,9 @@ class Model {
   }
 
   closeLane(lane, t) {
-    const role = lane.roles.at(-1);
-    if (role && role.t1 === Infinity) role.t1 = t;
+    for (const roles of [lane.roles, ...lane.groupRoles.values()]) {
+      if (roles.at(-1)?.t1 === Infinity) roles.at(-1).t1 = t;
+    }
     const pause = lane.pauses.at(-1);
     if (pause && pause.t1 === Infinity) pause.t1 = t;
     const outage = lane.outages.at(-1);
@@ -288,12 +293,17 @@ Model.handlers = {
     this.alsoCausedBy(e, pause.e);
   },
   role(e, lane, get, t) {
-    this.becomes(lane, { e, t0: t, role: get("role"), term: get("term"), leader: get("leader") });
+    const [group, part] = [get("group"), { e, t0: t, role: get("role"), term: get("term"), leader: get("leader") }];
+    if (!group) return this.becomes(lane, part);
+    const roles = lane.groupRoles.get(group) ?? [];
+    lane.groupRoles.set(group, roles);
+    if (roles.at(-1)?.t1 === Infinity) roles.at(-1).t1 = t;
+    if (part.role !== "stopped") roles.push({ ...part, t1: Infinity });
   },
   log(e, lane, get, t) {
     // The log has the exact time of a change of the role.
     const found = /^role or leader changed term=(\d+) role=(\w+)(?: leader=(\d+))?/.exec(get("detail"));
-    if (!found) return;
+    if (!found || found[1] >= GROUP_TERMS) return;
     const [, term, role, leader] = found;
     this.becomes(lane, { e, t0: t, role: role.toLowerCase(), term: Number(term), leader: leader && "n" + leader });
   },

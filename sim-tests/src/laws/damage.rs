@@ -29,9 +29,11 @@ pub fn check_deaths(world: &World) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks a process that serves requests.
-pub fn check_serving(world: &World, process: &Incarnation) -> Result<(), String> {
-    let overlooked = |damage: &Damage| damage.incarnation < process.number;
+/// Checks a process that serves requests. It opens the files of other groups than group 0 later.
+pub fn check_serving(world: &World, process: &Incarnation, has_all_groups: bool) -> Result<(), String> {
+    let is_read =
+        |path: &str| has_all_groups || path == "identity" || path.contains("/0-") || path.ends_with("CURRENT-0");
+    let overlooked = |damage: &Damage| damage.incarnation < process.number && is_read(&damage.path);
     match world.disk(process.node).unmended().into_iter().find(overlooked) {
         None => Ok(()),
         Some(Damage { path, offset, .. }) => {
@@ -79,7 +81,7 @@ mod tests {
         let how = How::FlippedBit;
         world.disk(2).damage(Damaged::Identity, how, process.number, &mut stream(1, "damage")).unwrap();
         assert_ne!(file.read_at(0, 100).await.unwrap(), "whose it is");
-        check_serving(&world, &process).unwrap();
+        check_serving(&world, &process, true).unwrap();
         world.stop(2, Stop::Crash);
         world
     }
@@ -89,9 +91,9 @@ mod tests {
         madsim::runtime::Runtime::new().block_on(async {
             let world = damaged().await;
             let (process, host) = world.boot(2);
-            assert!(check_serving(&world, &process).unwrap_err().contains("identity"));
+            assert!(check_serving(&world, &process, true).unwrap_err().contains("identity"));
             host.files.open("identity").await.unwrap().write_at(0, Bytes::from_static(b"whose it is")).await.unwrap();
-            check_serving(&world, &process).unwrap();
+            check_serving(&world, &process, true).unwrap();
         });
     }
 

@@ -2,7 +2,7 @@ use super::{
     acknowledged, answers, audit, clocks, conditions, cut_off, damage, deaths, durable, emptied, entries, evidence,
     expiry, failover, files, floor, fresh, grants, handover, leaders, linearizable, links, lists, log_time, members,
     monotonic, past, progress, prompt, quorum, quotas, read_index, reads, reports, restored, revisions, rows, secrets,
-    served, sessions, state, strangers, tickets, transactions, upgrade, votes, watch, witness,
+    served, sessions, state, strangers, tickets, transactions, upgrade, votes, waiting, watch, witness,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -63,6 +63,7 @@ pub fn expected(law: &'static str) -> &'static str {
         }
         upgrade::NAME => "After an upgrade is finished, every node uses the new formats.",
         votes::NAME => "A node votes for only one candidate in a term, also after restarts.",
+        waiting::NAME => "A node that has all that a request waits for responds within a quarter of a second.",
         watch::NAME => "A watch delivers each matching change once, in order and complete.",
         witness::NAME => "The audit log is the same on all nodes, with one event for each change that took effect.",
         _ => super::groups::expected(law).unwrap_or_else(|| durable::expected(law)),

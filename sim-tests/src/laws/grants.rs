@@ -8,7 +8,8 @@ use confman::base::LogId;
 /// Confman's own law. It looks for bugs like those in etcd's security advisories.
 pub const READS: &str = "a node shows what the newest grants that it has applied cover";
 
-/// A write of a revoked key takes no effect after the revocation in the log, nor one with a replaced secret.
+/// A write of a revoked key takes no effect after the revocation in the log, nor one with a replaced secret. In another
+/// group than that of the keys, this holds for writes that begin after the revocation was acknowledged.
 ///
 /// Confman's own law.
 pub const WRITES: &str = "a write has no effect once its key is revoked";
@@ -57,7 +58,9 @@ fn ended(events: &[Event]) -> BTreeMap<&str, LogId> {
 
 pub fn check_writes(events: &[Event]) -> Result<(), String> {
     let ended = ended(events);
-    let late = events.iter().find(|event| ended.get(event.actor.as_str()).is_some_and(|end| event.at > *end));
+    let late = events.iter().find(|event| {
+        ended.get(event.actor.as_str()).is_some_and(|end| event.at.group() == end.group() && event.at > *end)
+    });
     match late {
         Some(Event { at, action, actor, key }) => Err(format!(
             "the secret of {actor} ended at {}, and its {action} of {key} took effect at {at}",
@@ -69,7 +72,8 @@ pub fn check_writes(events: &[Event]) -> Result<(), String> {
 
 pub fn check_reads(events: &[Event], reads: &[Read]) -> Result<(), String> {
     let ended = ended(events);
-    let late = reads.iter().find(|read| ended.get(read.by.as_str()).is_some_and(|end| read.version >= *end));
+    let is_after = |read: &Read, end: &LogId| read.version.group() == end.group() && read.version >= *end;
+    let late = reads.iter().find(|read| ended.get(read.by.as_str()).is_some_and(|end| is_after(read, end)));
     match late {
         Some(Read { by, version, what }) => {
             Err(format!("the secret of {by} ended at {}, and it was shown {what} at {version}", ended[by.as_str()]))

@@ -1,6 +1,8 @@
 use std::time::Duration;
 
+use super::groups::{Lineage, ONE_GROUP};
 use super::model::Model;
+use super::operations::Operations;
 use super::{
     Laws, acknowledged, conditions, entries, evidence, files, floor, linearizable, lists, log_time, past, transactions,
     watch, witness,
@@ -33,9 +35,17 @@ impl From<String> for Broken {
 }
 
 impl Laws {
-    /// Checks a completed run: its history and the final state of its nodes.
-    pub fn judge_history(&self, trace: &Trace, records: &[Record], scans: &[Scan]) {
-        for (law, broken) in judge(trace, records, scans) {
+    /// Checks the namespaces of one group in a completed run: their history, and their final state on the nodes.
+    pub fn judge_history(&self, trace: &Trace, lineage: Lineage<'_>, records: &[Record], scans: &[Scan]) {
+        let violations = if !self.may_split() {
+            judge(trace, records, scans)
+        } else if let Err(broken) = lineage.check(records) {
+            vec![(ONE_GROUP, broken)]
+        } else {
+            let records = lineage.project(records);
+            Operations::check_order(&records).err().into_iter().chain(judge(trace, &records, scans)).collect()
+        };
+        for (law, broken) in violations {
             let at = broken.at.unwrap_or_else(elapsed);
             self.lock().note(at, Err((law, broken.what)), &broken.about);
         }

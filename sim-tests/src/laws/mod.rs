@@ -58,6 +58,7 @@ pub mod tickets;
 pub mod transactions;
 pub mod upgrade;
 pub mod votes;
+pub mod waiting;
 pub mod watch;
 pub mod witness;
 
@@ -112,7 +113,7 @@ struct Inner {
     state: state::EqualState,
     upgrade: upgrade::NotTooEarly,
     votes: votes::OneVotePerTerm,
-    durable: durable::DurableState,
+    durable: durable::Durable,
     first_level: Level,
     replicas: groups::Replicas,
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
@@ -146,7 +147,7 @@ impl Laws {
             inner.state.observe(process.node, seen).map_err(|what| (state::NAME, what)),
             inner.upgrade.observe(process.node, running, seen).map_err(|what| (upgrade::EARLY, what)),
             ready::check(process.node, seen, inner.first_level).map_err(|what| (ready::NAME, what)),
-            inner.durable.observe(process.node, seen),
+            inner.durable.of(GroupId::MAIN).observe(process.node, seen),
         ];
         for checked in checked {
             // No event of a node shows who leads, or who the members are.
@@ -183,7 +184,8 @@ impl Laws {
     /// A client's operation has ended.
     pub fn operation_ended(&self, record: &Record) {
         let mut inner = self.lock();
-        let checked = inner.operations.ended(record);
+        let have_one_order = !inner.replicas.may_split;
+        let checked = inner.operations.ended(record, have_one_order);
         inner.note(record.returned.unwrap_or(record.invoked), checked, &record.events);
     }
 

@@ -16,13 +16,15 @@ pub const CALM: &str = "where nothing is wrong, no alarm says so";
 /// The only alarm that may remain after the faults: a clock that was too fast or too slow keeps the difference.
 const OF_CLOCKS: &str = "clocks-differ";
 
-/// `known` are states of the node shortly before its report, and `report` is the response of `GET /cluster`. All nodes
+/// `known` are states of group 0 shortly before the report, and `report` is the response of `GET /cluster`. All nodes
 /// with the same revision have the same state: another law checks that.
 pub fn check(node: u64, known: &[Observation], report: &Value) -> Result<(), String> {
     if let Some(alarm) = items(&report["alarms"]).find(|alarm| alarm["kind"] == "state-hash-mismatch") {
         return Err(format!("node {node} raises an alarm, and all states are equal: {alarm}"));
     }
-    for group in items(&report["nodes"]).filter(|member| member["node"] == node).flat_map(|own| items(&own["groups"])) {
+    for group in
+        items(&report["nodes"]).filter(|member| member["node"] == node).filter_map(|own| items(&own["groups"]).next())
+    {
         let is_named =
             |seen: &&Observation| seen.applied.is_some_and(|applied| group["applied"] == applied.to_string());
         let Some(seen) = known.iter().find(is_named) else { continue };

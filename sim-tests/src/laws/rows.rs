@@ -10,19 +10,20 @@ use crate::runtime::MadRuntime;
 /// Source: ARCHITECTURE.md, "Rows". These are the checks of `confman inspect`.
 pub const NAME: &str = "the rows of a state are consistent";
 
-/// Checks all rows of a node, in the order of their keys.
-pub fn check(node: u64, rows: &[Row]) -> Result<(), String> {
-    let (mut check, mut report) = (StateCheck::new(GroupId::MAIN), Report::default());
+/// Checks all rows of a replica, in the order of their keys.
+pub fn check(node: u64, group: GroupId, rows: &[Row]) -> Result<(), String> {
+    let (mut check, mut report) = (StateCheck::new(group), Report::default());
     rows.iter().for_each(|row| check.add(row));
     check.finish::<MadRuntime>("the state", &mut report);
     let Some(damage) = report.damage.first() else { return Ok(()) };
-    Err(format!("node {node}, {}: {}", damage.row.as_ref().unwrap_or(&damage.file), damage.what))
+    Err(format!("node {node}, group {group}, {}: {}", damage.row.as_ref().unwrap_or(&damage.file), damage.what))
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn a_state_without_its_summary_violates_it() {
-        assert_eq!(super::check(2, &[]).unwrap_err(), "node 2, the state: the summary row is missing");
+        let damage = super::check(2, confman::base::GroupId::MAIN, &[]).unwrap_err();
+        assert_eq!(damage, "node 2, group 0, the state: the summary row is missing");
     }
 }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use confman::base::{LogId, WallTime};
+use confman::base::{GroupId, LogId, WallTime};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
+use super::leaders::{group_now, who_leads, who_leads_members};
 use super::{Course, Stopped};
 use crate::clients::{
     Change, History, Moment, Name, Outcome, Plain, Regular, Request, ask_once, listen, namespace_is_shown,
@@ -170,7 +171,12 @@ impl Asking {
     /// `at_hand`: the request reads a state that the node has already applied, according to its own report.
     async fn ask(&self, laws: &Laws, n: u64, request: Request, at_hand: bool) -> Outcome {
         let applied = self.cluster.node(self.node).and_then(|(_, node)| node.observe().applied);
-        let (since, within) = if at_hand { (applied, prompt::WITHIN_AT_HAND) } else { (None, prompt::WITHIN) };
+        // A read that names a revision of another group is linearizable.
+        let (since, within) = if at_hand && group_now(&self.cluster, "calm") == GroupId::MAIN {
+            (applied, prompt::WITHIN_AT_HAND)
+        } else {
+            (None, prompt::WITHIN)
+        };
         let (leads, began, id) = (who_leads(&self.cluster), elapsed(), format!("q{}-{}.{n}", self.node, self.round));
         let what = format!("{request:?}");
         let outcome = ask_once(&self.cluster, &self.history, self.node, &id, request, since, PATIENCE).await;
@@ -236,18 +242,4 @@ pub(super) async fn outlives(cluster: &Cluster, seed: u64, nodes: &[u64], lost: 
     // This read may fail.
     let _first = client.reads().await;
     sessions::check(client.reads().await.err().map(|error| error.to_string()))
-}
-
-/// The current term and its leader.
-pub(super) fn who_leads(cluster: &Cluster) -> Option<(u64, u64)> {
-    let seen = cluster.observe();
-    let newest = seen.iter().map(|(_, seen)| seen.term).max()?;
-    let leader = seen.iter().find(|(_, seen)| seen.leads && seen.term == newest)?;
-    Some((newest, leader.0.node))
-}
-
-/// The same, but only if nodes report the members. The fake nodes of some tests do not.
-pub(super) fn who_leads_members(cluster: &Cluster) -> Option<(u64, u64)> {
-    let knows = cluster.observe().iter().any(|(_, seen)| !seen.membership.voters.is_empty());
-    who_leads(cluster).filter(|_| knows)
 }

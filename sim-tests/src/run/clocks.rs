@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::calm::who_leads_members;
+use super::leaders::who_leads_members;
 use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::clients::Plain;

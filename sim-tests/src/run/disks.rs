@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
-use confman::base::WallTime;
+use confman::base::{GroupId, WallTime};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use super::calm::{polls, who_leads};
+use super::calm::polls;
+use super::leaders::{group_now, groups_survive, leads_a_group, who_leads};
 use super::{Course, Stopped};
 use crate::clients::{Moment, Name, Outcome, Request, ask_once};
 use crate::cluster::Cluster;
@@ -57,10 +58,16 @@ impl Course {
         }
         let mut rng = stream(self.schedule.seed, "disks");
         let Some(steady) = self.steady(cluster) else { return Ok(()) };
-        if rng.random_bool(0.3) && steady.election_timeout() <= ELECTION_TIMEOUT_MAX {
+        if rng.random_bool(0.3)
+            && steady.election_timeout() <= ELECTION_TIMEOUT_MAX
+            && group_now(cluster, "calm") == GroupId::MAIN
+        {
             return self.judge_handover(cluster, steady.with_a_hanging_leader().await);
         }
         let follower = *steady.followers.choose(&mut rng).expect("a steady cluster has followers");
+        if leads_a_group(cluster, follower) {
+            return Ok(());
+        }
         let told = if rng.random_bool(REOPENS) {
             steady.with_a_reopened_store(follower).await
         } else {
@@ -74,7 +81,10 @@ impl Course {
         let (term, leader) = who_leads(cluster)?;
         let (_, seen) = cluster.observe().into_iter().find(|(process, _)| process.node == leader)?;
         let followers: Vec<u64> = seen.membership.voters.into_iter().filter(|node| *node != leader).collect();
-        let is_steady = followers.len() >= 2 && followers.iter().all(|node| cluster.node(*node).is_some());
+        let may_fail = |node: &u64| groups_survive(cluster, &[*node].into());
+        let is_steady = followers.len() >= 2
+            && followers.iter().chain([&leader]).all(may_fail)
+            && followers.iter().all(|node| cluster.node(*node).is_some());
         is_steady.then_some(Steady { course: self, cluster, term, leader, followers })
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use super::calm::who_leads;
+use super::leaders::who_leads_main;
 use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::cluster::Cluster;
@@ -30,7 +30,7 @@ impl Course {
         let election_timeout = Duration::from_millis(schedule.knobs.election_timeout_ms.0);
         // Two redirects, the message to the new leader, its election and its first entry.
         let ways = Duration::from_micros(14 * schedule.network.delay_us.1 + 6 * schedule.disk.sync_us.1);
-        let Some((term, leader)) = who_leads(cluster) else { return Ok(()) };
+        let Some((term, leader)) = who_leads_main(cluster) else { return Ok(()) };
         let mut rng = stream(schedule.seed, "handover");
         let seen = cluster.observe().into_iter().find(|(process, _)| process.node == leader);
         let mut others = seen.map(|(_, seen)| seen.membership.voters).unwrap_or_default();
@@ -43,7 +43,7 @@ impl Course {
             // The leader would wait for that too, and accept writes in the meantime.
             within(PATIENCE, has_the_log_of(cluster, next, leader)).await;
         }
-        if who_leads(cluster) != Some((term, leader)) {
+        if who_leads_main(cluster) != Some((term, leader)) {
             return Ok(());
         }
         let began = elapsed();
@@ -53,7 +53,7 @@ impl Course {
             if ends {
                 on.end(leader).await;
                 // The others may need its vote.
-                if who_leads(&on).is_none() {
+                if who_leads_main(&on).is_none() {
                     let what = format!("node {leader} has stopped before another node became the leader");
                     laws.judge(elapsed(), handover::NAME, Err(what));
                 }
@@ -67,7 +67,7 @@ impl Course {
             let seen = cluster.node(leader).map(|(_, serving)| serving.observe()).unwrap_or_default();
             let [last, committed] = [seen.last_log, seen.committed].map(|id| id.unwrap_or_default().index.0);
             is_excused |= seen.leads && last > committed + UNCOMMITTED_MAX;
-            match who_leads(cluster) {
+            match who_leads_main(cluster) {
                 Some((newer, leads)) if newer > term && (leads == next || ends) => break Some(elapsed() - began),
                 _ if elapsed() - began > PATIENCE => break None,
                 _ => sleep(LOOK_EVERY).await,

@@ -7,7 +7,9 @@ mod disks;
 mod faults;
 mod groups;
 mod handover;
+mod leaders;
 mod notice;
+mod observer;
 mod operator;
 mod outage;
 mod power;
@@ -24,32 +26,33 @@ mod trials;
 mod upgrade;
 mod user;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use confman::base::GroupId;
 use faults::Faults;
 pub use faults::Played;
+use leaders::{group_now, groups_survive, head, newest_registry, replicas};
 use madsim::runtime::Runtime;
-use notice::Notices;
+use observer::Observer;
+use rand::RngExt;
+use rand::rngs::StdRng;
 pub use report::{HARNESS_FAILED, Report, Verdict};
 
 use crate::clients::{History, IndexReader, Issued, Scan, Watcher, Worker, check_reports, probe, scan, verify_audits};
 use crate::cluster::{Cluster, NodeFactory};
 use crate::coverage;
 use crate::host::net::Losses;
-use crate::laws::{AfterViolation, Laws, damage, deaths, durable, rows, served, votes::VoteTap};
-use crate::runtime::cause::{Caused, unprompted};
+use crate::laws::groups::Lineage;
+use crate::laws::{AfterViolation, Laws, damage, durable, rows, served, votes::VoteTap};
+use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, remember_panics, sleep};
 use crate::schedule::{Expect, Schedule, Work, limits};
 use crate::seed::stream;
 use crate::trace::{FORMAT, Member, Trace};
 use crate::world::{Stop, World};
 
-/// How often the laws check the reports of the nodes.
-const WATCH_EVERY: Duration = Duration::from_millis(10);
-/// The delay before a node that stopped itself is restarted.
-const REVIVE_AFTER: Duration = Duration::from_secs(1);
 /// The outage that keeps all nodes down in the final power loss. Faults are numbered from 1.
 const BLACKOUT: u64 = 0;
 /// The limit of a run, in virtual time.
@@ -81,6 +84,7 @@ pub fn run(
         issued: issued.clone(),
         losses: losses.clone(),
         trace: trace.clone(),
+        draws: Mutex::new(stream(schedule.seed, "checks")),
     };
     let (verdict, simulated) = runtime.block_on(Caused::new(async move {
         let verdict = course.run(factory).await;
@@ -102,6 +106,7 @@ struct Course {
     issued: Issued,
     losses: Losses,
     trace: Trace,
+    draws: Mutex<StdRng>,
 }
 
 /// A violation, which [`Laws`] has recorded, or a failure of the simulator.
@@ -148,11 +153,8 @@ impl Course {
             world.disk(*node).set_tap(Arc::new(durable::Tap::new(*node, self.laws.clone())));
         }
         let cluster = Cluster::new(world, factory, schedule.clone());
-        self.watch(&cluster);
-        // A split takes history away from group 0.
-        if schedule.groups.is_none() {
-            retention::watch(&cluster, schedule.knobs.history, &self.laws);
-        }
+        madsim::task::spawn(Caused::new(Observer::new(cluster.clone(), self.laws.clone(), schedule.nodes).run()));
+        retention::watch(&cluster, schedule.knobs.history, &self.laws);
         self.laws.first_members(cluster.members().into_iter().collect());
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
@@ -166,8 +168,13 @@ impl Course {
         let nobody = BTreeSet::new();
         self.serves(&cluster, &nobody, 0).await?;
 
+        let mut splitting = None;
         if let Some(plan) = &schedule.groups {
-            return self.with_groups(&cluster, plan).await;
+            let users = self.prepares_splits(&cluster, plan).await?;
+            if let Some(speedup) = plan.speedup {
+                return self.scales(&users, plan, speedup).await;
+            }
+            splitting = Some(self.splits_begin(users, plan));
         }
         self.phase("disturb");
         if let Some(theme) = schedule.theme {
@@ -205,16 +212,21 @@ impl Course {
         faults.heal();
         let lost = faults.for_good();
         if !lost.is_empty() {
-            self.trace.count("runs with a minority lost for good");
-            self.serves(&cluster, &lost, 1_000).await?;
-            self.converges(&cluster, &lost).await?;
+            // A move could put a group on the lost nodes.
+            if splitting.as_ref().is_none_or(|it| it.is_done() && groups_survive(&cluster, &lost)) {
+                self.trace.count("runs with a minority lost for good");
+                self.serves(&cluster, &lost, 1_000).await?;
+            }
+            if splitting.is_none() {
+                self.converges(&cluster, &lost).await?;
+            }
             self.phase("heal all");
             faults.heal_all();
         }
         self.restart_damaged(&cluster);
         if schedule.changes_members() {
             self.phase("settle");
-            self.members_settle(&cluster).await?;
+            self.members_settle(&cluster, &faults.unfinished()).await?;
             self.outsiders_know(&cluster).await?;
         }
         self.serves(&cluster, &nobody, 2_000).await?;
@@ -223,43 +235,49 @@ impl Course {
         for worker in workers {
             worker.await.map_err(|error| Stopped::Harness(format!("a client: {error}")))?;
         }
+        self.knows_all_addresses(&cluster).await?;
+        self.finishes_the_upgrade(&cluster).await?;
+        let users = match splitting {
+            Some(splitting) => Some(self.splits_end(splitting).await?),
+            None => None,
+        };
         self.converges(&cluster, &nobody).await?;
-        let applied = cluster.observe().into_iter().filter_map(|(_, seen)| seen.applied).max().unwrap_or_default();
+        let heads = BTreeMap::from_iter(newest_registry(&cluster).ids().map(|group| (group, head(&cluster, group))));
         for watcher in watchers {
             let mut watcher = watcher.await.map_err(|error| Stopped::Harness(format!("a watcher: {error}")))?;
-            let heard = watcher.catch_up(applied, elapsed() + served::WITHIN).await;
+            let group = watcher.namespace().map_or(GroupId::MAIN, |namespace| group_now(&cluster, namespace));
+            let heard = watcher.catch_up(heads[&group], elapsed() + served::WITHIN).await;
             self.laws.judge(elapsed(), served::NAME, heard);
         }
         self.stop_if_violated()?;
 
-        self.knows_all_addresses(&cluster).await?;
-        self.finishes_the_upgrade(&cluster).await?;
-
         self.phase("calm");
-        self.answers_at_once(&cluster).await?;
-        self.hears_at_once(&cluster).await?;
+        self.sometimes(self.answers_at_once(&cluster)).await?;
+        self.sometimes(self.hears_at_once(&cluster)).await?;
         self.keeps_small_promises(&cluster).await?;
         self.shows_namespaces(&cluster).await?;
         let mut user = self.user_continues(working).await?;
-        self.ends_secrets(&cluster).await?;
-        self.takes_a_member_back(&cluster).await?;
-        self.limits_wrong_clocks(&cluster).await?;
-        self.hands_the_leadership_over(&cluster).await?;
-        self.keeps_its_quorum(&cluster).await?;
-        self.loses_its_leader(&cluster).await?;
+        self.sometimes(self.ends_secrets(&cluster)).await?;
+        self.sometimes(self.takes_a_member_back(&cluster)).await?;
+        self.sometimes(self.limits_wrong_clocks(&cluster)).await?;
+        self.sometimes(self.hands_the_leadership_over(&cluster)).await?;
+        self.sometimes(self.keeps_its_quorum(&cluster)).await?;
+        self.sometimes(self.loses_its_leader(&cluster)).await?;
         self.serves(&cluster, &nobody, 2_800).await?;
         self.converges(&cluster, &nobody).await?;
-        self.needs_its_disks_only_sometimes(&cluster).await?;
+        self.sometimes(self.needs_its_disks_only_sometimes(&cluster)).await?;
         self.limits_its_history(&cluster).await?;
         self.converges(&cluster, &nobody).await?;
-        self.passes_a_trial(&cluster, user.as_mut()).await?;
+        self.sometimes(self.passes_a_trial(&cluster, user.as_mut())).await?;
 
         self.phase("scan");
         if let Some(tenants) = tenants {
             self.judges_tenants(&cluster, &tenants).await?;
         }
         let scans = self.scan_and_judge(&cluster).await?;
-        if let (Some((restored, backup)), Some(scan)) = (faults.restored(), scans.first()) {
+        if let Some(users) = &users {
+            self.restores_all_groups(users, faults.restored()).await?;
+        } else if let (Some((restored, backup)), Some(scan)) = (faults.restored(), scans.first()) {
             self.phase("look at what was restored");
             self.judge_restored(restored, backup.revision, scan).await?;
         }
@@ -274,10 +292,16 @@ impl Course {
             cluster.end_outage(*node, BLACKOUT);
         }
         self.serves(&cluster, &nobody, 3_000).await?;
+        if let Some(users) = &users {
+            self.keeps_its_groups(users).await?;
+        }
         self.converges(&cluster, &nobody).await?;
         let scans = self.scan_and_judge(&cluster).await?;
         self.user_finds_all(&cluster, user).await?;
         self.judge_rows(&cluster)?;
+        for (process, _) in cluster.observe() {
+            self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
+        }
         coverage::of_history(&self.trace, &self.history.records(), &scans);
         Ok(())
     }
@@ -299,33 +323,12 @@ impl Course {
         if self.laws.stop_the_run() { Err(Stopped::Violation) } else { Ok(()) }
     }
 
-    /// Checks the reports of all nodes periodically, and restarts nodes that stopped themselves.
-    fn watch(&self, cluster: &Cluster) {
-        let (laws, cluster) = (self.laws.clone(), cluster.clone());
-        let mut notices = Notices::default();
-        let mut watcher = coverage::Watcher::new(self.trace.clone(), self.schedule.nodes);
-        madsim::task::spawn(Caused::new(async move {
-            loop {
-                let (seen, world) = (cluster.observe(), cluster.world());
-                for (process, seen) in &seen {
-                    notices.observe(process, seen);
-                    laws.observe(elapsed(), process, seen);
-                    laws.judge(elapsed(), damage::NAME, damage::check_serving(world, process));
-                }
-                let claims = seen.iter().filter(|(_, seen)| seen.leads).max_by_key(|(_, seen)| seen.term);
-                world.points.set_leader(claims.map(|(process, _)| process.node));
-                laws.judge(elapsed(), damage::NAME, damage::check_deaths(world));
-                laws.judge(elapsed(), deaths::NAME, deaths::check(world));
-                damage::stopped(world).into_iter().for_each(|node| cluster.give_up(node));
-                let look = seen.into_iter().map(|(process, seen)| (process.node, process.number, seen));
-                watcher.look(elapsed(), &look.collect::<Vec<_>>());
-                if laws.stop_the_run() {
-                    return;
-                }
-                unprompted(|| cluster.revive(REVIVE_AFTER));
-                sleep(WATCH_EVERY).await;
-            }
-        }));
+    /// Runs a check that takes seconds. Each group costs as much real time as a whole cluster without them, so a run with
+    /// groups has only some of these checks.
+    async fn sometimes(&self, check: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
+        let is_due =
+            self.schedule.groups.is_none() || self.draws.lock().expect("no panic under this lock").random_ratio(1, 3);
+        if is_due { check.await } else { Ok(()) }
     }
 
     fn put_to_work(&self, cluster: &Cluster, until: Duration) -> Vec<madsim::task::JoinHandle<()>> {
@@ -336,7 +339,7 @@ impl Course {
             Work::Drawn(from) => madsim::task::spawn(Caused::new(worker(number).draws(from, until))),
             Work::Operations(operations) => madsim::task::spawn(Caused::new(worker(number).follows(operations))),
         };
-        (1..=workload.clients).map(work).collect()
+        (self.schedule.writers() + 1..=workload.clients).map(work).collect()
     }
 
     async fn wait_until(&self, until: Duration) -> Result<(), Stopped> {
@@ -380,11 +383,15 @@ impl Course {
             let mut seen = cluster.observe();
             seen.retain(|(process, _)| members.contains(&process.node));
             let applied: BTreeSet<_> = seen.iter().map(|(_, seen)| seen.applied).collect();
-            if seen.len() == members.len() && applied.len() == 1 {
+            let lagging = lagging_group(cluster, &members);
+            if seen.len() == members.len() && applied.len() == 1 && lagging.is_none() {
                 return Ok(());
             }
             if elapsed() > give_up_at {
-                let each = seen.iter().map(|(process, seen)| format!("node {}: {:?}", process.node, seen.applied));
+                let each = seen
+                    .iter()
+                    .map(|(process, seen)| format!("node {}: {:?}", process.node, seen.applied))
+                    .chain(lagging);
                 let what = format!("the nodes do not converge: {}", each.collect::<Vec<_>>().join(", "));
                 self.laws.judge(elapsed(), served::NAME, Err(what));
                 return Err(Stopped::Violation);
@@ -394,25 +401,37 @@ impl Course {
     }
 
     fn judge_rows(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        for node in cluster.members() {
-            if let Some(all) = cluster.node(node).and_then(|(_, serving)| serving.rows()) {
-                self.laws.judge(elapsed(), rows::NAME, rows::check(node, &all));
+        for group in newest_registry(cluster).ids() {
+            for node in cluster.members() {
+                if let Some(all) = cluster.node(node).and_then(|(_, serving)| serving.rows(group)) {
+                    self.laws.judge(elapsed(), rows::NAME, rows::check(node, group, &all));
+                }
             }
         }
         self.stop_if_violated()
     }
 
+    /// Checks the history of each group against the state of all nodes. Returns the scans, those of group 0 first.
     async fn scan_and_judge(&self, cluster: &Cluster) -> Result<Vec<Scan>, Stopped> {
-        let records = self.history.records();
-        let written = records.iter().flat_map(|record| record.writes());
-        let namespaces: BTreeSet<String> = written.map(|write| write.name.namespace.clone()).collect();
-        let namespaces: Vec<String> = namespaces.into_iter().collect();
+        let (records, registry) = (self.history.records(), newest_registry(cluster));
+        let written = records.iter().flat_map(|record| record.writes()).map(|write| write.name.namespace.as_str());
+        let (written, mut all) = (BTreeSet::from_iter(written), Vec::new());
+        for lineage in registry.ids().map(|group| Lineage { registry: &registry, group }) {
+            let namespaces = Vec::from_iter(written.iter().filter(|it| lineage.has(it)).map(|it| (*it).to_owned()));
+            let scans = if namespaces.is_empty() { Vec::new() } else { self.scan(cluster, &namespaces).await? };
+            self.laws.judge_history(&self.trace, lineage, &records, &scans);
+            all.extend(scans);
+        }
+        self.stop_if_violated().map(|()| all)
+    }
+
+    async fn scan(&self, cluster: &Cluster, namespaces: &[String]) -> Result<Vec<Scan>, Stopped> {
         let mut scans: Vec<Scan> = Vec::new();
         for node in cluster.members() {
             // All nodes have applied the same entries, but a node may not know yet that it is up to date.
             let give_up_at = elapsed() + served::WITHIN;
             loop {
-                match scan(cluster, node, &namespaces).await {
+                match scan(cluster, node, namespaces).await {
                     Ok(scan) => {
                         scans.push(scan);
                         break;
@@ -426,8 +445,16 @@ impl Course {
                 }
             }
         }
-        self.laws.judge_history(&self.trace, &self.history.records(), &scans);
-        self.stop_if_violated()?;
         Ok(scans)
     }
+}
+
+/// Describes a group other than group 0 whose replicas on these nodes have not all applied the same entries.
+fn lagging_group(cluster: &Cluster, nodes: &[u64]) -> Option<String> {
+    newest_registry(cluster).groups.iter().find_map(|(group, state)| {
+        let replicas = replicas(cluster, *group);
+        let voters = state.target.iter().filter(|node| nodes.contains(&node.0));
+        let applied = Vec::from_iter(voters.map(|node| replicas.get(&node.0).and_then(|report| report.applied)));
+        applied.iter().any(|it| it.is_none() || *it != applied[0]).then(|| format!("group {group}: {applied:?}"))
+    })
 }

@@ -1,18 +1,47 @@
 use std::collections::BTreeMap;
 
+use confman::api::{GroupReport, RaftRole};
+use confman::base::GroupId;
+
 use crate::cluster::Observation;
 use crate::host::net::Place;
+use crate::nodes::role_name;
 use crate::trace::Member;
 use crate::world::Incarnation;
 
 /// Records the reports of the nodes in the trace when they change. These events have no cause, because a report is
 /// requested some time after the change.
 #[derive(Default)]
-pub(super) struct Notices(BTreeMap<Place, (u32, Observation)>);
+pub(super) struct Notices {
+    main: BTreeMap<Place, (u32, Observation)>,
+    /// The roles and terms in the other groups, by node and incarnation.
+    groups: BTreeMap<(Place, u32), BTreeMap<GroupId, (RaftRole, u64)>>,
+}
 
 impl Notices {
+    /// `reports` are those of all replicas of a process, except that of group 0.
+    pub(super) fn observe_groups(&mut self, process: &Incarnation, reports: &[GroupReport]) {
+        let known = self.groups.entry((process.node, process.number)).or_default();
+        let note = |group: GroupId, role, term| {
+            let members = [
+                ("group", Member::Number(group.0.into())),
+                ("role", Member::Text(role)),
+                ("term", Member::Number(term)),
+            ];
+            process.follow_up(None, "role", &members, format_args!(""));
+        };
+        for &GroupReport { group, role, term, .. } in reports.iter().filter(|report| report.term.0 > 0) {
+            if known.insert(group, (role, term.0)) != Some((role, term.0)) {
+                note(group, role_name(role), term.0);
+            }
+        }
+        for (group, (_, term)) in known.extract_if(.., |group, _| reports.iter().all(|report| report.group != *group)) {
+            note(group, "stopped", term);
+        }
+    }
+
     pub(super) fn observe(&mut self, process: &Incarnation, seen: &Observation) {
-        let before = match self.0.insert(process.node, (process.number, seen.clone())) {
+        let before = match self.main.insert(process.node, (process.number, seen.clone())) {
             Some((incarnation, before)) if incarnation == process.number => before,
             _ => Observation::default(),
         };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use confman::client::Error;
 use rand::RngExt;
 
-use super::calm::{who_leads, who_leads_members};
+use super::leaders::{groups_survive, leads_a_group, who_leads, who_leads_members};
 use super::{Course, Stopped};
 use crate::clients::{Plain, Regular};
 use crate::cluster::{ADMIN_KEY, Cluster};
@@ -38,7 +38,7 @@ impl Course {
         let mut rng = stream(seed, "outage");
         let election_timeout = Duration::from_millis(self.schedule.knobs.election_timeout_ms.1);
         let is_due = rng.random_bool(SHARE) && self.checks_all() && election_timeout <= ELECTION_TIMEOUT_MAX;
-        let Some((term, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
+        let Some((_, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
         let Some(others) = enough_others(cluster, leader) else { return Ok(()) };
         let users = users(cluster, seed, leader, &others);
         for user in &users {
@@ -54,7 +54,7 @@ impl Course {
         let there = Disturbance { from: near.clone(), to: far.clone(), effect };
         let back = Disturbance { from: far, to: near, effect };
         let cuts = [there, back].map(|cut| cluster.world().net.disturb(cut));
-        if another_leads(cluster, term).await {
+        if another_leads(cluster, leader).await {
             let neighbor = madsim::task::spawn(Caused::new(asks_who_is_cut_off(cluster.clone(), leader)));
             let begin = |user| madsim::task::spawn(Caused::new(waits_once(cluster.clone(), user)));
             let asking: Vec<_> = users.into_iter().map(begin).collect();
@@ -74,13 +74,14 @@ impl Course {
     }
 }
 
-/// The voters other than the leader, if they can elect another one.
+/// The voters other than the leader, if they can elect another one, and all groups survive the failure of a node.
 pub(super) fn enough_others(cluster: &Cluster, leader: u64) -> Option<Vec<u64>> {
     let (_, seen) = cluster.observe().into_iter().find(|(process, _)| process.node == leader)?;
     let (voters, members) = (seen.membership.voters, cluster.members());
     let others: Vec<u64> = voters.iter().copied().filter(|node| *node != leader && members.contains(node)).collect();
     let is_enough = others.len() >= 2 && others.len() * 2 > voters.len() && !seen.membership.joint;
-    is_enough.then_some(others)
+    let may_fail = |node: &u64| groups_survive(cluster, &[*node].into());
+    (is_enough && voters.iter().all(may_fail)).then_some(others)
 }
 
 /// For each of the other nodes, a user that writes, and asks this node next after the leader. Also a user that reads.
@@ -104,10 +105,10 @@ impl User {
     }
 }
 
-/// Waits for a leader in a later term.
-async fn another_leads(cluster: &Cluster, term: u64) -> bool {
+/// Waits until another node leads group 0, and all other groups have a leader too.
+async fn another_leads(cluster: &Cluster, old: u64) -> bool {
     let give_up_at = elapsed() + served::WITHIN;
-    while who_leads(cluster).is_none_or(|(newer, _)| newer == term) {
+    while who_leads(cluster).is_none_or(|(_, leader)| leader == old) || leads_a_group(cluster, old) {
         if elapsed() > give_up_at {
             return false;
         }
@@ -138,7 +139,7 @@ async fn asks_who_is_cut_off(cluster: Cluster, node: u64) -> Result<(), String> 
         }
         sleep(LOOK_EVERY).await;
     }
-    asks(&cluster, node, "/api/v1/watch?wait=400ms").await?;
+    asks(&cluster, node, "/api/v1/watch?wait=400ms&timeout=400ms").await?;
     asks(&cluster, node, "/api/v1/config/calm?consistency=linearizable&timeout=400ms").await
 }
 

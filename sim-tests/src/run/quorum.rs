@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::calm::who_leads;
+use super::leaders::{groups_survive, who_leads_main};
 use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::cluster::Cluster;
@@ -22,7 +22,7 @@ impl Course {
     /// Stops as many nodes as the quorum tolerates, and requests the removal of a remaining one.
     pub(super) async fn keeps_its_quorum(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let election_timeout = Duration::from_millis(self.schedule.knobs.election_timeout_ms.1);
-        let Some((_, leader)) = who_leads(cluster).filter(|_| election_timeout <= ELECTION_TIMEOUT_MAX) else {
+        let Some((_, leader)) = who_leads_main(cluster).filter(|_| election_timeout <= ELECTION_TIMEOUT_MAX) else {
             return Ok(());
         };
         let seen = cluster.observe().into_iter().find(|(process, _)| process.node == leader);
@@ -33,6 +33,9 @@ impl Course {
             return Ok(());
         }
         let left = others.split_off(others.len() / 2);
+        if !groups_survive(cluster, &others.iter().copied().collect()) {
+            return Ok(());
+        }
         for node in &others {
             cluster.begin_outage(*node, AWAY);
             cluster.stop(*node, Stop::Crash);
@@ -41,7 +44,7 @@ impl Course {
         let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: PATIENCE };
         let told = operator.ask_and_tell(leader, Asked::Remove { node: left[0] }).await;
         self.trace.count("removals that would lose the quorum");
-        if who_leads(cluster).is_some_and(|(_, leads)| leads == leader) {
+        if who_leads_main(cluster).is_some_and(|(_, leads)| leads == leader) {
             self.laws.judge(elapsed(), quorum::NAME, quorum::check(&told));
         }
         for node in &others {

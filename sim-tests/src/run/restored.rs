@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::Request as HttpRequest;
 use bytes::Bytes;
-use confman::base::{LogId, WallTime};
+use confman::base::{GroupId, LogId, WallTime};
 use rand::RngExt;
 
 use super::calm::outlives;
@@ -74,8 +74,8 @@ impl Course {
             let expired = lets_a_day_pass(onto).await;
             self.laws.judge(elapsed(), expiry::NAME, expired);
         }
-        if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows()) {
-            self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, &all));
+        if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows(GroupId::MAIN)) {
+            self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, GroupId::MAIN, &all));
         }
         self.trace.count("backups restored and found whole");
         onto.stop(RESTORED, Stop::PowerLoss);

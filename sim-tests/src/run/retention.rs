@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use confman::base::GroupId;
+
+use super::leaders::newest_registry;
 use super::{Course, Stopped};
 use crate::cluster::Cluster;
 use crate::laws::Laws;
@@ -14,14 +17,15 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long the removal of history may make no progress.
 const STANDSTILL: Duration = Duration::from_secs(10);
 
-/// Checks the history of all nodes until the end of the run.
+/// Checks the history of all nodes until the end of the run, or until a split, which takes history away from group 0.
 pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) {
     let (cluster, laws) = (cluster.clone(), laws.clone());
     let mut law = Retention::new(limits);
     madsim::task::spawn(Caused::new(async move {
-        while !laws.stop_the_run() {
+        while !laws.stop_the_run() && !laws.may_split() {
             for node in cluster.world().nodes() {
-                let kept = cluster.node(node).and_then(|(_, serving)| serving.history(law.unseen_from()));
+                let kept =
+                    cluster.node(node).and_then(|(_, serving)| serving.history(GroupId::MAIN, law.unseen_from()));
                 if let Some(kept) = kept {
                     laws.judge(elapsed(), retention::NAME, law.observe(elapsed(), node, &kept));
                 }
@@ -34,19 +38,24 @@ pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) {
 impl Course {
     /// Waits until no node has more history than configured. This may take a while, but there must be progress.
     pub(super) async fn limits_its_history(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let size = |node: u64| cluster.node(node).and_then(|(_, serving)| serving.history(u64::MAX));
+        let (registry, limit) = (newest_registry(cluster), self.schedule.knobs.history.bytes);
+        let excess = |node: u64| {
+            let serving = cluster.node(node)?.1;
+            let kept = registry.ids().filter_map(|group| serving.history(group, u64::MAX));
+            Some(kept.map(|kept| kept.bytes.saturating_sub(limit)).sum::<u64>())
+        };
         let (mut least, mut since) = (u64::MAX, elapsed());
         loop {
             self.stop_if_violated()?;
-            let largest = cluster.members().into_iter().filter_map(size).map(|kept| kept.bytes).max().unwrap_or(0);
-            if largest <= self.schedule.knobs.history.bytes {
+            let largest = cluster.members().into_iter().filter_map(excess).max().unwrap_or(0);
+            if largest == 0 {
                 return Ok(());
             }
             if largest < least {
                 (least, since) = (largest, elapsed());
             }
             if elapsed() > since + STANDSTILL {
-                let what = format!("a node still has {largest} bytes of history, and removes none");
+                let what = format!("a node still has {largest} bytes of history too many, and removes none");
                 self.laws.judge(elapsed(), retention::NAME, Err(what));
                 return self.stop_if_violated();
             }

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::calm::who_leads_members;
+use super::leaders::who_leads_members;
 use super::outage::enough_others;
 use super::{Course, Stopped};
 use crate::clients::Plain;

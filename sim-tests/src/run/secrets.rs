@@ -8,7 +8,7 @@ use confman::host::Clock;
 use rand::RngExt;
 use serde_json::json;
 
-use super::calm::who_leads_members;
+use super::leaders::who_leads_members;
 use super::{Course, Stopped};
 use crate::clients::{Answered, Plain, audited};
 use crate::cluster::{ADMIN_KEY, Cluster};

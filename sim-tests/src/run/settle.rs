@@ -20,13 +20,13 @@ const QUIET: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Course {
-    /// Waits for pending changes, promotes every learner, and replaces lost nodes. The resulting members must then
-    /// serve requests.
-    pub(super) async fn members_settle(&self, cluster: &Cluster) -> Result<(), Stopped> {
+    /// Waits for pending changes, promotes every learner, replaces lost nodes, and repeats the `unfinished` changes until
+    /// they are done. The resulting members must then serve requests.
+    pub(super) async fn members_settle(&self, cluster: &Cluster, unfinished: &[Asked]) -> Result<(), Stopped> {
         let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: PATIENCE };
         let mut rng = stream(self.schedule.seed, "operator/settle");
-        let give_up_at = elapsed() + served::WITHIN + QUIET;
-        let (mut last, mut since) = (Membership::default(), elapsed());
+        let give_up_at = elapsed() + served::WITHIN * (1 + unfinished.len() as u32) + QUIET;
+        let (mut last, mut since, mut unfinished) = (Membership::default(), elapsed(), unfinished.to_vec());
         loop {
             self.stop_if_violated()?;
             let now = as_the_leader_has_it(cluster);
@@ -34,7 +34,11 @@ impl Course {
                 (last, since) = (now, elapsed());
             }
             let settled = last.at.is_some() && last.committed && !last.joint;
-            match left_to_do(&self.schedule, cluster, &last) {
+            if settled {
+                unfinished.retain(|asked| still_needed(*asked, cluster, &last).is_some());
+            }
+            let again = || still_needed(*unfinished.first()?, cluster, &last);
+            match left_to_do(&self.schedule, cluster, &last).or_else(again) {
                 Some(asked) if settled => {
                     operator.ask_once(asked, &mut rng).await;
                 }
@@ -45,7 +49,7 @@ impl Course {
                 _ => {}
             }
             if elapsed() > give_up_at {
-                let what = format!("the members do not settle: {last:?}");
+                let what = format!("the members do not settle: {last:?}, with {unfinished:?} left");
                 self.laws.judge(elapsed(), served::NAME, Err(what));
                 return Err(Stopped::Violation);
             }
@@ -90,6 +94,24 @@ impl Course {
 pub(super) fn as_the_leader_has_it(cluster: &Cluster) -> Membership {
     let leaders = cluster.observe().into_iter().filter(|(_, seen)| seen.leads);
     leaders.max_by_key(|(_, seen)| seen.term).map(|(_, seen)| seen.membership).unwrap_or_default()
+}
+
+/// What is left of a change. `None` if it is done, or pointless by now.
+fn still_needed(asked: Asked, cluster: &Cluster, membership: &Membership) -> Option<Asked> {
+    let members = membership.members();
+    // A node with data is refused. It has got them from a leader whose change was lost, or it was removed since.
+    let is_spent =
+        |node| !members.contains(&node) && cluster.node(node).is_some_and(|(_, it)| it.observe().last_log.is_some());
+    match asked {
+        Asked::Add { node } | Asked::Replace { node, .. } if is_spent(node) => None,
+        Asked::Add { node } if !members.contains(&node) => Some(asked),
+        Asked::Remove { node } if members.contains(&node) && membership.voters.len() > 1 => Some(asked),
+        Asked::Replace { old, node } if membership.voters.contains(&node) => {
+            still_needed(Asked::Remove { node: old }, cluster, membership)
+        }
+        Asked::Replace { old, .. } if members.contains(&old) => Some(asked),
+        _ => None,
+    }
 }
 
 /// The next change that an operator has to request.

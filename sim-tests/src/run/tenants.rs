@@ -86,11 +86,11 @@ impl Tenant {
                 sleep(Duration::from_millis(300)).await;
                 continue;
             };
-            let is_over = Arc::new(AtomicBool::new(false));
+            let (has_ended, is_over) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
             for user in 1..=USERS {
                 let rng = stream(seed, &format!("tenant/{name}/{user}"));
-                let (tenant, name, secret, is_over) = (self.clone(), name.clone(), secret.clone(), is_over.clone());
-                madsim::task::spawn(Caused::new(tenant.works(name, secret, rng, is_over)));
+                let (tenant, name, secret) = (self.clone(), name.clone(), secret.clone());
+                madsim::task::spawn(Caused::new(tenant.works(name, secret, rng, [has_ended.clone(), is_over.clone()])));
             }
             let lasts = Duration::from_millis(rng.random_range(100..2_000));
             if rng.random_bool(STREAMS) {
@@ -99,7 +99,11 @@ impl Tenant {
             }
             let rotates = rng.random_bool(ROTATED);
             sleep(lasts).await;
-            while elapsed() < until && !self.end(&name, rotates, &mut rng).await {
+            while elapsed() < until {
+                if self.end(&name, rotates, &mut rng).await {
+                    has_ended.store(true, Ordering::Relaxed);
+                    break;
+                }
                 sleep(Duration::from_millis(rng.random_range(10..200))).await;
             }
             // Continue to use the key, because other nodes may still accept it.
@@ -155,7 +159,7 @@ impl Tenant {
     }
 
     /// Uses the key, also after its revocation.
-    async fn works(self, name: String, secret: String, mut rng: StdRng, is_over: Arc<AtomicBool>) {
+    async fn works(self, name: String, secret: String, mut rng: StdRng, [has_ended, is_over]: [Arc<AtomicBool>; 2]) {
         let own = self.namespace();
         for n in 0.. {
             if is_over.load(Ordering::Relaxed) {
@@ -176,7 +180,14 @@ impl Tenant {
                     (Method::POST, "/api/v1/txn".to_owned(), Some(json!({ "compare": compare, "ops": ops })))
                 }
             };
+            let is_too_late =
+                has_ended.load(Ordering::Relaxed) && (method == Method::PUT || path.contains("linearizable"));
             if let Some(answer) = self.send(node, &secret, method.clone(), &path, body).await {
+                if is_too_late && answer.status().is_success() {
+                    let law = if method == Method::PUT { grants::WRITES } else { grants::READS };
+                    let what = format!("{method} {path} began after the secret of {name} had ended, and succeeded");
+                    self.laws.judge(elapsed(), law, Err(what));
+                }
                 self.is_told(&name, &method, &path, &answer);
             }
             sleep(Duration::from_millis(rng.random_range(1..150))).await;

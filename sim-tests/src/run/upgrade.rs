@@ -3,17 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use axum::http::{Request, StatusCode};
-use bytes::Bytes;
 use confman::base::Level;
 use serde_json::{Value, json};
 
 use super::{Course, LONGEST_RUN, Stopped};
-use crate::clients::{Plain, Reply, call};
+use crate::clients::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::upgrade;
-use crate::runtime::{elapsed, sleep, within};
+use crate::runtime::{elapsed, sleep};
 
 /// The time limit for an upgrade.
 const WITHIN: Duration = Duration::from_secs(30);
@@ -105,7 +103,7 @@ pub(super) async fn insist_on_labels(cluster: Cluster, until: Duration) {
 }
 
 async fn finish(cluster: &Cluster, node: u64) -> Result<Value, String> {
-    send(cluster, node, Request::post("/api/v1/cluster/finish-upgrade").body(Bytes::new()).expect("sane parts")).await
+    send(cluster, node, Plain::post("/api/v1/cluster/finish-upgrade", None)).await
 }
 
 fn of_old_level(cluster: &Cluster) -> Option<u64> {
@@ -120,37 +118,13 @@ fn of_old_level(cluster: &Cluster) -> Option<u64> {
 async fn keeps_labels(cluster: &Cluster, node: u64) -> Result<(), String> {
     let path = format!("/api/v1/config/{}/routes%5B{node}%5D.id", upgrade::NAMESPACE);
     let labels = json!({ "node": node.to_string() });
-    let body = json!({ "value": "new", "labels": labels }).to_string();
-    let set = Request::put(&path).header("content-type", "application/json").body(Bytes::from(body));
-    send(cluster, node, set.expect("sane parts")).await?;
-    let found = send(
-        cluster,
-        node,
-        Request::get(format!("{path}?consistency=linearizable")).body(Bytes::new()).expect("sane parts"),
-    )
-    .await?;
+    send(cluster, node, Plain::put(&path, json!({ "value": "new", "labels": labels }))).await?;
+    let found = send(cluster, node, Plain::get(format!("{path}?consistency=linearizable"))).await?;
     if found["labels"] == labels { Ok(()) } else { Err(format!("labels {labels} read back as {found}")) }
 }
 
-/// Sends a request, and follows redirects to the leader.
-async fn send(cluster: &Cluster, node: u64, request: Request<Bytes>) -> Result<Value, String> {
-    let (mut parts, body) = request.into_parts();
-    parts.headers.insert("x-api-key", ADMIN_KEY.parse().expect("visible characters"));
-    let mut to = node;
-    for _ in 0..4 {
-        let request = Request::from_parts(parts.clone(), body.clone());
-        match within(WITHIN, call(cluster, PLACE, to, request)).await {
-            Some(Reply::Answer(answer)) if answer.status() == StatusCode::TEMPORARY_REDIRECT => {
-                to = cluster.leader().unwrap_or(to);
-            }
-            Some(Reply::Answer(answer)) if answer.status().is_success() => {
-                return serde_json::from_slice(answer.body()).map_err(|error| error.to_string());
-            }
-            Some(Reply::Answer(answer)) => return Err(String::from_utf8_lossy(answer.body()).into_owned()),
-            Some(Reply::NotDelivered(why)) => return Err(why),
-            Some(Reply::Broken) => return Err("the connection broke".to_owned()),
-            None => return Err("no answer in time".to_owned()),
-        }
-    }
-    Err("too many redirects".to_owned())
+/// The body of a successful response.
+async fn send(cluster: &Cluster, node: u64, request: Plain) -> Result<Value, String> {
+    let told = request.send(cluster, PLACE, node, ADMIN_KEY).await.ok_or("no response")?;
+    if told.status.is_success() { Ok(told.body) } else { Err(told.body.to_string()) }
 }

@@ -234,8 +234,8 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
         if !(1..=schedule.machines()).contains(&operation.node) {
             return wrong(format!("it asks node {}, and there are {} nodes", operation.node, schedule.machines()));
         }
-        if (operation.action == Action::Drawn) != (operation.client == USER || schedule.groups.is_some()) {
-            return wrong(format!("\"drawn\" is the operation of client {USER}, and of all clients of groups"));
+        if (operation.action == Action::Drawn) != (operation.client == USER || operation.client <= schedule.writers()) {
+            return wrong(format!("\"drawn\" is the operation of client {USER}, and of the writers of groups"));
         }
         if operation.client > schedule.workload.clients {
             let clients = schedule.workload.clients;

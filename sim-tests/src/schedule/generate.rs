@@ -25,7 +25,7 @@ pub fn generate(seed: u64) -> Schedule {
     let has_groups = GROUP_SEEDS.contains(&seed);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
-    let expect = if has_groups { Expect::Holds } else { expect(seed, nodes) };
+    let expect = expect(seed, nodes);
     let mut faults = draw::faults(seed, nodes, disturbed_ms);
     faults.extend(members::others(seed, nodes, disturbed_ms));
     let mut spares = 0;

@@ -7,7 +7,7 @@ use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Fault, Point, Schedule, StoreLoss, What, When, Where, Who, Whose, draw};
+use super::{At, Expect, Fault, Point, Schedule, StoreLoss, What, When, Where, Who, Whose, draw};
 use crate::seed::stream;
 
 /// These seeds have several Raft groups: all with 16 digits and a leading 1.
@@ -22,6 +22,8 @@ pub struct GroupPlan {
     /// Spare machines that are added as learners before the faults begin.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub learners: Vec<u64>,
+    /// How many of the clients write and read across groups: see `clients::groups`.
+    pub writers: u64,
     /// One after the other. Those that the faults prevent are done afterwards.
     pub steps: Vec<GroupStep>,
     /// Instead of faults: measures the writes per second before and after the steps, which must grow by this factor.
@@ -68,11 +70,15 @@ pub(super) fn add(schedule: &mut Schedule) {
         changes.push(match rng.random_range(0..3) {
             _ if is_large => GroupChange::Split(own.to_owned()),
             0 => GroupChange::SplitSlots((*pick(rng, &["128-255", "0-40", "41-127", "0-255"])).to_owned()),
-            _ => GroupChange::Split((*pick(rng, &["a", "a/x", "a/x", "b", "c", "d/x"])).to_owned()),
+            _ => GroupChange::Split(
+                (*pick(rng, &["a", "a/x", "a/x", "b", "c", "d/x", "app-0", "app-0", "app-1", "tenant1", "calm"]))
+                    .to_owned(),
+            ),
         });
         for _ in 0..if is_large { 1 } else { *pick(rng, &[1, 1, 2, 3]) } {
             let mut to = Vec::from_iter(1..=schedule.machines());
             to.shuffle(rng);
+            to.retain(|node| schedule.expect != Expect::DetectAndStop { node: *node });
             changes.push(GroupChange::Move { nth, size: if is_large { 3 } else { *pick(rng, &[3, 3, 3, 5]) }, to });
         }
     }
@@ -82,7 +88,8 @@ pub(super) fn add(schedule: &mut Schedule) {
     let share = *pick(rng, &[0.1, 0.3, 0.3, 0.7]);
     let is_of_operator =
         |what: &What| what.changes_members() || matches!(what, What::Upgrade | What::PutBack | What::Restore { .. });
-    schedule.faults.retain(|fault| is_of_operator(&fault.what) || rng.random_bool(share));
+    let is_damage = |what: &What| matches!(what, What::FlippedBit { .. } | What::MisdirectedWrite { .. });
+    schedule.faults.retain(|fault| is_of_operator(&fault.what) || is_damage(&fault.what) || rng.random_bool(share));
     for fault in &mut schedule.faults {
         match fault.what {
             // A split needs the new formats, so the upgrade comes early.
@@ -132,7 +139,9 @@ pub(super) fn add(schedule: &mut Schedule) {
     }
     // All groups share the links.
     schedule.knobs.limits.retain(|name, _| !name.starts_with("link"));
-    schedule.workload.clients = schedule.workload.clients.min(3);
+    let writers = rng.random_range(1..=3);
+    schedule.workload.clients = writers + schedule.workload.clients.min(3);
     let steps = times.into_iter().zip(changes).map(|(at_ms, change)| GroupStep { at_ms, change }).collect();
-    schedule.groups = Some(GroupPlan { learners: (before + 1..=schedule.machines()).collect(), steps, speedup: None });
+    schedule.groups =
+        Some(GroupPlan { learners: (before + 1..=schedule.machines()).collect(), writers, steps, speedup: None });
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::limits::LIMITS;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
@@ -41,34 +40,75 @@ const LOW: [(&str, &[usize]); 26] = [
     ("busyAppends", &[0, 2]),
 ];
 
+/// Low values for limits that belong to one module. Times are in milliseconds.
+const LOW_OF_MODULES: &[(&str, &[usize])] = &[
+    ("api::cluster::COMPARE_EVERY", &[1_000]),
+    ("api::groups::streams::PIECE_BYTES_MIN", &[1_000]),
+    ("api::log_time::TICK_EVERY", &[20]),
+    ("apply::actor::INBOX_MAX", &[1, 2]),
+    ("apply::overlay::ROWS_COUNTED_AT_ONCE", &[1, 3]),
+    ("apply::scrub::FIRST_PAUSE", &[200]),
+    ("apply::sweep::ROWS_AT_ONCE", &[1, 3]),
+    ("audit::actor::STEP_EVENTS", &[3, 10]),
+    ("audit::verifier::STEP_EVENTS", &[20]),
+    ("keys::floor::CHANGES_MAX", &[20]),
+    ("keys::row_map::CHILDREN_MAX", &[4]),
+    ("keys::scan::ROWS_FIRST", &[1, 2]),
+    ("keys::scan::STEP_BYTES", &[1, 1_000]),
+    ("log::flusher::COMMITTED_DELAY", &[1]),
+    ("log::read::GAP_BYTES_MAX", &[0, 100]),
+    ("log::snapshot::SYNC_BYTES", &[20_000]),
+    ("log::snapshot::copy::CHECK_SPACE_EVERY_BYTES", &[20_000]),
+    ("log::snapshot::copy::PIECE_BYTES", &[10_000]),
+    ("log::snapshot::stream::SCAN_BYTES", &[1_000]),
+    ("log::writer::WRITE_BYTES_MAX", &[500, 4_000]),
+    ("node::restore::PIECE_BYTES", &[10_000]),
+    ("node::retention::STEPS_MAX", &[2]),
+    ("peer::incoming::RESPONSES_PER_SEND_MAX", &[1, 2]),
+    ("raft::birth::PREPARED_LAG_MAX", &[20]),
+    ("watch::recent::BYTES_MAX", &[5_000]),
+];
+
 /// Half of the seeds use the normal limits. The others have some low ones.
 pub(super) fn draw(rng: &mut StdRng) -> BTreeMap<String, usize> {
     let share = *pick(rng, &[0.0, 0.0, 0.2, 0.6]);
-    let low = LOW.iter().filter_map(|(name, choices)| {
-        let limit = *pick(rng, choices);
-        rng.random_bool(share).then(|| ((*name).to_owned(), limit))
-    });
-    low.collect()
+    let mut low = BTreeMap::new();
+    for (all, share) in [(&LOW[..], share), (LOW_OF_MODULES, if share > 0.5 { 0.4 } else { 0.0 })] {
+        for (name, choices) in all {
+            let limit = *pick(rng, choices);
+            low.extend(rng.random_bool(share).then(|| ((*name).to_owned(), limit)));
+        }
+    }
+    low
 }
 
 /// Checks that all limits exist.
 pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
-    let unknown = limits.keys().find(|name| !LIMITS.iter().any(|(known, _)| known == name));
+    let unknown = limits.keys().find(|name| !LOW.iter().chain(LOW_OF_MODULES).any(|(known, _)| known == name));
     unknown.map_or(Ok(()), |name| Err(format!("there is no limit {name}")))
 }
 
 /// Sets the limits for all nodes in this process.
 pub fn set(limits: &BTreeMap<String, usize>) {
-    for (name, limit) in LIMITS {
-        if let Some(low) = limits.get(*name) {
-            limit.set(*low);
-        }
-    }
+    let full_name = |name: &String| if name.contains("::") { format!("confman::{name}") } else { name.clone() };
+    confman::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
 }
 
 #[cfg(test)]
 mod tests {
+    use confman::base::limits::LIMITS;
+
     use super::*;
+
+    #[test]
+    fn the_limits_of_modules_exist() {
+        for (path, _) in LOW_OF_MODULES {
+            let (module, name) = path.rsplit_once("::").unwrap();
+            let file = format!("{}/../src/{}", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
+            let source = [".rs", "/mod.rs"].iter().find_map(|end| std::fs::read_to_string(file.clone() + end).ok());
+            assert!(source.unwrap().contains(&format!("    {name}: ")), "{path}");
+        }
+    }
 
     #[test]
     fn every_limit_can_be_low() {

@@ -68,7 +68,7 @@ pub struct Schedule {
     /// The duration of the operations and faults.
     pub disturbed_ms: u64,
     pub faults: Vec<Fault>,
-    /// The splits and moves. A run with them has clients and laws of its own: see `run::groups`.
+    /// The splits and moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<GroupPlan>,
     /// The lost messages. `None` draws them.
@@ -190,6 +190,11 @@ impl Schedule {
     /// The number of machines, including the spares.
     pub fn machines(&self) -> u64 {
         self.nodes + self.spares
+    }
+
+    /// The number of clients for the laws of reads over several groups. They come first.
+    pub fn writers(&self) -> u64 {
+        self.groups.as_ref().map_or(0, |plan| plan.writers.min(self.workload.clients))
     }
 
     /// Whether operators change the members.

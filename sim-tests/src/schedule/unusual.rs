@@ -10,10 +10,6 @@ impl Schedule {
             lines.push(format!("history of {} ms or {} bytes", knobs.history.retention_ms, knobs.history.bytes));
         }
         lines.extend(knobs.upgrade_after_ms.map(|_| "an upgrade from format level 1".to_owned()));
-        if !knobs.limits.is_empty() {
-            let limits = Vec::from_iter(knobs.limits.iter().map(|(name, limit)| format!("{name} {limit}")));
-            lines.push(format!("low limits: {}", limits.join(", ")));
-        }
         for step in self.groups.iter().flat_map(|plan| &plan.steps) {
             let change = match &step.change {
                 GroupChange::Split(prefix) => format!("a split of {prefix}"),
@@ -22,6 +18,10 @@ impl Schedule {
                 GroupChange::Move { size, .. } => format!("a move to {size} nodes"),
             };
             lines.push(format!("{change}, from {} ms on", step.at_ms));
+        }
+        if !knobs.limits.is_empty() {
+            let limits = Vec::from_iter(knobs.limits.iter().map(|(name, limit)| format!("{name} {limit}")));
+            lines.push(format!("low limits: {}", limits.join(", ")));
         }
         lines
     }

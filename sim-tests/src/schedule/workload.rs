@@ -9,7 +9,7 @@ pub struct Workload {
     pub clients: u64,
     /// The timeout of a request.
     pub patience_ms: u64,
-    /// The number of clients that use `confman::client`. They come first. The others send their own HTTP requests.
+    /// The number of clients that use `confman::client`. They come before those that send their own HTTP requests.
     pub with_library: u64,
     /// The percentage of the other clients' writes that have an idempotency key, and also the percentage that have a
     /// condition.

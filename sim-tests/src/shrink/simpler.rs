@@ -172,7 +172,12 @@ pub fn renumbered_clients(schedule: &Schedule) -> Vec<Schedule> {
             let client = if operation.client == USER { USER } else { to(operation.client) };
             Operation { client, ..operation.clone() }
         });
-        with_operations(schedule, renumbered.collect())
+        let mut renumbered = with_operations(schedule, renumbered.collect());
+        if let Some(plan) = &mut renumbered.groups {
+            plan.writers =
+                clients.iter().filter(|client| **client <= plan.writers).map(|it| to(*it)).max().unwrap_or(0);
+        }
+        renumbered
     };
     let candidates = [renumber(&|_| 1), renumber(&number)];
     candidates.into_iter().filter(|candidate| candidate.workload.clients < schedule.workload.clients).collect()

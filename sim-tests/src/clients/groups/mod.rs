@@ -1,4 +1,4 @@
-//! The clients of a run with several Raft groups. They use `confman::client`, on another node for each request.
+//! Clients for the laws of reads over several Raft groups. They use `confman::client`, on another node for each request.
 
 mod follower;
 mod writer;
@@ -57,7 +57,7 @@ impl Users {
     /// A client without a session, which asks the nodes in a random order.
     pub fn client(&self, number: u64, consistency: Consistency, rng: &mut StdRng) -> Client {
         let mut nodes = self.nodes.clone().unwrap_or_else(|| self.cluster.in_service());
-        nodes.retain(|node| !self.cluster.is_lost(*node));
+        nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
         nodes.shuffle(rng);
         let config = ClientConfig::new(nodes.into_iter().map(url)).expect("these are addresses");
         let config = config.with_key(ADMIN_KEY).with_timeout(PATIENCE).with_consistency(consistency);

@@ -11,10 +11,15 @@ use rand::seq::IndexedRandom;
 
 use super::{Users, read_cut};
 use crate::clients::Turns;
+use crate::clients::words::{begin_operation, end_operation};
 use crate::laws::groups::{CAUSES, CHAINS, Cut, Done, KEPT, Name, ONCE, ONE_GROUP, State, VERSIONS};
 use crate::runtime::sleep;
 use crate::schedule::NAMESPACES;
 use crate::seed::stream;
+
+/// The operations, and their relative frequency.
+const WEIGHTS: [(&str, u32); 6] =
+    [("write", 50), ("repeat", 8), ("read", 27), ("read the past", 8), ("read all", 4), ("read the audit log", 3)];
 
 pub struct Writer {
     users: Users,
@@ -41,16 +46,25 @@ impl Writer {
 
     pub async fn run(mut self, mut turns: Turns) {
         let (users, mut pause) = (self.users.clone(), Duration::ZERO);
-        while let Some((_, rng)) = turns.next(pause, || users.seen().is_over).await {
+        while let Some((id, rng)) = turns.next(pause, || users.seen().is_over).await {
             self.rng = rng;
-            match self.rng.random_range(0..100) {
-                0..50 => self.write().await,
-                50..58 => self.repeat().await,
-                58..85 => self.read().await,
-                85..93 => self.read_past().await,
-                93..97 => self.read_all().await,
+            let (trace, written) = (&users.cluster.world().trace, self.done.len());
+            let what = WEIGHTS.choose_weighted(&mut self.rng, |(_, weight)| *weight).expect("there are some").0;
+            begin_operation(trace, self.number, &id, None, what, format_args!("{what}"));
+            match what {
+                "write" => self.write().await,
+                "repeat" => self.repeat().await,
+                "read" => self.read().await,
+                "read the past" => self.read_past().await,
+                "read all" => self.read_all().await,
                 _ => self.read_audit().await,
             }
+            match self.done.get(written) {
+                Some((_, Done { revision, changes })) => {
+                    end_operation(trace, self.number, &id, None, "set", format_args!("{changes:?} at {revision}"))
+                }
+                None => end_operation(trace, self.number, &id, None, "found", format_args!("done")),
+            };
             // Most requests follow at once, while other nodes still lag.
             pause = Duration::from_millis(if self.rng.random_bool(0.25) { self.rng.random_range(0..400) } else { 0 });
         }

@@ -18,6 +18,7 @@ use rand::seq::IndexedRandom;
 use serde_json::Value;
 
 use super::plain::Silence;
+use super::words::{begin_operation, end_operation};
 use super::{Answered, Plain, Turns};
 use crate::cluster::Cluster;
 use crate::host::net::{FIRST_CLIENT, Place};
@@ -25,10 +26,9 @@ use crate::laws::{Laws, served};
 use crate::model::{
     self, Condition, Content, Credential, Filter, Freshness, Id, Model, Name, Op, Read, Request, Setting, Write,
 };
-use crate::runtime::{cause, elapsed, sleep};
+use crate::runtime::{elapsed, sleep};
 use crate::schedule::{History, NAMESPACES, Schedule};
 use crate::seed::stream;
-use crate::trace::{Actor, Event, Member};
 
 const PLACE: Place = FIRST_CLIENT + 985;
 /// The maximum pause between two attempts of a request.
@@ -147,7 +147,10 @@ impl User {
             Write::DeleteQuota(name.0.clone()),
             Write::Txn { compare: Vec::new(), ops: vec![(name.clone(), None)] },
             Write::DeleteNamespace(name.0.clone(), Condition::default()),
-            set(&name, "third"),
+            Write::Txn {
+                compare: Vec::new(),
+                ops: [&name.1, "other"].map(|key| ((name.0.clone(), key.to_owned()), Some(text("third")))).into(),
+            },
         ];
         self.performs(writes.map(Op::Write).into()).await;
     }
@@ -272,31 +275,17 @@ impl User {
         };
         nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
         let node = *nodes.choose(&mut self.rng).ok_or(Silence::NotDelivered)?;
-        let (trace, actor, op) =
-            (&self.cluster.world().trace, Actor::Client(PLACE - FIRST_CLIENT), ("op", Member::Text(id)));
-        let members = [op, ("to", Member::Place(node)), ("what", Member::Text(plain.method.as_str()))];
-        trace.record(Event {
-            actor,
-            kind: "ask",
-            cause: None,
-            members: &members,
-            detail: format_args!("{}", plain.path),
-        });
+        let (trace, client) = (&self.cluster.world().trace, PLACE - FIRST_CLIENT);
+        begin_operation(trace, client, id, Some(node), plain.method.as_str(), format_args!("{}", plain.path));
         let told = plain.try_send(&self.cluster, PLACE, node, "").await;
         let (by, outcome) = match &told {
             Ok(told) if told.status.as_u16() < 400 => (told.node, if plain.method.is_safe() { "found" } else { "set" }),
             Ok(told) => (told.node, if is_in_doubt(told) { "unknown" } else { "refused" }),
             Err(_) => (node, "unknown"),
         };
-        let members = [("op", Member::Text(id)), ("from", Member::Place(by)), ("outcome", Member::Text(outcome))];
+
         let status = told.as_ref().map(|told| format!("{} {}", told.status.as_u16(), told.slug())).unwrap_or_default();
-        trace.record(Event {
-            actor,
-            kind: "told",
-            cause: cause::current(),
-            members: &members,
-            detail: format_args!("{status}"),
-        });
+        end_operation(trace, client, id, Some(by), outcome, format_args!("{status}"));
         told
     }
 }
@@ -307,10 +296,10 @@ fn is_in_doubt(told: &Answered) -> bool {
         && ![StatusCode::SERVICE_UNAVAILABLE, StatusCode::INSUFFICIENT_STORAGE].contains(&told.status)
 }
 
+fn text(value: &str) -> Content {
+    Content { value: value.to_owned(), value_type: "string", labels: None }
+}
+
 fn set(name: &Name, value: &str) -> Write {
-    Write::Set(
-        name.clone(),
-        Content { value: value.to_owned(), value_type: "string", labels: None },
-        Condition::default(),
-    )
+    Write::Set(name.clone(), text(value), Condition::default())
 }

@@ -57,6 +57,8 @@ struct Inner {
     /// The space that the stores use, in addition to all files.
     store_bytes: u64,
     tap: Option<Arc<dyn DiskTap>>,
+    /// The end of the last call that a fault has delayed.
+    slow_until: Duration,
 }
 
 #[derive(Clone, Default)]
@@ -177,6 +179,7 @@ impl Disk {
             damages: Vec::new(),
             store_bytes: 0,
             tap: None,
+            slow_until: Duration::ZERO,
         })))
     }
 
@@ -249,7 +252,15 @@ impl Disk {
 
     /// Draws the time of a sync that cannot fail.
     pub fn sync_cost(&self) -> Duration {
-        self.lock().sync_cost()
+        let mut inner = self.lock();
+        let cost = inner.sync_cost();
+        inner.takes(cost)
+    }
+
+    /// Whether the disk has a fault, or a call is still delayed by one.
+    pub fn is_disturbed(&self) -> bool {
+        let inner = self.lock();
+        inner.wrongs.is_any() || elapsed() < inner.slow_until
     }
 
     /// Sets the observer of the durable data.
@@ -338,12 +349,14 @@ impl Disk {
         let mut inner = self.lock();
         let (from, to) = inner.settings.access_us;
         let cost = Duration::from_micros(inner.rng.random_range(from..=to.max(from))) * inner.wrongs.access_slowness();
-        cost + inner.wrongs.hangs_for()
+        let cost = cost + inner.wrongs.hangs_for();
+        inner.takes(cost)
     }
 
     /// Draws the time of a read of a file or a store.
     pub(in crate::host) fn read_cost(&self) -> Duration {
-        self.access_cost() + self.lock().wrongs.reads_late_by()
+        let cost = self.access_cost() + self.lock().wrongs.reads_late_by();
+        self.lock().takes(cost)
     }
 
     /// Whether a store cannot write the table that it needs now.
@@ -360,7 +373,8 @@ impl Disk {
         if fails {
             inner.hurt.insert(incarnation);
         }
-        (cost + inner.wrongs.hangs_for(), fails)
+        let cost = cost + inner.wrongs.hangs_for();
+        (inner.takes(cost), fails)
     }
 
     /// Whether a read that starts now fails.
@@ -467,6 +481,14 @@ impl Disk {
 }
 
 impl Inner {
+    /// Notes the time of a call that begins now.
+    fn takes(&mut self, cost: Duration) -> Duration {
+        if self.wrongs.is_any() {
+            self.slow_until = self.slow_until.max(elapsed() + cost);
+        }
+        cost
+    }
+
     fn change(&mut self, change: NameChange) {
         self.names.make(&change);
         self.unsynced.push(change);

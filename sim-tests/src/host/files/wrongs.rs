@@ -29,6 +29,7 @@ pub enum DiskFault {
 /// The current faults of a disk by cause, so that the end of one does not end another.
 #[derive(Default)]
 pub(super) struct Wrongs {
+    causes: BTreeSet<u64>,
     slow_syncs: BTreeMap<u64, u32>,
     slow_io: BTreeMap<u64, u32>,
     /// The maximum size of all files together.
@@ -44,6 +45,7 @@ pub(super) struct Wrongs {
 
 impl Wrongs {
     pub(super) fn begin(&mut self, cause: u64, fault: DiskFault, used: u64) {
+        self.causes.insert(cause);
         match fault {
             DiskFault::SlowSyncs(factor) => _ = self.slow_syncs.insert(cause, factor),
             DiskFault::SlowIo(factor) => _ = self.slow_io.insert(cause, factor),
@@ -58,7 +60,12 @@ impl Wrongs {
         }
     }
 
+    pub(super) fn is_any(&self) -> bool {
+        !self.causes.is_empty()
+    }
+
     pub(super) fn end(&mut self, cause: u64) {
+        self.causes.remove(&cause);
         self.slow_syncs.remove(&cause);
         self.slow_io.remove(&cause);
         self.capacity.remove(&cause);

@@ -28,7 +28,7 @@ impl Laws {
     /// A node acknowledges all entries up to `upto` to the leader of this term.
     pub fn append_acknowledged(&self, node: u64, term: u64, upto: LogId) {
         let mut inner = self.lock();
-        let judged = inner.durable.append_acknowledged(node, term, upto);
+        let judged = inner.durable.of_term(term).append_acknowledged(node, term, upto);
         let about = inner.trace.last_of(node);
         inner.note(elapsed(), judged, about.as_slice());
     }
@@ -36,7 +36,7 @@ impl Laws {
     /// The leader of this term tells a follower that all entries up to `id` are committed.
     pub fn commit_told(&self, leader: u64, term: u64, id: LogId) {
         let mut inner = self.lock();
-        let judged = inner.durable.commit_told(leader, term, id);
+        let judged = inner.durable.of_term(term).commit_told(leader, term, id);
         let about = inner.trace.last_of(leader);
         inner.note(elapsed(), judged, about.as_slice());
     }

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use bytes::Bytes;
-use confman::base::{GroupId, LogId};
+use confman::base::LogId;
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::{Types, log_id_of};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
@@ -35,7 +35,7 @@ impl Frames {
 
     /// A node sends a frame.
     pub fn sent(&self, link: u64, from: Place, frame: &Bytes) {
-        let Ok(Frame { kind, role, call, body, group: GroupId::MAIN }) = Frame::decode(frame.clone()) else { return };
+        let Ok(Frame { kind, role, call, body, .. }) = Frame::decode(frame.clone()) else { return };
         match (kind, role) {
             (FrameKind::Append, FrameRole::Request) => self.append(from, (link, call), &body),
             (FrameKind::Append, FrameRole::Response) => self.append_answer(from, (link, call), &body),

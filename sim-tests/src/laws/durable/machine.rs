@@ -1,14 +1,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::LogId;
+use confman::base::{GroupId, LogId};
 
 use super::log::{DurableLog, Event};
 use super::reader::{self, Ballot};
 use crate::host::files::{Change, DurableFiles};
 
-/// The durable data of a machine: its log, updated record by record as syncs take effect, and its snapshots.
+/// The durable data of a replica: its log, updated record by record as syncs take effect, and its snapshots.
 #[derive(Default)]
 pub struct Machine {
+    group: GroupId,
     log: DurableLog,
     /// The end of the valid records of each segment, by the number of the segment.
     ends: BTreeMap<u32, usize>,
@@ -24,19 +25,23 @@ pub struct Machine {
 }
 
 impl Machine {
+    pub fn of(group: GroupId) -> Machine {
+        Machine { group, ..Machine::default() }
+    }
+
     /// Applies a change of the durable data and returns the resulting events. Fails if durable data is lost or
     /// invalid.
     pub fn changed(&mut self, change: Change<'_>, files: &dyn DurableFiles) -> Result<Vec<Event>, String> {
         let mut events = Vec::new();
         if let Change::Content(path) = change {
-            if let Some(number) = reader::segment_number(path) {
+            if let Some(number) = reader::segment_number(self.group, path) {
                 self.read_on(number, path, files, &mut events)?;
             }
             return Ok(events);
         }
         let newest = self.ends.last_key_value().map_or(0, |(number, _)| *number);
         for path in files.paths() {
-            match reader::segment_number(path) {
+            match reader::segment_number(self.group, path) {
                 // After a power loss, older segments whose removal was not synced can reappear. They contain nothing
                 // new.
                 Some(number) if number >= newest => self.read_on(number, path, files, &mut events)?,
@@ -59,7 +64,7 @@ impl Machine {
     ) -> Result<(), String> {
         let at = self.ends.get(&number).copied().unwrap_or(reader::FIRST_RECORD);
         let (log, truncated, votes) = (&mut self.log, &mut self.truncated, &mut self.votes);
-        let end = read_records(number, path, at, files, |said| {
+        let end = read_records((self.group, number), path, at, files, |said| {
             let Some(event) = log.take(said)? else { return Ok(()) };
             match &event {
                 Event::Truncated(gone) => truncated.extend(gone.iter().map(|id| (id.index.0, id.term.0))),
@@ -79,7 +84,7 @@ impl Machine {
     fn look_at_snapshots(&mut self, files: &dyn DurableFiles) -> Result<(), String> {
         let mut now = BTreeMap::new();
         for path in files.paths() {
-            let Some(id) = reader::snapshot_id(path) else { continue };
+            let Some(id) = reader::snapshot_id(self.group, path) else { continue };
             let mut whole = self.snapshots.get(&id).copied().unwrap_or(false);
             if !whole {
                 files.read(path, &mut |content| whole = reader::is_whole_snapshot(content));
@@ -96,13 +101,16 @@ impl Machine {
 
     /// Reads the whole log again and compares it with the known records: synced data must not have changed.
     fn compare(&self, files: &dyn DurableFiles) -> Result<(), String> {
-        let mut segments: Vec<(u32, &str)> =
-            files.paths().into_iter().filter_map(|path| Some((reader::segment_number(path)?, path))).collect();
+        let mut segments: Vec<(u32, &str)> = files
+            .paths()
+            .into_iter()
+            .filter_map(|path| Some((reader::segment_number(self.group, path)?, path)))
+            .collect();
         segments.sort_unstable();
         let gap = segments.windows(2).rposition(|pair| pair[0].0 + 1 != pair[1].0);
         let mut anew = DurableLog::default();
         for (number, path) in segments.split_off(gap.map_or(0, |at| at + 1)) {
-            read_records(number, path, reader::FIRST_RECORD, files, |said| anew.take(said).map(drop))?;
+            read_records((self.group, number), path, reader::FIRST_RECORD, files, |said| anew.take(said).map(drop))?;
         }
         match self.log.difference(&anew) {
             None => Ok(()),
@@ -158,7 +166,7 @@ impl Machine {
 
 /// Passes the valid records from `at` on to `take`, and returns their end.
 fn read_records(
-    number: u32,
+    (group, number): (GroupId, u32),
     path: &str,
     mut at: usize,
     files: &dyn DurableFiles,
@@ -167,7 +175,7 @@ fn read_records(
     let mut read = Ok(());
     files.read(path, &mut |content| {
         read = (|| {
-            while let Some(record) = reader::record(content, number, at) {
+            while let Some(record) = reader::record(content, group, number, at) {
                 let said = record.said().ok_or_else(|| format!("the record at {at} says nothing"))?;
                 take(&said)?;
                 at = record.next;

@@ -7,7 +7,11 @@ type Sets = Vec<Vec<u64>>;
 
 /// The voters, from the membership entries in the durable log of each machine.
 #[derive(Default)]
-pub struct Members(BTreeMap<u64, Named>);
+pub struct Members {
+    logs: BTreeMap<u64, Named>,
+    /// The first voters of a group other than group 0, which are not in its log.
+    pub first: Option<Vec<u64>>,
+}
 
 /// The memberships in the log of one machine.
 #[derive(Default)]
@@ -28,7 +32,7 @@ pub const NAME: &str = "voters change by joint consensus";
 impl Members {
     /// Applies a change of a durable log. Fails if a new membership has no set in common with the previous one.
     pub fn observe(&mut self, node: u64, event: &Event) -> Result<(), String> {
-        let named = self.0.entry(node).or_default();
+        let named = self.logs.entry(node).or_default();
         match event {
             Event::Appended { id, voters, .. } => {
                 named.last = id.index.0;
@@ -60,9 +64,14 @@ impl Members {
         }
     }
 
+    /// The replica on a node has ended.
+    pub fn forget(&mut self, node: u64) {
+        self.logs.remove(&node);
+    }
+
     /// The voters of the membership at this index that did not vote in the previous one.
     pub fn new_voters(&self, node: u64, index: u64) -> Vec<u64> {
-        let Some(named) = self.0.get(&node) else { return Vec::new() };
+        let Some(named) = self.logs.get(&node) else { return Vec::new() };
         let (Some(now), Some((_, before))) = (named.by_index.get(&index), named.before(index)) else {
             return Vec::new();
         };
@@ -81,12 +90,17 @@ impl Members {
     /// them.
     pub fn are_quorum(&self, index: u64, these: &[u64], by: &[u64]) -> bool {
         let logs: Vec<&Named> = self
-            .0
+            .logs
             .iter()
             .filter(|(node, named)| by.contains(node) && !named.by_index.is_empty())
             .map(|(_, it)| it)
             .collect();
-        let logs = if logs.is_empty() { self.0.values().collect() } else { logs };
+        let logs = if logs.is_empty() { self.logs.values().collect() } else { logs };
+        let has_none = |named: &Named| named.by_index.range(..=index).next().is_none();
+        let is_of_first = self.first.as_ref().is_some_and(|first| is_majority(first, these));
+        if is_of_first && self.logs.iter().any(|(node, named)| by.contains(node) && has_none(named)) {
+            return true;
+        }
         logs.into_iter().any(|named| {
             let then = named.by_index.range(..=index).next_back();
             let later = named.by_index.range(index.saturating_add(1)..);
@@ -103,7 +117,7 @@ impl Members {
     /// Whether this membership is in enough logs to be committed.
     fn is_held_by_majorities(&self, index: u64, sets: &Sets) -> bool {
         let holds = |named: &Named| named.by_index.get(&index) == Some(sets);
-        let holders: Vec<u64> = self.0.iter().filter(|(_, named)| holds(named)).map(|(node, _)| *node).collect();
+        let holders: Vec<u64> = self.logs.iter().filter(|(_, named)| holds(named)).map(|(node, _)| *node).collect();
         sets.iter().all(|voters| is_majority(voters, &holders))
     }
 }

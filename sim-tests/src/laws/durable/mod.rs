@@ -1,4 +1,4 @@
-//! The laws of Raft on durable state. They check the disks, not the reports of the nodes. They cover group 0.
+//! The laws of Raft on durable state. They check the disks, not the reports of the nodes.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -29,7 +29,7 @@ mod reader;
 mod testing;
 mod votes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
@@ -65,9 +65,49 @@ pub fn expected(law: &'static str) -> &'static str {
     }
 }
 
-/// The laws on durable state, and the disks that they check.
+/// The laws on durable state for all groups.
+#[derive(Default)]
+pub struct Durable {
+    groups: BTreeMap<GroupId, DurableState>,
+    election_timeout: Duration,
+    damaged: BTreeSet<u64>,
+}
+
+impl Durable {
+    pub fn of(&mut self, group: GroupId) -> &mut DurableState {
+        self.groups.entry(group).or_insert_with(|| {
+            let mut state = DurableState { group, ..DurableState::default() };
+            state.caught_up.election_timeout = self.election_timeout;
+            self.damaged.iter().for_each(|node| state.machine(*node).damage());
+            state
+        })
+    }
+
+    fn of_term(&mut self, term: u64) -> &mut DurableState {
+        self.of(LogId::new(term, 0).group())
+    }
+
+    /// The durable data of a machine has changed. A replica counts from its record on, and until it is removed.
+    fn changed(&mut self, node: u64, change: Change<'_>, files: &dyn DurableFiles) -> Judged {
+        if !matches!(change, Change::Content(_)) && !self.damaged.contains(&node) {
+            let running = reader::running_groups(files);
+            for state in self.groups.values_mut().filter(|it| it.group != GroupId::MAIN && !running.contains(&it.group))
+            {
+                state.machines.remove(&node);
+                state.members.forget(node);
+            }
+            running.into_iter().for_each(|group| _ = self.of(group).machine(node));
+        }
+        self.of(GroupId::MAIN).machine(node);
+        let mut replicas = self.groups.values_mut().filter(|state| state.machines.contains_key(&node));
+        replicas.try_for_each(|state| state.changed(node, change, files))
+    }
+}
+
+/// The laws on the durable state of one group, and the disks that they check.
 #[derive(Default)]
 pub struct DurableState {
+    group: GroupId,
     machines: BTreeMap<u64, Machine>,
     members: members::Members,
     elected: elected::Elected,
@@ -80,7 +120,7 @@ pub struct DurableState {
 impl DurableState {
     /// The durable data of a machine has changed.
     pub fn changed(&mut self, node: u64, change: Change<'_>, files: &dyn DurableFiles) -> Judged {
-        let machine = self.machines.entry(node).or_default();
+        let machine = self.machines.entry(node).or_insert_with(|| Machine::of(self.group));
         if machine.is_damaged() {
             return Ok(());
         }
@@ -108,16 +148,23 @@ impl DurableState {
         self.machines.values().all(|machine| machine.log().is_empty())
     }
 
-    fn machine(&mut self, node: u64) -> &Machine {
-        self.machines.entry(node).or_default()
+    /// Sets the first voters of a new group.
+    pub fn begins_with(&mut self, voters: &BTreeSet<u64>) {
+        self.members.first.get_or_insert_with(|| voters.iter().copied().collect());
+    }
+
+    /// Whether the voters are known. Those of a new group come from a report, a little after its start.
+    fn has_voters(&self) -> bool {
+        self.group == GroupId::MAIN || self.members.first.is_some()
+    }
+
+    fn machine(&mut self, node: u64) -> &mut Machine {
+        self.machines.entry(node).or_insert_with(|| Machine::of(self.group))
     }
 
     /// Checks the state that a node reports.
     pub fn observe(&mut self, node: u64, seen: &Observation) -> Judged {
-        if self.is_blind() {
-            return Ok(());
-        }
-        if self.machine(node).is_damaged() {
+        if self.is_blind() || !self.has_voters() || self.machine(node).is_damaged() {
             return Ok(());
         }
         applied::observe(node, seen, self.machine(node)).map_err(|what| (applied::NAME, what))?;
@@ -125,12 +172,15 @@ impl DurableState {
             self.committed(node, seen.term, id)?;
         }
         self.elected.observe(node, seen, &self.machines, &self.members).map_err(|what| (elected::NAME, what))?;
-        let machine = self.machines.entry(node).or_default();
-        self.completeness.observe(node, seen, machine).map_err(|what| (completeness::NAME, what))
+        self.completeness.observe(node, seen, &self.machines[&node]).map_err(|what| (completeness::NAME, what))
     }
 
     /// A node of this term reported the entry as committed.
     fn committed(&mut self, node: u64, term: u64, id: LogId) -> Judged {
+        // Group 0 has committed the entries up to the split.
+        if id.group() != self.group || !self.has_voters() {
+            return Ok(());
+        }
         let by = format_args!("node {node}");
         self.quorum.said(by, id, &self.machines, &self.members).map_err(|what| (quorum::NAME, what))?;
         self.completeness.committed(term, id);
@@ -140,7 +190,7 @@ impl DurableState {
 
     /// A client was told that its write is this entry.
     fn acknowledged(&mut self, id: LogId) -> Judged {
-        if self.is_blind() || id.group() != GroupId::MAIN {
+        if self.is_blind() || !self.has_voters() {
             return Ok(());
         }
         let by = format_args!("the answer to a client");
@@ -149,7 +199,7 @@ impl DurableState {
 }
 
 impl Laws {
-    fn judge_durable(&self, judge: impl FnOnce(&mut DurableState) -> Judged) {
+    fn judge_durable(&self, judge: impl FnOnce(&mut Durable) -> Judged) {
         let mut inner = self.lock();
         let judged = judge(&mut inner.durable);
         // The event that caused the change or the response.
@@ -159,17 +209,19 @@ impl Laws {
 
     /// Sets the longest election timeout of a node.
     pub fn election_timeout(&self, longest: Duration) {
-        self.lock().durable.caught_up.election_timeout = longest;
+        self.lock().durable.election_timeout = longest;
     }
 
     /// A fault changed the data on the disk of a machine.
     pub fn disk_damaged(&self, node: u64) {
-        self.lock().durable.machines.entry(node).or_default().damage();
+        let durable = &mut self.lock().durable;
+        durable.damaged.insert(node);
+        durable.groups.values_mut().for_each(|state| state.machine(node).damage());
     }
 
     /// A client was told that its write took effect at this revision.
     pub fn acknowledged(&self, revision: LogId) {
-        self.judge_durable(|durable| durable.acknowledged(revision));
+        self.judge_durable(|durable| durable.of(revision.group()).acknowledged(revision));
     }
 }
 

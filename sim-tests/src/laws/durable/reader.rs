@@ -7,7 +7,7 @@ use confman::base::{GroupId, LogId};
 use confman::raft::{Types, Vote};
 use openraft::{EntryPayload, RaftTypeConfig};
 
-use crate::host::files::Content;
+use crate::host::files::{Content, DurableFiles};
 use crate::runtime::MadRuntime;
 
 /// The offset of the first record in a segment.
@@ -57,19 +57,31 @@ pub struct Summary {
 }
 
 /// The number of a segment, from its path. `None` for any other file.
-pub fn segment_number(path: &str) -> Option<u32> {
+pub fn segment_number(of: GroupId, path: &str) -> Option<u32> {
     let name = path.strip_prefix("log/")?.strip_suffix(".seg")?;
     let (group, number) = name.split_once('-')?;
-    (group.parse() == Ok(GroupId::MAIN.0)).then(|| number.parse().ok())?
+    (group.parse() == Ok(of.0)).then(|| number.parse().ok())?
 }
 
 /// The log ID of a snapshot, from its path. `None` for any other file.
-pub fn snapshot_id(path: &str) -> Option<LogId> {
+pub fn snapshot_id(of: GroupId, path: &str) -> Option<LogId> {
     let name = path.strip_prefix("snapshot/")?.strip_suffix(".snap")?;
     let mut parts = name.split('-');
     let group: u32 = parts.next()?.parse().ok()?;
     let id = LogId::new(parts.next()?.parse().ok()?, parts.next()?.parse().ok()?);
-    (group == GroupId::MAIN.0 && parts.next().is_none()).then_some(id)
+    (group == of.0 && parts.next().is_none()).then_some(id)
+}
+
+/// The groups other than group 0 whose record says that their files are a replica.
+pub fn running_groups(files: &dyn DurableFiles) -> Vec<GroupId> {
+    let is_running = |path: &str| {
+        let mut is_running = false;
+        // The format, and the number of the variant.
+        files.read(path, &mut |content| is_running = content.get(0..2).is_some_and(|it| *it == [1, 1]));
+        is_running
+    };
+    let group = |path: &str| Some(GroupId(path.strip_prefix("groups/")?.parse().ok()?)).filter(|_| is_running(path));
+    files.paths().into_iter().filter_map(group).collect()
 }
 
 /// Whether this is a complete snapshot file.
@@ -96,12 +108,12 @@ impl Record<'_> {
 }
 
 /// The record of segment `number` at offset `at`. `None` if it is invalid.
-pub fn record(segment: &Content, number: u32, at: usize) -> Option<Record<'_>> {
+pub fn record(segment: &Content, group: GroupId, number: u32, at: usize) -> Option<Record<'_>> {
     let header = segment.get(at..at + HEADER_BYTES)?;
     if header[0] != 0xC1 || header[39] != 0x1C || u64_at(&header, 15) != at as u64 {
         return None;
     }
-    let salt = crc32c::crc32c_append(crc32c::crc32c(&GroupId::MAIN.0.to_le_bytes()), &number.to_le_bytes());
+    let salt = crc32c::crc32c_append(crc32c::crc32c(&group.0.to_le_bytes()), &number.to_le_bytes());
     if crc32c::crc32c_append(salt, &header[..35]) != u32_at(&header, 35) {
         return None;
     }
@@ -196,20 +208,20 @@ mod tests {
 
     #[test]
     fn names_of_others_are_not_taken_for_segments_and_snapshots() {
-        assert_eq!(segment_number("log/0-0000000007.seg"), Some(7));
+        assert_eq!(segment_number(GroupId::MAIN, "log/0-0000000007.seg"), Some(7));
         for other in ["log/1-0000000007.seg", "log/0-0000000007.seg.tmp", "0-0000000007.seg", "log/0-.seg"] {
-            assert_eq!(segment_number(other), None, "{other}");
+            assert_eq!(segment_number(GroupId::MAIN, other), None, "{other}");
         }
-        assert_eq!(snapshot_id("snapshot/0-3-17.snap"), Some(LogId::new(3, 17)));
+        assert_eq!(snapshot_id(GroupId::MAIN, "snapshot/0-3-17.snap"), Some(LogId::new(3, 17)));
         for other in ["snapshot/0-3-17.snap.bad", "snapshot/0-3-17.snap.1.tmp", "snapshot/1-3-17.snap"] {
-            assert_eq!(snapshot_id(other), None, "{other}");
+            assert_eq!(snapshot_id(GroupId::MAIN, other), None, "{other}");
         }
     }
 
     #[test]
     fn zeros_and_garbage_are_no_records_and_no_snapshots() {
         for garbage in [&[0; 4096][..], &[0xC1; 4096], &[0; 70]] {
-            assert!(record(&Content::from(garbage), 1, FIRST_RECORD).is_none());
+            assert!(record(&Content::from(garbage), GroupId::MAIN, 1, FIRST_RECORD).is_none());
         }
         assert!(!is_whole_snapshot(&Content::from(&[0; 100][..])) && !is_whole_snapshot(&Content::default()));
     }

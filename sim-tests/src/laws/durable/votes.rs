@@ -36,7 +36,7 @@ impl Laws {
     /// A node sends a frame with its vote for this candidate in this term.
     pub fn vote_leaves(&self, node: u64, term: u64, candidate: u64) {
         let mut inner = self.lock();
-        let judged = inner.durable.vote_leaves(node, term, candidate);
+        let judged = inner.durable.of_term(term).vote_leaves(node, term, candidate);
         let about = inner.trace.last_of(node);
         inner.note(elapsed(), judged, about.as_slice());
     }

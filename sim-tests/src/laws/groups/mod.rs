@@ -1,12 +1,17 @@
 //! The laws of a cluster with several Raft groups. Source: `src/docs/groups.md`.
 //!
-//! Each key has one writer, which repeats a write until it knows the outcome. So `ledger` knows every state exactly.
+//! `lineage` applies all other laws to each group. `ledger` has the laws for reads over several groups: each of its
+//! keys has one writer, which repeats a write until it knows the outcome, so it knows every state exactly.
 //! `replicas` checks what the nodes report, and the votes that they send.
 
 mod ledger;
+mod lineage;
 mod replicas;
+#[cfg(test)]
+mod tests;
 
 pub use ledger::{Cut, Done, Followed, Ledger, Name, State};
+pub use lineage::{Lineage, group_of};
 pub(super) use replicas::Replicas;
 
 pub const KEPT: &str = "no acknowledged write is lost over a split or move";

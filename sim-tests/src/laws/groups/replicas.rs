@@ -22,13 +22,18 @@ pub struct Replicas {
     /// The voters of each group at its switch.
     first_voters: BTreeMap<GroupId, BTreeSet<u64>>,
     born: BTreeSet<GroupId>,
-    may_split: bool,
+    pub may_split: bool,
 }
 
 impl Laws {
     /// An operator is about to ask for a split.
     pub fn split_asked(&self) {
         self.lock().replicas.may_split = true;
+    }
+
+    /// Whether a split was requested.
+    pub fn may_split(&self) -> bool {
+        self.lock().replicas.may_split
     }
 
     /// A node has sent a frame that version 0.1.0 cannot read.
@@ -50,7 +55,7 @@ impl Laws {
 
     /// Checks the report of a replica. `birth` is known if its node has applied the switch.
     pub fn observe_replica(&self, node: u64, report: &GroupReport, birth: Option<LogId>) {
-        let GroupReport { group, term, applied, state_hash, last_log, .. } = *report;
+        let GroupReport { group, term, applied, committed, state_hash, last_log, .. } = *report;
         // Consensus has not reported yet.
         if term.0 == 0 {
             return;
@@ -59,7 +64,9 @@ impl Laws {
             term: term.0,
             leads: report.role == RaftRole::Leader,
             applied,
+            committed,
             state_hash,
+            last_log: last_log.map(|index| LogId { term, index }),
             ..Observation::default()
         };
         let inner = &mut *self.lock();
@@ -85,6 +92,7 @@ impl Laws {
                 .or_default()
                 .observe(node, &seen)
                 .map_err(|what| (state::NAME, format!("group {group}: {what}"))),
+            inner.durable.of(group).observe(node, &seen),
         ];
         *had = applied.unwrap_or_default().max(*had);
         checked.into_iter().for_each(|checked| inner.note(elapsed(), checked, &[]));
@@ -97,6 +105,7 @@ impl Laws {
             let Replicas { first_voters, born, applied, .. } = &mut inner.replicas;
             let voters =
                 first_voters.entry(*group).or_insert_with(|| state.members.voters.iter().map(|node| node.0).collect());
+            inner.durable.of(*group).begins_with(voters);
             if !registry.is_born(*group) || !born.insert(*group) {
                 continue;
             }

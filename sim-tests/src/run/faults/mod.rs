@@ -16,6 +16,7 @@ use madsim::task::AbortHandle;
 
 use crate::cluster::Cluster;
 use crate::laws::Laws;
+use crate::laws::members::Asked;
 use crate::run::operator::{Backup, Operator};
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, sleep_until};
@@ -63,6 +64,8 @@ struct State {
     /// The nodes that each started fault affects.
     struck: BTreeMap<u64, Vec<u64>>,
     over: BTreeSet<u64>,
+    /// The changes of the members that have begun, in order, and are not known to be done.
+    unfinished: Vec<Asked>,
     /// The backup that was restored.
     restored: Option<Backup>,
 }
@@ -120,6 +123,11 @@ impl Faults {
         let state = self.state();
         let permanent = self.0.faults.iter().filter(|fault| fault.for_ms.is_none() && !state.over.contains(&fault.id));
         permanent.filter_map(|fault| state.struck.get(&fault.id)).flatten().copied().collect()
+    }
+
+    /// The changes of the members that the operator has not got through.
+    pub fn unfinished(&self) -> Vec<Asked> {
+        self.state().unfinished.clone()
     }
 
     /// The cluster that was restored from a backup, and that backup.

@@ -87,8 +87,11 @@ impl Faults {
     /// Requests the changes as an operator, one after the other.
     async fn change(&self, id: u64, asked: Vec<Asked>, lasts: Duration, mut rng: StdRng) {
         let until = elapsed() + lasts;
+        self.state().unfinished.extend(&asked);
         for asked in asked {
-            self.0.operator.insist(asked, until, &mut rng).await;
+            if self.0.operator.insist(asked, until, &mut rng).await {
+                self.state().unfinished.retain(|other| *other != asked);
+            }
         }
         self.end(id);
     }

@@ -2,20 +2,21 @@
 
 use std::time::Duration;
 
+use confman::base::limits::PAGE_ITEMS_MAX;
 use confman::base::{GroupId, LogId, NodeId};
 use confman::client::{Client, Consistency, Error};
 use confman::keys::{space_of, split};
 use confman::model::GroupState;
-use confman::wire::ValueType;
+use confman::wire::{AuditEvent, ValueType};
 use rand::RngExt;
 
-use super::newest_registry;
 use crate::clients::Plain;
 use crate::clients::groups::{Users, read_cut};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{CAUSES, CHAINS, Cut, KEPT, ONE_GROUP, SETTLES};
 use crate::laws::{restored, served};
+use crate::run::leaders::newest_registry;
 use crate::run::operator::{Backup, Operator};
 use crate::run::settle::as_the_leader_has_it;
 use crate::run::{Course, Stopped};
@@ -44,7 +45,7 @@ impl Course {
                 users.cluster.set_members(now.members());
             }
         }
-        self.judge_rows(&users.cluster)
+        Ok(())
     }
 
     /// Repeats a request until it has a result.
@@ -88,6 +89,7 @@ impl Course {
             .insist(users, CHAINS, |client| async move { client.audit(None)?.with_page_size(150).all().await })
             .await?;
         self.verifies(users, users.cluster.members()[0], Some(all.len())).await?;
+        self.turns_pages_at_ties(users, &all).await?;
         let (seen, registry) = (users.seen(), newest_registry(&users.cluster));
         registry.groups.keys().for_each(|_| users.count("groups split off"));
         self.laws.judge(elapsed(), ONE_GROUP, seen.ledger.check_groups(&registry));
@@ -107,6 +109,30 @@ impl Course {
         self.stop_if_violated()
     }
 
+    /// Ends a page of the audit log between two events of different groups with the same time.
+    async fn turns_pages_at_ties(&self, users: &Users, all: &[AuditEvent]) -> Result<(), Stopped> {
+        let group = |event: &AuditEvent| event.revision.parse().ok().map(|revision: LogId| revision.group());
+        let is_tie =
+            |at: &usize| all[at - 1].timestamp == all[*at].timestamp && group(&all[at - 1]) != group(&all[*at]);
+        let Some(tie) = (1..all.len().min(PAGE_ITEMS_MAX)).find(is_tie) else { return Ok(()) };
+        users.count("audit pages that end at a tie");
+        for size in [tie, tie + 1] {
+            let two_pages = |client: Client| async move {
+                let (mut pages, mut ids) = (client.audit(None)?.with_page_size(size), Vec::new());
+                for _ in 0..2 {
+                    ids.extend(pages.next_page().await?.into_iter().flat_map(|page| page.items).map(|event| event.id));
+                }
+                Ok(ids)
+            };
+            let paged = self.insist(users, CHAINS, two_pages).await?;
+            let known = paged.iter().skip_while(|id| **id != all[0].id);
+            if let Some((shown, event)) = known.zip(all).find(|(shown, event)| **shown != event.id) {
+                users.violate(CHAINS, format!("pages of {size} events have {shown} where the log has {}", event.id));
+            }
+        }
+        self.stop_if_violated()
+    }
+
     async fn verifies(&self, users: &Users, node: u64, events: Option<usize>) -> Result<(), Stopped> {
         let verify = |_| async {
             let request = Plain::get("/api/v1/audit/verify?consistency=linearizable");
@@ -121,7 +147,7 @@ impl Course {
     }
 
     /// Checks a backup from the time of the faults, or else sometimes a new one.
-    pub(super) async fn restores_all_groups(
+    pub(in crate::run) async fn restores_all_groups(
         &self,
         users: &Users,
         earlier: Option<(&Cluster, Backup)>,
@@ -182,16 +208,16 @@ impl Course {
 
 fn check_settled(cluster: &Cluster) -> Result<(), String> {
     let (registry, members) = (newest_registry(cluster), cluster.members());
+    let is_member = |node: &NodeId| members.contains(&node.0) || cluster.has_given_up(node.0);
     if let Some(split) = &registry.split {
         return Err(format!("the split of group {} stays in {:?}", split.group, split.phase));
     }
-    let is_unsettled =
-        |state: &GroupState| state.is_moving() || state.target.iter().any(|node| !members.contains(&node.0));
+    let is_unsettled = |state: &GroupState| state.is_moving() || !state.target.iter().all(is_member);
     if let Some(group) = registry.groups.iter().find(|(_, state)| is_unsettled(state)) {
         return Err(format!("the cluster has the nodes {members:?}, and a group stays {group:?}"));
     }
     let mut nodes = Vec::new();
-    for node in members {
+    for &node in &members {
         let serving = cluster.node(node).ok_or_else(|| format!("node {node} does not run"))?.1;
         let groups =
             serving.groups().filter(|groups| groups.registry() == registry && groups.main().members().caught_up);
@@ -210,7 +236,7 @@ fn check_settled(cluster: &Cluster) -> Result<(), String> {
         nodes.push(serving);
     }
     // The states of all nodes are compared elsewhere.
-    for row in nodes[0].rows().unwrap_or_default() {
+    for row in nodes[0].rows(GroupId::MAIN).unwrap_or_default() {
         let space = space_of(GroupId::MAIN, &row.0).filter(|space| split::MOVED.contains(space));
         let namespace = space.and_then(|space| split::namespace_of(space, &row).ok()?);
         if let Some(namespace) = namespace.filter(|namespace| registry.routes.group_of(namespace) != GroupId::MAIN) {

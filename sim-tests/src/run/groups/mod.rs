@@ -1,33 +1,50 @@
-//! A run with several Raft groups. It has the same faults as any other, and group 0 has the same laws of Raft.
+//! The parts of a run that only a schedule with splits has: their operator, and the clients that read across groups.
 
 mod checks;
 mod speed;
 mod steps;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::model::Registry;
+use confman::base::{GroupId, LogId};
+use madsim::task::JoinHandle;
 use rand::seq::IndexedRandom;
 
-use super::faults::Faults;
-use super::{BLACKOUT, Course, Stopped, WATCH_EVERY};
+use super::leaders::head;
+use super::{Course, Stopped};
 use crate::clients::Turns;
 use crate::clients::groups::{Follower, Users, Writer};
 use crate::cluster::Cluster;
 use crate::laws::groups::{SEAM, SETTLES};
-use crate::laws::{Laws, served};
+use crate::laws::served;
 use crate::runtime::cause::Caused;
-use crate::runtime::{elapsed, sleep, within};
-use crate::schedule::{GroupPlan, History, NAMESPACES, Point};
+use crate::runtime::{elapsed, within};
+use crate::schedule::{GroupPlan, History, NAMESPACES};
 use crate::seed::stream;
-use crate::world::Stop;
+
+/// The operator and the clients at work.
+pub(super) struct Splitting {
+    users: Users,
+    /// The revision before the first write.
+    start: LogId,
+    steps: usize,
+    operator: JoinHandle<()>,
+    writers: Vec<JoinHandle<()>>,
+    followers: Vec<JoinHandle<Follower>>,
+}
+
+impl Splitting {
+    /// Whether the operator has no more steps.
+    pub fn is_done(&self) -> bool {
+        self.operator.is_finished()
+    }
+}
 
 impl Course {
-    pub(super) async fn with_groups(&self, cluster: &Cluster, plan: &GroupPlan) -> Result<(), Stopped> {
-        let schedule = &self.schedule;
-        let keeps_history = schedule.knobs.history == History::default();
+    /// Adds the learners to which groups can move.
+    pub(super) async fn prepares_splits(&self, cluster: &Cluster, plan: &GroupPlan) -> Result<Users, Stopped> {
+        let keeps_history = self.schedule.knobs.history == History::default();
         let users = Users {
             cluster: cluster.clone(),
             laws: self.laws.clone(),
@@ -35,37 +52,27 @@ impl Course {
             nodes: None,
             seen: Arc::default(),
         };
-        spawn(observe(cluster.clone(), self.laws.clone()));
         self.in_time(served::NAME, "adding the learners", steps::add_learners(&users, &plan.learners)).await?;
-        if let Some(speedup) = plan.speedup {
-            return self.scales(&users, plan, speedup).await;
-        }
-        let start = cluster.observe().into_iter().filter_map(|(_, seen)| seen.applied).max().unwrap_or_default();
+        Ok(users)
+    }
+
+    pub(super) fn splits_begin(&self, users: Users, plan: &GroupPlan) -> Splitting {
+        let (schedule, start) = (&self.schedule, head(&users.cluster, GroupId::MAIN));
         let watched = NAMESPACES.choose(&mut stream(schedule.seed, "groups/watched")).copied();
-
-        self.phase("disturb");
-        let writers = Vec::from_iter((1..=schedule.workload.clients).map(|number| {
-            spawn(Writer::new(users.clone(), number).run(Turns::new(schedule, number, self.issued.clone())))
-        }));
-        let follower = |number, namespace| Follower::new(users.clone(), number, namespace, start);
-        let followers =
-            [(101, None), (102, watched), (103, Some("a/x"))].map(|(number, of)| spawn(follower(number, of).run()));
+        let writer = |number| Writer::new(users.clone(), number).run(Turns::new(schedule, number, self.issued.clone()));
+        let writers = (1..=schedule.writers()).map(writer).map(spawn).collect();
+        let follower = |(number, namespace)| spawn(Follower::new(users.clone(), number, namespace, start).run());
+        let followers = [(101, None), (102, watched), (103, Some("a/x"))].map(follower).into();
         let operator = spawn(steps::perform(users.clone(), plan.steps.clone()));
-        let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
-        let working = self.user_begins(cluster, until);
-        let faults = Faults::unleash(cluster, schedule, &self.laws, &self.played);
-        self.wait_until(until).await?;
+        Splitting { users, start, steps: plan.steps.len(), operator, writers, followers }
+    }
 
-        self.phase("heal");
-        faults.heal();
-        faults.heal_all();
-        if schedule.changes_members() {
-            self.members_settle(cluster).await?;
-        }
-        self.serves(cluster, &BTreeSet::new(), 2_000).await?;
-        self.in_time(SETTLES, "the upgrade", steps::finish_upgrade(&users)).await?;
+    /// After the faults: waits until all splits and moves are done, and checks what the clients have seen.
+    pub(super) async fn splits_end(&self, splitting: Splitting) -> Result<Users, Stopped> {
+        let Splitting { users, start, steps, operator, writers, followers } = splitting;
+        self.phase("split");
         // The faults can postpone all steps, and with one entry per append a learner needs long to catch up.
-        let limit = served::WITHIN * plan.steps.len().clamp(2, 8) as u32;
+        let limit = served::WITHIN * steps.clamp(2, 8) as u32;
         self.within(limit, SETTLES, "the operator", operator).await?.map_err(harness)?;
         self.settles(&users).await?;
         users.seen().is_over = true;
@@ -73,32 +80,25 @@ impl Course {
             self.in_time(served::NAME, "a writer", writer).await?.map_err(harness)?;
         }
 
-        let user = self.user_continues(working).await?;
-
-        self.phase("scan");
         // One more watcher reads everything now, across all splits.
-        let mut finishing = vec![spawn(follower(104, None).finish(elapsed() + served::WITHIN))];
-        finishing.extend(followers.map(|it| {
+        let mut finishing =
+            vec![spawn(Follower::new(users.clone(), 104, None, start).finish(elapsed() + served::WITHIN))];
+        finishing.extend(followers.into_iter().map(|it| {
             spawn(async { it.await.map_err(|error| error.to_string())?.finish(elapsed() + served::WITHIN).await })
         }));
-        let users = Users { nodes: Some(cluster.members()), ..users };
+        let users = Users { nodes: Some(users.cluster.members()), ..users };
         self.has_all_writes(&users).await?;
         self.judge_reads(&users).await?;
         for finished in finishing {
             self.laws.judge(elapsed(), SEAM, finished.await.map_err(harness)?);
         }
-        self.restores_all_groups(&users, faults.restored()).await?;
+        self.stop_if_violated().map(|()| users)
+    }
 
-        self.phase("blackout");
-        for node in cluster.world().nodes() {
-            cluster.begin_outage(node, BLACKOUT);
-            cluster.stop(node, Stop::PowerLoss);
-        }
-        sleep(Duration::from_millis(100)).await;
-        cluster.world().nodes().into_iter().for_each(|node| cluster.end_outage(node, BLACKOUT));
-        self.settles(&users).await?;
-        self.has_all_writes(&users).await?;
-        self.user_finds_all(cluster, user).await
+    /// After the power loss of all nodes: each has its groups again, and all writes.
+    pub(super) async fn keeps_its_groups(&self, users: &Users) -> Result<(), Stopped> {
+        self.settles(users).await?;
+        self.has_all_writes(users).await
     }
 
     /// Waits for work that must end once the faults have.
@@ -125,43 +125,10 @@ impl Course {
     }
 }
 
-fn spawn<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> madsim::task::JoinHandle<T> {
+fn spawn<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     madsim::task::spawn(Caused::new(work))
 }
 
 fn harness(error: madsim::task::JoinError) -> Stopped {
     Stopped::Harness(format!("a client: {error}"))
-}
-
-/// Checks the reports of all replicas periodically, and reports the points of splits.
-async fn observe(cluster: Cluster, laws: Laws) {
-    let mut reached = BTreeSet::new();
-    while !laws.stop_the_run() {
-        let serving = cluster.world().nodes().into_iter().filter_map(|node| cluster.node(node));
-        let nodes = Vec::from_iter(serving.filter_map(|(process, node)| Some((process, node.groups()?))));
-        for (process, groups) in &nodes {
-            for replica in groups.replicas() {
-                let report = &replica.report().groups[0];
-                laws.observe_replica(process.node, report, groups.registry().birth(report.group));
-            }
-        }
-        laws.forget_group_votes();
-        for (process, groups) in &nodes {
-            let registry = groups.registry();
-            laws.observe_births(&registry, &cluster.world().births.lock().expect("no panic under this lock"));
-            let Some(newest) = registry.groups.keys().last() else { continue };
-            let point = if registry.is_born(*newest) { Point::Born } else { Point::Switched };
-            if reached.insert((process.node, *newest, point)) {
-                process.reach(point);
-            }
-        }
-        drop(nodes);
-        sleep(WATCH_EVERY).await;
-    }
-}
-
-/// The newest registry of any node.
-fn newest_registry(cluster: &Cluster) -> Arc<Registry> {
-    let newest = cluster.observe().into_iter().max_by_key(|(_, seen)| seen.applied);
-    newest.and_then(|(process, _)| Some(cluster.node(process.node)?.1.groups()?.registry())).unwrap_or_default()
 }

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use confman::model::Namespace;
 
-use super::{newest_registry, spawn, steps};
+use super::{spawn, steps};
 use crate::clients::Plain;
 use crate::clients::groups::Users;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{SCALES, SETTLES};
+use crate::run::leaders::newest_registry;
 use crate::run::{Course, Stopped};
 use crate::runtime::elapsed;
 use crate::schedule::{GroupPlan, NAMESPACES};
@@ -21,7 +22,7 @@ const WARM_UP: Duration = Duration::from_millis(100);
 const MEASURED: Duration = Duration::from_millis(300);
 
 impl Course {
-    pub(super) async fn scales(&self, users: &Users, plan: &GroupPlan, speedup: f64) -> Result<(), Stopped> {
+    pub(in crate::run) async fn scales(&self, users: &Users, plan: &GroupPlan, speedup: f64) -> Result<(), Stopped> {
         let before = self.highest_rate(&users.cluster).await;
         self.in_time(SETTLES, "the operator", steps::perform(users.clone(), plan.steps.clone())).await?;
         self.settles(users).await?;

@@ -8,14 +8,14 @@ use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-use super::{newest_registry, spawn};
+use super::spawn;
 use crate::clients::groups::Users;
 use crate::laws::groups::SETTLES;
 use crate::laws::members::Asked;
+use crate::run::leaders::newest_registry;
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{GroupChange, GroupStep};
 use crate::seed::stream;
-use crate::world::Stop;
 
 const OPERATOR: u64 = 970;
 const PAUSE: Duration = Duration::from_millis(100);
@@ -34,21 +34,6 @@ pub(super) async fn add_learners(users: &Users, learners: &[u64]) {
     cluster.set_members(cluster.members().into_iter().chain(learners.iter().copied()).collect());
     // A quota moves with its namespace. This fails in a cluster that is not upgraded yet.
     client.set_quota("b/x", &SetQuotaRequest { max_entries: Some(1_000_000), max_bytes: None }).await.ok();
-}
-
-/// Restarts the nodes that still have the old version, and has the cluster use the new formats.
-pub(super) async fn finish_upgrade(users: &Users) {
-    let (cluster, mut rng) = (&users.cluster, stream(users.cluster.world().seed, "groups/upgrade"));
-    for node in cluster.of_old_version() {
-        cluster.install(node, true);
-        if cluster.stop(node, Stop::Crash) {
-            cluster.start(node);
-        }
-    }
-    users.laws.upgrade_may_finish();
-    while users.client(OPERATOR, Consistency::Eventual, &mut rng).finish_upgrade().await.is_err() {
-        sleep(PAUSE).await;
-    }
 }
 
 /// Repeats each step until the cluster has accepted it, or can never do so.

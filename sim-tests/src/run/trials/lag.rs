@@ -7,7 +7,7 @@ use crate::clients::User;
 use crate::host::files::DiskFault;
 use crate::laws::handover;
 use crate::laws::members::Asked;
-use crate::run::calm::who_leads;
+use crate::run::leaders::who_leads_main;
 use crate::run::operator::Operator;
 use crate::runtime::{elapsed, sleep};
 
@@ -36,6 +36,7 @@ impl Trial<'_> {
     /// An operator asks for a leader that is connected, but cannot store entries. The old one must remain.
     pub(super) async fn lagging_successor(&self) {
         self.begin("trial: lagging successor");
+        let leads = who_leads_main(self.cluster);
         let (disk, laws) = (self.cluster.world().disk(self.follower), &self.course.laws);
         let until =
             elapsed() + PATIENCE + Duration::from_millis(self.course.schedule.knobs.election_timeout_ms.1 * 6 + 1_000);
@@ -44,7 +45,7 @@ impl Trial<'_> {
         self.write_at_once("lag", &[self.leader, self.follower], 0).await;
         let operator = Operator { cluster: self.cluster.clone(), laws: laws.clone(), patience: PATIENCE };
         operator.ask_at(self.leader, Asked::Lead { node: self.follower }).await;
-        if elapsed() < until && who_leads(self.cluster) != Some((self.term, self.leader)) {
+        if elapsed() < until && who_leads_main(self.cluster) != leads {
             let what =
                 format!("node {} has given up its leadership for node {}, which lags", self.leader, self.follower);
             laws.judge(elapsed(), handover::NAME, Err(what));

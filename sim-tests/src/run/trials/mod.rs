@@ -9,11 +9,12 @@ mod stores;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman::base::GroupId;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
-use super::calm::who_leads_members;
+use super::leaders::{group_now, who_leads_members};
 use super::outage::enough_others;
 use super::{Course, Stopped};
 use crate::clients::{Name, Outcome, Request, User, ask_once};
@@ -35,7 +36,6 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 struct Trial<'a> {
     course: &'a Course,
     cluster: &'a Cluster,
-    term: u64,
     leader: u64,
     follower: u64,
     rng: StdRng,
@@ -46,10 +46,10 @@ impl Course {
     pub(super) async fn passes_a_trial(&self, cluster: &Cluster, user: Option<&mut User>) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "trial");
         let is_due = self.checks_all() && self.schedule.expect == Expect::Holds;
-        let Some((term, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
+        let Some((_, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
         let others = enough_others(cluster, leader).unwrap_or_default();
         let Some(&follower) = others.choose(&mut rng) else { return Ok(()) };
-        let mut trial = Trial { course: self, cluster, term, leader, follower, rng };
+        let mut trial = Trial { course: self, cluster, leader, follower, rng };
         let knobs = &self.schedule.knobs;
         let purges_often = knobs.segment_bytes <= 16 << 10 && knobs.log_entries_kept <= 10;
         match (trial.rng.random_range(0..12), user) {
@@ -59,7 +59,7 @@ impl Course {
             (3, _) => trial.unreadable_row().await,
             (4, _) => trial.lost_store().await,
             (5, _) => trial.failed_rebuild().await,
-            (6, _) => trial.lagging_successor().await,
+            (6, _) if group_now(cluster, "trial") == GroupId::MAIN => trial.lagging_successor().await,
             (7, _) => trial.slow_reader().await,
             (8 | 9, _) if purges_often => trial.long_truncation().await,
             (10 | 11, Some(user)) => trial.missed_changes(user).await,

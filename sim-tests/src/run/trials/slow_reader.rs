@@ -26,10 +26,9 @@ impl Trial<'_> {
     /// old entries, or a body that fails.
     pub(super) async fn slow_reader(&mut self) {
         self.begin("trial: slow reader");
-        let Some((process, node)) = self.cluster.node(self.leader) else { return };
-        if !self.set_all("before").await {
+        let Some((process, node)) = self.set_all("before").await.and_then(|node| self.cluster.node(node)) else {
             return;
-        }
+        };
         let path = if self.rng.random_bool(0.5) { "/api/v1/config/slow" } else { "/api/v1/config/slow?format=json" };
         let request = Request::get(path).header("x-api-key", ADMIN_KEY).body(Body::empty()).expect("it is valid");
         let usual = RESPONSE_PART_BYTES.get();
@@ -50,10 +49,13 @@ impl Trial<'_> {
         RESPONSE_PART_BYTES.set(usual);
     }
 
-    /// Returns whether that succeeded.
-    async fn set_all(&self, value: &str) -> bool {
+    /// Returns the node that has acknowledged the write.
+    async fn set_all(&self, value: &str) -> Option<u64> {
         let set = |key| json!({ "set": { "namespace": "slow", "key": format!("k{key}"), "value": value } });
         let txn = Plain::post("/api/v1/txn", Some(json!({ "ops": Vec::from_iter((0..KEYS).map(set)) })));
-        txn.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await.is_some_and(|told| told.status.is_success())
+        txn.send(self.cluster, PLACE, self.leader, ADMIN_KEY)
+            .await
+            .filter(|told| told.status.is_success())
+            .map(|told| told.node)
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
 use confman::host::KeyRange;
 use confman::keys::{Space, config};
 use confman::model::Namespace;
@@ -14,6 +13,7 @@ use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::host::files::DiskFault;
 use crate::laws::damage;
+use crate::run::leaders::group_now;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Point, Where};
 
@@ -58,7 +58,8 @@ impl Trial<'_> {
         write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
         sleep(LOOK_EVERY * 5).await;
         self.cluster.end(self.follower).await;
-        let range = config::range(GroupId::MAIN, &Namespace::parse("unreadable").expect("it is valid"), "", None);
+        let group = group_now(self.cluster, "unreadable");
+        let range = config::range(group, &Namespace::parse("unreadable").expect("it is valid"), "", None);
         self.restart_follower(|| world.shelf(self.follower).damage_row(&range));
         world.disk(self.follower).hurt(world.incarnation(self.follower));
         write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
@@ -68,7 +69,7 @@ impl Trial<'_> {
     pub(super) async fn damaged_row(&mut self) {
         self.begin("trial: damaged row");
         // Applying entries reads none of these rows, so the state hashes of the nodes stay equal.
-        let (world, range) = (self.cluster.world(), Space::AuditByNamespace.range(GroupId::MAIN));
+        let (world, range) = (self.cluster.world(), Space::AuditByNamespace.range(group_now(self.cluster, "trial")));
         self.restart_follower(|| world.shelf(self.follower).damage_row(&range));
         // It stops if it finds the damage while it builds its first snapshot.
         world.disk(self.follower).hurt(world.incarnation(self.follower));
@@ -84,11 +85,16 @@ impl Trial<'_> {
         let get = async |path| Plain::get(path).send(self.cluster, PLACE, node, ADMIN_KEY).await;
         // A snapshot of the leader may replace the store.
         let is_damaged = || self.cluster.world().shelf(node).has_damaged_row(range);
-        while is_damaged() {
+        // If the replica of another group than group 0 is damaged, the node passes requests on.
+        let passes_on = || {
+            let reports = self.cluster.node(node).and_then(|(_, it)| it.groups()).map(|it| it.main().report().groups);
+            reports.into_iter().flatten().skip(1).any(|report| report.alarm.is_some())
+        };
+        while is_damaged() && !passes_on() {
             let has_backup =
                 asks_for_backups && get("/api/v1/backup").await.is_some_and(|told| told.status.is_success());
             sleep(LOOK_EVERY * 5).await;
-            if has_backup && is_damaged() {
+            if has_backup && is_damaged() && !passes_on() {
                 return Err(format!("node {node} has completed a backup with a damaged row"));
             }
             if get("/api/v1/config/trial").await.is_some_and(|told| told.body.to_string().contains("damaged")) {

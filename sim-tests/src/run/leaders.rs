@@ -1,0 +1,81 @@
+//! Who leads, and which group has what, by the reports of all nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use confman::api::{GroupReport, RaftRole};
+use confman::base::{GroupId, LogId, NodeId};
+use confman::model::Registry;
+
+use crate::cluster::Cluster;
+use crate::laws::groups::group_of;
+
+/// The current term of group 0 and its leader.
+pub(super) fn who_leads_main(cluster: &Cluster) -> Option<(u64, u64)> {
+    let seen = cluster.observe();
+    let newest = seen.iter().map(|(_, seen)| seen.term).max()?;
+    let leader = seen.iter().find(|(_, seen)| seen.leads && seen.term == newest)?;
+    Some((newest, leader.0.node))
+}
+
+/// The sum of the terms of all groups, and the leader of group 0. If the result is the same before and after a request,
+/// no election has delayed it. `None` while any group has no leader.
+pub(super) fn who_leads(cluster: &Cluster) -> Option<(u64, u64)> {
+    let (term, leader) = who_leads_main(cluster)?;
+    let terms =
+        newest_registry(cluster).groups.keys().map(|group| Some(leads(cluster, *group)?.0)).sum::<Option<u64>>();
+    Some((term + terms?, leader))
+}
+
+/// The same, but only if nodes report the members. The fake nodes of some tests do not.
+pub(super) fn who_leads_members(cluster: &Cluster) -> Option<(u64, u64)> {
+    let knows = cluster.observe().iter().any(|(_, seen)| !seen.membership.voters.is_empty());
+    who_leads(cluster).filter(|_| knows)
+}
+
+/// The current term of another group than group 0, and its leader.
+fn leads(cluster: &Cluster, group: GroupId) -> Option<(u64, u64)> {
+    let replicas = replicas(cluster, group);
+    let newest = replicas.values().map(|report| report.term).max()?;
+    let (leader, _) = replicas.iter().find(|(_, report)| report.role == RaftRole::Leader && report.term == newest)?;
+    Some((newest.0, *leader))
+}
+
+/// Whether a node leads another group than group 0.
+pub(super) fn leads_a_group(cluster: &Cluster, node: u64) -> bool {
+    newest_registry(cluster).groups.keys().any(|group| leads(cluster, *group).is_some_and(|(_, it)| it == node))
+}
+
+/// The replicas of another group than group 0 that serve the clients of their nodes.
+pub(super) fn replicas(cluster: &Cluster, group: GroupId) -> BTreeMap<u64, GroupReport> {
+    let report = |node| Some((node, cluster.node(node)?.1.groups()?.local(group)?.report().groups.swap_remove(0)));
+    cluster.world().nodes().into_iter().filter_map(report).collect()
+}
+
+/// The newest registry of any node.
+pub(super) fn newest_registry(cluster: &Cluster) -> Arc<Registry> {
+    let newest = cluster.observe().into_iter().max_by_key(|(_, seen)| seen.applied);
+    newest.and_then(|(process, _)| Some(cluster.node(process.node)?.1.groups()?.registry())).unwrap_or_default()
+}
+
+/// The group that has a namespace now.
+pub(super) fn group_now(cluster: &Cluster, namespace: &str) -> GroupId {
+    group_of(&newest_registry(cluster), namespace)
+}
+
+/// The last entry that any node has applied in a group.
+pub(super) fn head(cluster: &Cluster, group: GroupId) -> LogId {
+    let newest = match group {
+        GroupId::MAIN => cluster.observe().into_iter().filter_map(|(_, seen)| seen.applied).max(),
+        _ => replicas(cluster, group).into_values().filter_map(|report| report.applied).max(),
+    };
+    newest.unwrap_or_default()
+}
+
+/// Whether all groups other than group 0 have a majority without these nodes, also at the end of their moves.
+pub(super) fn groups_survive(cluster: &Cluster, without: &BTreeSet<u64>) -> bool {
+    let is_up =
+        |node: &&NodeId| !without.contains(&node.0) && !cluster.has_given_up(node.0) && !cluster.is_lost(node.0);
+    let has_majority = |voters: &BTreeSet<NodeId>| voters.iter().filter(is_up).count() * 2 > voters.len();
+    newest_registry(cluster).groups.values().all(|state| !state.is_moving() && has_majority(&state.members.voters))
+}

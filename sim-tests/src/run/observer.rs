@@ -1,0 +1,118 @@
+//! Checks the reports of all nodes periodically, and restarts nodes that stopped themselves.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use confman::api::{Groups, RaftRole};
+use confman::base::GroupId;
+
+use super::notice::Notices;
+use crate::cluster::{Cluster, Observation};
+use crate::coverage;
+use crate::laws::{Laws, damage, deaths, waiting};
+use crate::runtime::cause::unprompted;
+use crate::runtime::{elapsed, sleep};
+use crate::schedule::Point;
+use crate::world::Incarnation;
+
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// The delay before a node that stopped itself is restarted.
+const REVIVE_AFTER: Duration = Duration::from_secs(1);
+
+pub(super) struct Observer {
+    cluster: Cluster,
+    laws: Laws,
+    notices: Notices,
+    coverage: coverage::Watcher,
+    /// The processes that have been ready: nodes and their incarnations.
+    started: BTreeSet<(u64, u32)>,
+    /// The points of splits that each node has reached.
+    reached: BTreeSet<(u64, GroupId, Point)>,
+}
+
+impl Observer {
+    pub fn new(cluster: Cluster, laws: Laws, nodes: u64) -> Observer {
+        let coverage = coverage::Watcher::new(cluster.world().trace.clone(), nodes);
+        let (notices, started, reached) = Default::default();
+        Observer { cluster, laws, notices, coverage, started, reached }
+    }
+
+    pub async fn run(mut self) {
+        loop {
+            self.look();
+            if self.laws.may_split() {
+                self.look_at_groups();
+            }
+            if self.laws.stop_the_run() {
+                return;
+            }
+            unprompted(|| self.cluster.revive(REVIVE_AFTER));
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    fn look(&mut self) {
+        let (seen, world) = (self.cluster.observe(), self.cluster.world().clone());
+        for (process, seen) in &seen {
+            self.notices.observe(process, seen);
+            self.laws.observe(elapsed(), process, seen);
+            self.laws.judge(elapsed(), damage::NAME, damage::check_serving(&world, process, false));
+            self.note_progress(process, seen);
+        }
+        let claims = seen.iter().filter(|(_, seen)| seen.leads).max_by_key(|(_, seen)| seen.term);
+        world.points.set_leader(claims.map(|(process, _)| process.node));
+        self.laws.judge(elapsed(), damage::NAME, damage::check_deaths(&world));
+        self.laws.judge(elapsed(), deaths::NAME, deaths::check(&world));
+        self.laws.judge(elapsed(), waiting::NAME, self.cluster.waits().check());
+        damage::stopped(&world).into_iter().for_each(|node| self.cluster.give_up(node));
+        let look = seen.into_iter().map(|(process, seen)| (process.node, process.number, seen));
+        self.coverage.look(elapsed(), &look.collect::<Vec<_>>());
+    }
+
+    fn note_progress(&mut self, process: &Incarnation, seen: &Observation) {
+        if seen.ready {
+            self.started.insert((process.node, process.number));
+        }
+        if let Some(applied) = seen.applied.filter(|_| self.can_work(process)) {
+            self.cluster.waits().observe(elapsed(), process.node, applied, seen.leads.then_some(seen.term));
+        }
+    }
+
+    /// Whether a process has recovered, and no fault affects it or its disk.
+    fn can_work(&self, process: &Incarnation) -> bool {
+        let (world, node) = (self.cluster.world(), process.node);
+        let disk = world.disk(node);
+        let is_disturbed = world.is_paused(node) || disk.is_disturbed() || disk.has_hurt(process.number);
+        self.started.contains(&(node, process.number)) && !is_disturbed
+    }
+
+    /// Checks the replicas of the other groups, and reports the points of splits.
+    fn look_at_groups(&mut self) {
+        let serving = self.cluster.world().nodes().into_iter().filter_map(|node| self.cluster.node(node));
+        let nodes: Vec<(Arc<Incarnation>, Groups)> =
+            serving.filter_map(|(process, node)| Some((process, node.groups()?))).collect();
+        for (process, groups) in &nodes {
+            let reports = groups.main().report().groups;
+            self.notices.observe_groups(process, &reports[1..]);
+            for report in &reports[1..] {
+                self.laws.observe_replica(process.node, report, groups.registry().birth(report.group));
+                let is_local = || groups.local(report.group).is_some() && self.can_work(process);
+                if let Some(applied) = report.applied.filter(|applied| applied.group() == report.group && is_local()) {
+                    let leads = (report.role == RaftRole::Leader).then_some(report.term.0);
+                    self.cluster.waits().observe(elapsed(), process.node, applied, leads);
+                }
+            }
+        }
+        self.laws.forget_group_votes();
+        for (process, groups) in &nodes {
+            let registry = groups.registry();
+            self.laws.observe_births(&registry, &self.cluster.world().births.lock().expect("no panic under this lock"));
+            let Some(newest) = registry.groups.keys().last() else { continue };
+            let point = if registry.is_born(*newest) { Point::Born } else { Point::Switched };
+            if self.reached.insert((process.node, *newest, point)) {
+                process.reach(point);
+            }
+        }
+    }
+}
