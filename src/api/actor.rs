@@ -36,7 +36,8 @@ limits! {
     /// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
     /// one scheduling delay. `in_flight_max` bounds the requests that wait for the leader.
     API_INBOX_MAX: usize = 1024;
-    /// How long a membership change may take. It queries nodes, writes two entries, and may wait for a node to catch up.
+    /// How long a membership change may take. It queries nodes, writes two entries, and may wait for a node to catch
+    /// up.
     MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
 }
 

@@ -14,8 +14,8 @@ use crate::base::{LogId, WallTime};
 use crate::host::BoxFuture;
 
 limits! {
-    /// How many backups one node serves at once. Each uses as much disk space as a snapshot until its client has received
-    /// all of it, and can occupy one of the threads for files (`FILE_THREADS` in `real/open.rs`).
+    /// How many backups one node serves at once. Each uses as much disk space as a snapshot until its client has
+    /// received all of it, and can occupy one of the threads for files (`FILE_THREADS` in `real/open.rs`).
     pub(super) BACKUPS_MAX: usize = 2;
 }
 

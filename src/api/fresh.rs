@@ -15,8 +15,8 @@ use crate::keys::StateView;
 use crate::raft::ReadIndexError;
 
 limits! {
-    /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely lags
-    /// by more than this.
+    /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely
+    /// lags by more than this.
     BEHIND_BRIEFLY: Duration = Duration::from_millis(20);
 }
 

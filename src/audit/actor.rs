@@ -12,7 +12,8 @@ use crate::keys::{StateView, Views};
 use crate::model::{Action, ApiKeyName, AuditEvent, Digest, EventId, Grants, KeyState, Namespace, Role};
 
 limits! {
-    /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry later.
+    /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry
+    /// later.
     INBOX_MAX: usize = 64;
     /// The number of events that are read at once while a page is built.
     STEP_EVENTS: usize = 64;

@@ -30,8 +30,8 @@ use crate::wire::{self, Slug};
 /// The media type of a stream (HTML standard, section 9.2).
 const EVENT_STREAM: &str = "text/event-stream";
 limits! {
-    /// How often a stream sends its position if there are no matching changes. Otherwise history could be compacted beyond
-    /// the last position that the client knows.
+    /// How often a stream sends its position if there are no matching changes. Otherwise history could be compacted
+    /// beyond the last position that the client knows.
     SIGN_OF_LIFE: Duration = Duration::from_secs(15);
     /// The default duration of a long poll. Common proxies time out after 30 s.
     WAIT: Duration = Duration::from_secs(25);

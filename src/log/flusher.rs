@@ -21,7 +21,8 @@ use crate::host::Host;
 use crate::metrics::Durations;
 
 limits! {
-    /// How long a committed id waits for an operation to be written with. A write of its own would delay that operation.
+    /// How long a committed id waits for an operation to be written with. A write of its own would delay that
+    /// operation.
     COMMITTED_DELAY: Duration = Duration::from_millis(10);
 }
 

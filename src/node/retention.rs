@@ -20,8 +20,8 @@ limits! {
     /// History is removed by age only if this node itself has had it for this long, or for the retention if that is
     /// shorter. The times in the log are from clocks, which may have been wrong on all nodes.
     HELD_MIN: Duration = Duration::from_secs(24 * 3600);
-    /// The minimum time between two rounds of trimming. Each pause is at least as long as the round before it, so that half
-    /// of the time remains for writes.
+    /// The minimum time between two rounds of trimming. Each pause is at least as long as the round before it, so that
+    /// half of the time remains for writes.
     PAUSE_MIN: Duration = Duration::from_millis(10);
     /// The maximum number of steps in one round. The number doubles as long as there is more to trim.
     STEPS_MAX: usize = 16;

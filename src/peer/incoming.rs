@@ -21,8 +21,8 @@ use crate::host::{Link, LinkReceiver, LinkSender, TaskHandle};
 limits! {
     /// The time for a caller to complete the handshake.
     HANDSHAKE_MAX: Duration = Duration::from_secs(2);
-    /// The maximum number of links in the handshake. It limits the memory that unauthenticated callers can use, together
-    /// with [`HELLO_BYTES_MAX`].
+    /// The maximum number of links in the handshake. It limits the memory that unauthenticated callers can use,
+    /// together with [`HELLO_BYTES_MAX`].
     HANDSHAKES_MAX: usize = 64;
     /// The pause after a failed accept, for example without free file descriptors.
     ACCEPT_PAUSE: Duration = Duration::from_millis(200);

@@ -14,8 +14,8 @@ use crate::base::limits::limits;
 use crate::host::{Clock, until};
 
 limits! {
-    /// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is a
-    /// pause.
+    /// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is
+    /// a pause.
     DELAY: Duration = Duration::from_millis(1);
 }
 

@@ -32,9 +32,9 @@ limits! {
     APPEND_DEADLINE: Duration = Duration::from_secs(2);
     /// For one chunk of a snapshot, including the write at the other node.
     CHUNK_DEADLINE: Duration = Duration::from_secs(5);
-    /// The receiver verifies and installs the whole snapshot before it responds to the last chunk, and gets one more second
-    /// for each so many bytes. If it needs longer, it continues, refuses repeated chunks as busy, and responds immediately
-    /// to the first one after the installation.
+    /// The receiver verifies and installs the whole snapshot before it responds to the last chunk, and gets one more
+    /// second for each so many bytes. If it needs longer, it continues, refuses repeated chunks as busy, and responds
+    /// immediately to the first one after the installation.
     INSTALL_BYTES_PER_S_MIN: u64 = 8 << 20;
 }
 

@@ -7,8 +7,8 @@ use crate::base::{Monotonic, WallTime};
 limits! {
     /// How far a leader's clock may be ahead of the expected log time.
     AHEAD_MAX: Duration = Duration::from_secs(60);
-    /// If log time is further ahead of the expected one than this, the node has missed some time. Must be clearly more than
-    /// `AHEAD_MAX`: capped timestamps are ahead by that much, and slow writes by a little more.
+    /// If log time is further ahead of the expected one than this, the node has missed some time. Must be clearly more
+    /// than `AHEAD_MAX`: capped timestamps are ahead by that much, and slow writes by a little more.
     MISSED_MIN: Duration = Duration::from_secs(2 * 60);
 }
 

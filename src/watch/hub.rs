@@ -20,12 +20,12 @@ limits! {
     /// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
     /// request of 8 MiB, and 16 MiB of the values that they replaced.
     READ_BYTES_MAX: usize = 28 << 20;
-    /// The maximum memory for events that clients have not received yet. There is one budget for events that are read when
-    /// they are new, and an equal one for watchers that have to catch up. So neither group delays the other, however slow
-    /// its clients are. Clients that receive almost nothing are disconnected.
+    /// The maximum memory for events that clients have not received yet. There is one budget for events that are read
+    /// when they are new, and an equal one for watchers that have to catch up. So neither group delays the other,
+    /// however slow its clients are. Clients that receive almost nothing are disconnected.
     EVENTS_BYTES_MAX: usize = 128 << 20;
-    /// The number of log entries before the first watcher that are also kept in memory, for watchers that follow it, for
-    /// example from another node.
+    /// The number of log entries before the first watcher that are also kept in memory, for watchers that follow it,
+    /// for example from another node.
     ENTRIES_BEFORE_FIRST: u64 = 1024;
     /// The pause before the store is read again after an error.
     RETRY_PAUSE: Duration = Duration::from_secs(1);

@@ -65,7 +65,6 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<
     let serving_actor = Actor::Node { node, incarnation: process.number };
     sent.received(serving_actor, client);
     let (answer, answered) = oneshot::channel();
-
     let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {
         let handled = Guarded::new(respond(&cluster, node, &*sim_node, request)).await;

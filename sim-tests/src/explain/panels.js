@@ -90,6 +90,8 @@ class Panels {
       const summary = near.length ? `${others.length} others` : "Show them";
       parts.push(element("details", {}, element("summary", {}, summary), element("ol", {}, ...others.map(line))));
     }
+    const unusual = this.events.size && this.events.get(0, "unusual");
+    if (unusual) parts.push(element("p", { class: "faint" }, `With ${unusual}.`));
     byId("faults").replaceChildren(...parts);
   }
 

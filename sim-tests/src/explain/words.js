@@ -183,7 +183,8 @@ class Words {
         return `${who} continues`;
       case "role": {
         const knows = get("role") === "leader" || !get("leader") ? "" : `, led by ${get("leader")}`;
-        return `${who} reports: ${get("role")}${get("group") ? ` of group ${get("group")}` : ""} in term ${get("term")}${knows}`;
+        const group = get("group") ? ` of group ${get("group")}` : "";
+        return `${who} reports: ${get("role")}${group} in term ${get("term")}${knows}`;
       }
       case "commit":
         return `${who} reports: committed up to ${get("term")}:${get("index")}`;

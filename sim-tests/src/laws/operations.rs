@@ -36,8 +36,8 @@ impl Operations {
         judged.into_iter().try_for_each(|(law, judged)| judged.map_err(|what| (law, what)))
     }
 
-    /// Compares the revisions of the operations of one group, after the run. With groups, the version of a watch is only
-    /// its position.
+    /// Compares the revisions of the operations of one group, after the run. With groups, the version of a watch is
+    /// only its position.
     pub fn check_order(records: &[Record]) -> Result<(), (&'static str, Broken)> {
         let (mut laws, mut ended) = (Operations::default(), Vec::from_iter(records));
         ended.retain(|record| !matches!(record.request, Request::Watch { .. }));

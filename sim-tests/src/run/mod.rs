@@ -106,6 +106,7 @@ struct Course {
     issued: Issued,
     losses: Losses,
     trace: Trace,
+    /// For [`Course::sometimes`].
     draws: Mutex<StdRng>,
 }
 
@@ -118,7 +119,12 @@ enum Stopped {
 impl Course {
     async fn run(self, factory: Arc<dyn NodeFactory>) -> Verdict {
         let schedule = serde_json::to_string(&self.schedule).expect("plain data has a JSON form");
-        let members = [("format", Member::Number(FORMAT.into())), ("schedule", Member::Json(&schedule))];
+        let unusual = self.schedule.unusual().join("; ");
+        let members = [
+            ("format", Member::Number(FORMAT.into())),
+            ("schedule", Member::Json(&schedule)),
+            ("unusual", Member::Text(&unusual)),
+        ];
         self.trace.of_run("run", &members, format_args!(""));
         let ended = self.phases(factory).await;
         let verdict = self.verdict(ended);
@@ -323,8 +329,8 @@ impl Course {
         if self.laws.stop_the_run() { Err(Stopped::Violation) } else { Ok(()) }
     }
 
-    /// Runs a check that takes seconds. Each group costs as much real time as a whole cluster without them, so a run with
-    /// groups has only some of these checks.
+    /// Runs a check that takes seconds. Each group costs as much real time as a whole cluster without them, so a run
+    /// with groups has only some of these checks.
     async fn sometimes(&self, check: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
         let is_due =
             self.schedule.groups.is_none() || self.draws.lock().expect("no panic under this lock").random_ratio(1, 3);

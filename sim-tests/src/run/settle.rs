@@ -20,8 +20,8 @@ const QUIET: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(3);
 
 impl Course {
-    /// Waits for pending changes, promotes every learner, replaces lost nodes, and repeats the `unfinished` changes until
-    /// they are done. The resulting members must then serve requests.
+    /// Waits for pending changes, promotes every learner, replaces lost nodes, and repeats the `unfinished` changes
+    /// until they are done. The resulting members must then serve requests.
     pub(super) async fn members_settle(&self, cluster: &Cluster, unfinished: &[Asked]) -> Result<(), Stopped> {
         let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: PATIENCE };
         let mut rng = stream(self.schedule.seed, "operator/settle");

@@ -25,8 +25,8 @@ use crate::model::{GroupState, Registry};
 use crate::watch::{Revision, Step};
 
 limits! {
-    /// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always end
-    /// with the changes of the fastest group.
+    /// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always
+    /// end with the changes of the fastest group.
     START_WAIT: Duration = Duration::from_secs(1);
     /// The pause before a group is tried again.
     RETRY_PAUSE: Duration = Duration::from_millis(100);

@@ -21,7 +21,8 @@ use crate::raft::{GroupStorage, RaftHandle, RaftRole, RaftSettings};
 limits! {
     /// The pause after a copy has failed, and while the disk is full.
     RETRY_PAUSE: Duration = Duration::from_secs(1);
-    /// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take over.
+    /// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take
+    /// over.
     CAMPAIGN_INTERVAL: Duration = Duration::from_millis(30);
     CAMPAIGNS: u32 = 4;
 }

@@ -15,8 +15,8 @@ use crate::base::{GroupId, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Clock, File, Files, Host, Lifeline, Spawn, TaskHandle};
 
 limits! {
-    /// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the node
-    /// at times of their own.
+    /// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the
+    /// node at times of their own.
     EXACT_SLEEP_MAX: Duration = Duration::from_millis(100);
     /// The default interval of heartbeats.
     TIMER_STEP: Duration = Duration::from_millis(50);

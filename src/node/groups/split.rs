@@ -14,8 +14,8 @@ use crate::raft::RaftRole;
 limits! {
     /// How often the voters are asked how far they are.
     POLL_INTERVAL: Duration = Duration::from_millis(50);
-    /// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far, and at
-    /// least this. Until they are ready too, the new group survives fewer failures.
+    /// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far,
+    /// and at least this. Until they are ready too, the new group survives fewer failures.
     STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
     /// Each pause between two parts of a sweep is as long as the part, and at least this.
     SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);

@@ -11,6 +11,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::Users;
+use crate::clients::words::{begin_operation, end_operation};
 use crate::laws::groups::{Followed, SEAM};
 use crate::runtime::{elapsed, sleep};
 use crate::seed::stream;
@@ -22,6 +23,7 @@ pub struct Follower {
     users: Users,
     number: u64,
     rng: StdRng,
+    watches: u64,
     /// `None` after its history was removed.
     position: Option<String>,
     current: Followed,
@@ -33,7 +35,7 @@ impl Follower {
     pub fn new(users: Users, number: u64, namespace: Option<&'static str>, from: LogId) -> Follower {
         let rng = stream(users.cluster.world().seed, &format!("client/{number}/follower"));
         let current = Followed { namespace, is_last: true, ..Followed::default() };
-        Follower { users, number, rng, position: Some(from.to_string()), current, earlier: Vec::new() }
+        Follower { users, number, rng, watches: 0, position: Some(from.to_string()), current, earlier: Vec::new() }
     }
 
     /// Watches until the writers end.
@@ -84,6 +86,11 @@ impl Follower {
     /// Receives messages through one client.
     async fn listen(&mut self, most: usize, silence_max: Option<Duration>) {
         let client = self.users.client(self.number, Consistency::Session, &mut self.rng);
+        let (trace, received) = (self.users.cluster.world().trace.clone(), self.current.messages.len());
+        self.watches += 1;
+        let (id, namespace) = (format!("f{}-{}", self.number, self.watches), self.current.namespace.unwrap_or("*"));
+        let from = self.position.as_deref().unwrap_or("now");
+        begin_operation(&trace, self.number, &id, None, "watch", format_args!("watch {namespace} from {from}"));
         let listened: Result<(), Error> = async {
             let mut watch = client.watch(self.current.namespace, "", self.position.as_deref()).await?;
             if self.position.is_none() {
@@ -105,6 +112,9 @@ impl Follower {
             Ok(())
         }
         .await;
+        let (received, outcome) =
+            (self.current.messages.len() - received, if listened.is_ok() { "heard" } else { "refused" });
+        end_operation(&trace, self.number, &id, None, outcome, format_args!("{received} revisions"));
         if listened.as_ref().is_err_and(|error| error.oldest().is_some()) {
             let next = Followed { namespace: self.current.namespace, is_last: true, ..Followed::default() };
             self.earlier.push(Followed { is_last: false, ..std::mem::replace(&mut self.current, next) });

@@ -1,4 +1,5 @@
-//! Clients for the laws of reads over several Raft groups. They use `confman::client`, on another node for each request.
+//! Clients for the laws of reads over several Raft groups. They use `confman::client`, on another node for each
+//! request.
 
 mod follower;
 mod writer;
