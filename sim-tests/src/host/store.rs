@@ -47,6 +47,7 @@ struct Inner {
     rng: StdRng,
     /// A table is being written until this time, and all calls wait.
     busy_until: Duration,
+    read_for: Duration,
     commits_left: u32,
     stores: BTreeMap<String, Contents>,
     /// The effect of the next power loss. If it is `None`, it is drawn.
@@ -178,13 +179,29 @@ impl Inner {
 impl Shelf {
     pub fn new(settings: DiskSettings, disk: Disk, rng: StdRng) -> Shelf {
         let (stores, busy_until) = (BTreeMap::new(), Duration::ZERO);
-        Shelf(Arc::new(Mutex::new(Inner { settings, disk, rng, busy_until, commits_left: 0, stores, next_loss: None })))
+        Shelf(Arc::new(Mutex::new(Inner {
+            settings,
+            disk,
+            rng,
+            busy_until,
+            read_for: Duration::ZERO,
+            commits_left: 0,
+            stores,
+            next_loss: None,
+        })))
     }
 
     /// Draws how long a read waits for the disk.
     pub fn read_cost(&self) -> Duration {
         let disk = self.lock().disk.clone();
-        disk.read_cost()
+        let cost = disk.read_cost();
+        self.lock().read_for += cost;
+        cost
+    }
+
+    /// The sum of the times of all reads.
+    pub fn read_for(&self) -> Duration {
+        self.lock().read_for
     }
 
     /// The end of the current write of a table. `None` while no table is written.

@@ -1,5 +1,5 @@
 //! Whenever a node has all that it needs to answer a waiting request, it answers within a bounded time. This also holds
-//! during faults, except those of the node's own process or disk.
+//! during faults, except those of the node's own process or disk. The time of reads of its store does not count.
 //!
 //! Confman's own law. It detects a waiter that is not woken, even if a later write or a timeout ends its wait.
 
@@ -12,7 +12,7 @@ use confman::base::{GroupId, LogId};
 
 pub const NAME: &str = "a node that can answer does so at once";
 
-/// Enough for some dozen reads of the slowest disk without faults.
+/// Enough for the slowest disk without faults to write a table.
 pub const WITHIN: Duration = Duration::from_millis(250);
 /// A replica that has not reported for this time has ended.
 const REPORTS_WITHIN: Duration = Duration::from_millis(25);
@@ -77,8 +77,10 @@ struct Replica {
     reported: Duration,
     /// The term in which it leads.
     leads: Option<u64>,
-    /// The time at which it had applied each entry, oldest first.
-    applied: Vec<(Duration, LogId)>,
+    /// The time that its node has spent on reads of stores.
+    read_for: Duration,
+    /// The time at which it had applied each entry, with `read_for` at that time. Oldest first.
+    applied: Vec<(Duration, LogId, Duration)>,
 }
 
 impl Waits {
@@ -87,26 +89,30 @@ impl Waits {
     }
 
     /// A replica that can work has applied this entry.
-    pub fn observe(&self, at: Duration, node: u64, applied: LogId, leads: Option<u64>) {
+    pub fn observe(&self, at: Duration, node: u64, applied: LogId, leads: Option<u64>, read_for: Duration) {
         let replicas = &mut self.lock().replicas;
-        let replica =
-            replicas.entry((node, applied.group())).or_insert(Replica { reported: at, leads, applied: Vec::new() });
+        let replica = replicas.entry((node, applied.group())).or_insert(Replica {
+            reported: at,
+            leads,
+            read_for,
+            applied: Vec::new(),
+        });
         if at > replica.reported + REPORTS_WITHIN {
             replica.applied.clear();
         }
-        if replica.applied.last().is_none_or(|(_, last)| *last != applied) {
-            replica.applied.push((at, applied));
+        if replica.applied.last().is_none_or(|(_, last, _)| *last != applied) {
+            replica.applied.push((at, applied, read_for));
         }
-        (replica.reported, replica.leads) = (at, leads);
+        (replica.reported, replica.leads, replica.read_for) = (at, leads, read_for);
     }
 
     /// A node responds at `at` to a request that has waited since `since`.
     pub fn answered(&self, node: u64, (since, at): (Duration, Duration), needs: Needs, request: &str) {
         let (inner, needed) = (&mut *self.lock(), needs.entry());
         let replica = inner.replicas.get(&(node, needed.group())).filter(|it| at <= it.reported + REPORTS_WITHIN);
-        let Some(Replica { leads, applied, .. }) = replica else { return };
-        let has_it = |(_, applied): &&(Duration, LogId)| applied.index >= needed.index && applied.term >= needed.term;
-        let Some(&(applied_at, _)) = applied.iter().find(has_it) else { return };
+        let Some(Replica { leads, applied, read_for, .. }) = replica else { return };
+        let has_it = |(_, applied, _): &&(_, LogId, _)| applied.index >= needed.index && applied.term >= needed.term;
+        let Some(&(applied_at, _, read_then)) = applied.iter().find(has_it) else { return };
         // A request that came before the replica has gone to another node.
         if needed.group() != GroupId::MAIN && applied[0].0 > since {
             return;
@@ -116,7 +122,9 @@ impl Waits {
             return;
         }
         let waited = at.saturating_sub(since.max(applied_at));
-        if waited > WITHIN {
+        let read_before =
+            applied.iter().rfind(|(at, ..)| *at <= since).map_or(read_then, |(.., read)| read_then.max(*read));
+        if waited > WITHIN + read_for.saturating_sub(read_before) {
             inner.late.get_or_insert(format!(
                 "node {node} could answer {request} with {needed}, and did so {waited:?} later"
             ));
@@ -141,7 +149,7 @@ mod tests {
     fn judge(needs: Needs, (since, at): (u64, u64), pause: std::ops::Range<u64>) -> Result<(), String> {
         let waits = Waits::default();
         for now in (0..=at).step_by(10).filter(|now| !pause.contains(now)) {
-            waits.observe(ms(now), 1, LogId::new(1, if now < 1_000 { 4 } else { 5 }), Some(1));
+            waits.observe(ms(now), 1, LogId::new(1, if now < 1_000 { 4 } else { 5 }), Some(1), Duration::ZERO);
         }
         waits.answered(1, (ms(since), ms(at)), needs, "the request");
         waits.check()

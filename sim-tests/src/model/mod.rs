@@ -244,6 +244,11 @@ impl Model {
         let is_too_old = oldest_needed(op).is_some_and(|needed| oldest.is_none_or(|oldest| needed <= oldest));
         let allowed = [
             (ended.is_some(), (401, "unauthorized")),
+            // A key that may write nowhere is refused before its transaction is read.
+            (
+                is_invalid && matches!(op, Op::Write(Write::Txn { .. })) && request.credential != Credential::Admin,
+                (403, "forbidden"),
+            ),
             (
                 self.setting.is_upgraded && (op.level() > 1 || request.credential != Credential::Admin),
                 (409, "upgrade-in-progress"),

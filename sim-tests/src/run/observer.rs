@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman::api::{Groups, RaftRole};
-use confman::base::GroupId;
+use confman::base::{GroupId, LogId};
 
 use super::notice::Notices;
 use crate::cluster::{Cluster, Observation};
@@ -75,8 +75,13 @@ impl Observer {
             self.started.insert((process.node, process.number));
         }
         if let Some(applied) = seen.applied.filter(|_| self.can_work(process)) {
-            self.cluster.waits().observe(elapsed(), process.node, applied, seen.leads.then_some(seen.term));
+            self.note_applied(process, applied, seen.leads.then_some(seen.term));
         }
+    }
+
+    fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<u64>) {
+        let read_for = self.cluster.world().shelf(process.node).read_for();
+        self.cluster.waits().observe(elapsed(), process.node, applied, leads, read_for);
     }
 
     /// Whether a process has recovered, and no fault affects it or its disk.
@@ -100,7 +105,7 @@ impl Observer {
                 let is_local = || groups.local(report.group).is_some() && self.can_work(process);
                 if let Some(applied) = report.applied.filter(|applied| applied.group() == report.group && is_local()) {
                     let leads = (report.role == RaftRole::Leader).then_some(report.term.0);
-                    self.cluster.waits().observe(elapsed(), process.node, applied, leads);
+                    self.note_applied(process, applied, leads);
                 }
             }
         }

@@ -66,6 +66,8 @@ impl Lineage<'_> {
             if is_within && matches!(&record.outcome, Outcome::Refused(why) if why.ends_with(DIFFERENT_GROUPS)) {
                 return Err(Broken::by(record, format!("{id} is refused, and names only group {}", self.group)));
             }
+            // A request can have both reasons for a refusal.
+            let asked = if matches!(record.outcome, Outcome::Compacted { .. }) { Vec::new() } else { asked };
             let shown = record.applied().map(|applied| asked.into_iter().chain([applied]));
             if let Some(other) = shown.into_iter().flatten().find(|it| !self.has_revision(*it)) {
                 let (group, birth) = (self.group, self.registry.birth(self.group).unwrap_or_default());
