@@ -58,7 +58,7 @@ pub trait SimNode: Send + Sync {
         None
     }
 
-    /// All rows of a group, from memory as far as they are there. `None` while they cannot be read.
+    /// All rows of a group. Rows that are in memory are read from there. `None` while they cannot be read.
     fn rows(&self, _group: GroupId) -> Option<Vec<Row>> {
         None
     }

@@ -99,7 +99,7 @@ pub(super) fn as_the_leader_has_it(cluster: &Cluster) -> Membership {
 /// What is left of a change. `None` if it is done, or pointless by now.
 fn still_needed(asked: Asked, cluster: &Cluster, membership: &Membership) -> Option<Asked> {
     let members = membership.members();
-    // A node with data is refused. It has got them from a leader whose change was lost, or it was removed since.
+    // A node with data is refused. It has data if its addition was lost with a leader, or if it was removed later.
     let is_spent =
         |node| !members.contains(&node) && cluster.node(node).is_some_and(|(_, it)| it.observe().last_log.is_some());
     match asked {
