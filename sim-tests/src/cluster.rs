@@ -17,6 +17,7 @@ use confman::raft::Member;
 use sha2::{Digest, Sha256};
 
 use crate::coverage::Point;
+use crate::history::History;
 use crate::host::net::FrameTap;
 use crate::laws::votes::VoteTap;
 use crate::laws::waiting::Waits;
@@ -165,15 +166,16 @@ struct Inner {
     /// The state of stopped nodes, which is dropped later.
     buried: Mutex<Vec<Served>>,
     waits: Waits,
+    history: History,
 }
 
 impl Cluster {
     /// Creates the cluster of a schedule. No node runs yet.
-    pub fn new(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule) -> Cluster {
+    pub fn new(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule, history: History) -> Cluster {
         for node in world.nodes().into_iter().chain([RESTORED]) {
             world.net.name(&peer_address(node, 0), node);
         }
-        let cluster = Cluster::apart(world, factory, schedule);
+        let cluster = Cluster::apart(world, factory, schedule, history);
         for spare in cluster.0.schedule.nodes + 1..=cluster.0.schedule.machines() {
             cluster.begin_outage(spare, NOT_IN_SERVICE);
         }
@@ -181,7 +183,7 @@ impl Cluster {
     }
 
     /// Creates a cluster that does not include the nodes of the world.
-    pub fn apart(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule) -> Cluster {
+    pub fn apart(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule, history: History) -> Cluster {
         let (serving, outages, given_up, ending, moves, url_changes, upgraded, buried, waits) = Default::default();
         let members = Mutex::new((1..=schedule.nodes).collect());
         Cluster(Arc::new(Inner {
@@ -198,6 +200,7 @@ impl Cluster {
             upgraded,
             buried,
             waits,
+            history,
         }))
     }
 
@@ -206,7 +209,7 @@ impl Cluster {
         let Inner { world, factory, schedule, .. } = &*self.0;
         let mut schedule = schedule.clone();
         schedule.knobs.upgrade_after_ms = None;
-        Cluster::apart(world.clone(), factory.clone(), schedule)
+        Cluster::apart(world.clone(), factory.clone(), schedule, History::default())
     }
 
     /// Starts the node of a spare machine, which has no data.
@@ -306,6 +309,10 @@ impl Cluster {
     }
 
     /// Checks how long the nodes let requests wait.
+    pub fn history(&self) -> &History {
+        &self.0.history
+    }
+
     pub fn waits(&self) -> &Waits {
         &self.0.waits
     }

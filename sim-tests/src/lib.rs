@@ -2,8 +2,8 @@
 //!
 //! madsim provides the executor and the clock. [`host`] simulates the disks, stores, connections and clocks of the
 //! nodes, with their faults. A [`schedule`] defines the faults and their times as plain data. Meanwhile, [`clients`]
-//! send requests, and [`laws`] and a [`model`] check the results. Each seed needs its own process: some libraries have state per
-//! process, so a second run in the same process would differ.
+//! send the requests of a [`workload`], and [`laws`] and a [`model`] check their [`history`]. Each seed needs its own
+//! process: some libraries have state per process, so a second run in the same process would differ.
 //!
 //! This crate needs `--cfg madsim`. Without it, it is empty.
 
@@ -13,9 +13,11 @@ pub mod clients;
 pub mod cluster;
 pub mod coverage;
 pub mod explain;
+pub mod history;
 pub mod host;
 pub mod laws;
 pub mod logs;
+mod lookup;
 pub mod model;
 pub mod nodes;
 pub mod run;
@@ -24,4 +26,5 @@ pub mod schedule;
 pub mod seed;
 pub mod shrink;
 pub mod trace;
+pub mod workload;
 pub mod world;

@@ -1,400 +1,208 @@
-//! Runs Confman's own client, `confman::client`, on the simulated network.
+//! A user of Confman's own client, `confman::client`.
+//!
+//! The model checks the responses of the nodes, with the session that the library must keep. This file checks what the
+//! library makes of them.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use axum::http::{Request as HttpRequest, Response};
-use bytes::Bytes;
-use confman::base::{LogId, RequestId};
-use confman::client::{Client, ClientConfig, Deleted, Error, Page, Pages, Refusal, RolledBack, Watch, Written};
-use confman::host::{BoxFuture, ClientHost, Connection, Entropy, Rng, SendError, Transport};
+use axum::http::Response;
+use confman::base::RequestId;
+use confman::client::{Client, ClientConfig, Error, Pages, Watch};
 use confman::wire::{self, Slug};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
-use super::answer::{DIFFERENT_GROUPS, compacted, unlike};
-use super::transport::{Reply, call};
-use super::{
-    Became, Change, Changed, Compare, Differs, Heard, Moment, Name, Outcome, PageEnd, Request, Shown, Watched,
-};
-use crate::cluster::{ADMIN_KEY, Cluster, node_of_url, url};
-use crate::host::clock::{ClockSkew, SimClock};
-use crate::host::net::Place;
+use super::library_host::{Wire, client_host};
+use super::{Plain, Team};
+use crate::cluster::{ADMIN_KEY, url};
+use crate::history::{Answered, Exchange};
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::clients;
+use crate::model::{self, Moment, Op, Read, Write};
 use crate::runtime::{elapsed, within};
-use crate::seed::stream;
-use crate::world::Incarnation;
 
 /// The precision of the timeout of an operation.
 const LATE: Duration = Duration::from_millis(50);
+/// The maximum number of pages that it reads.
+const PAGES_MAX: usize = 5;
 
-/// A user of the client library: the client with its session, and the data that its transport observed.
+/// See the module.
 pub(super) struct Library {
-    cluster: Cluster,
+    team: Arc<Team>,
     place: Place,
-    seed: u64,
     patience: Duration,
-    bearer: bool,
-    last: Arc<Mutex<Last>>,
+    wire: Arc<Mutex<Wire>>,
     /// The client, and its preferred node.
-    client: Mutex<Option<(u64, Client)>>,
-}
-
-/// The node and version of the last response. The client does not expose them.
-#[derive(Default)]
-pub(super) struct Last {
-    node: Option<u64>,
-    version: Option<LogId>,
-    /// The time of the request.
-    asked: Duration,
+    client: Option<(u64, Client)>,
 }
 
 impl Library {
-    pub fn new(cluster: Cluster, place: Place, seed: u64, patience: Duration, bearer: bool) -> Library {
-        let (last, client) = Default::default();
-        Library { cluster, place, seed, patience, bearer, last, client }
+    pub fn new(team: &Arc<Team>, number: u64, patience: Duration) -> Library {
+        Library { team: team.clone(), place: FIRST_CLIENT + number, patience, wire: Arc::default(), client: None }
     }
 
-    /// The client that prefers this node. Creates a new one if the current client prefers another node.
-    fn client(&self, first: u64) -> Client {
-        let mut kept = self.client.lock().expect("no panic under this lock");
-        if let Some((node, client)) = &*kept
-            && *node == first
-        {
+    /// The client that prefers this node. A new one continues the session of the one before.
+    pub fn client(&mut self, first: u64) -> Client {
+        if let Some((_, client)) = self.client.as_ref().filter(|(node, _)| *node == first) {
             return client.clone();
         }
-        let others = self.cluster.in_service().into_iter().filter(|node| *node != first);
+        let cluster = &self.team.cluster;
+        let others = cluster.in_service().into_iter().filter(|node| *node != first);
         let config = ClientConfig::new([first].into_iter().chain(others).map(url)).expect("these are addresses");
         let config = config.with_key(ADMIN_KEY).with_timeout(self.patience);
-        let config = if self.bearer { config.as_bearer() } else { config };
-        let randomness = (self.seed, format!("client/{}/library/{first}", self.place));
-        let client = Client::new(config, client_host(&self.cluster, self.place, randomness, self.last.clone()));
-        // Continue the session.
-        if let Some(version) = kept.take().and_then(|(_, before)| before.version()) {
+        let config = if self.place.is_multiple_of(2) { config.as_bearer() } else { config };
+        let randomness = (cluster.world().seed, format!("client/{}/library/{first}", self.place));
+        let client = Client::new(config, client_host(cluster, self.place, randomness, self.wire.clone()));
+        if let Some(version) = self.client.replace((first, client.clone())).and_then(|(_, before)| before.version()) {
             client.seen(&version).expect("a client's version is one");
         }
-        *kept = Some((first, client.clone()));
         client
     }
 
-    fn last(&self) -> MutexGuard<'_, Last> {
-        self.last.lock().expect("no panic under this lock")
+    fn wire(&self) -> MutexGuard<'_, Wire> {
+        self.wire.lock().expect("no panic under this lock")
     }
 
-    /// Sends a request with the client. Returns the outcome, and the node that responded.
-    pub async fn perform(&self, first: u64, request: &Request, request_id: &str) -> (u64, Outcome) {
-        *self.last() = Last::default();
-        let began = elapsed();
-        let id = RequestId::parse(request_id).expect("the simulator's ids are request ids");
-        let client = self.client(first).with_request_id(id);
-        let outcome = self.ask(&client, request).await.unwrap_or_else(|error| match error {
-            Error::Refused(refusal) if refusal.slug() == Some(Slug::CursorExpired) && request.after().is_some() => {
-                Outcome::Refused(refusal.to_string())
-            }
-            error => refused(error),
-        });
-        let by = self.last().node.unwrap_or(first);
-        // The timeout includes all retries.
-        let took = elapsed() - began;
-        let is_late = took > self.patience + LATE;
-        (by, if is_late { Outcome::Wrong(format!("{took:?}, with a timeout of {:?}", self.patience)) } else { outcome })
+    fn violate(&self, what: String) {
+        self.team.laws.judge(elapsed(), clients::LIBRARY, Err(what));
     }
 
-    /// Starts a watch on this node, from this revision or from now on.
-    pub async fn watch(&self, first: u64, of: &Watched, from: Option<LogId>) -> Result<Watch, Error> {
-        let from = from.map(|from| from.to_string());
-        self.client(first).watch(of.namespace.as_deref(), &of.prefix, from.as_deref()).await
-    }
-
-    /// The node that responded last.
-    pub fn who_answered(&self) -> Option<u64> {
-        self.last().node
-    }
-
-    /// The next message of a watch, or `None` if none arrives in time. Also returns the node and the time of the
-    /// request to which it belongs, because one response can contain several messages.
-    pub async fn hear(&self, watch: &mut Watch, patience: Duration) -> Option<(u64, Duration, Outcome)> {
-        let outcome = within(patience, watch.next()).await?.map_or_else(refused, |message| {
-            let events = message.events.into_iter().map(heard_of).collect::<Result<_, _>>();
-            let position = watch.position().parse().map_err(|_| format!("a position at {}", watch.position()));
-            let heard =
-                |events| Ok(self.with_version(|applied| Ok(Outcome::Heard { events, next: position?, applied })));
-            events.and_then(heard).unwrap_or_else(Outcome::Wrong)
-        });
-        let last = self.last();
-        Some((last.node.expect("a watch begins with an answer"), last.asked, outcome))
-    }
-
-    async fn ask(&self, client: &Client, request: &Request) -> Result<Outcome, Error> {
-        Ok(match request {
-            Request::Set { name: Name { namespace, key }, value } => {
-                self.set(client.set(namespace, key, value, wire::ValueType::default()).await?)
-            }
-            Request::Delete { name: Name { namespace, key } } => match client.delete(namespace, key).await? {
-                Some(deleted) => gone(&deleted),
-                None => self.with_version(|revision| Ok(Outcome::Absent { revision })),
-            },
-            Request::RollBack { name: Name { namespace, key }, to, .. } => {
-                match client.rollback(namespace, key, &to.to_string()).await {
-                    Ok(RolledBack::Set(written)) => self.set(written),
-                    Ok(RolledBack::Deleted(deleted)) => gone(&deleted),
-                    Err(error) => self.absent(error)?,
-                }
-            }
-            Request::Txn { compare, changes } => match client.txn(&txn(compare, changes)).await {
-                Ok(answer) => committed(&answer),
-                Err(error) if error.slug() == Some(Slug::PreconditionFailed) => {
-                    let Error::Refused(Refusal { problem: Some(problem), .. }) = error else { return Err(error) };
-                    self.with_version(|revision| {
-                        let failed = problem.members.get("failed").ok_or("a 412 that does not say what failed")?;
-                        Ok(Outcome::NotCommitted { failed: unlike(failed)?, revision })
-                    })
-                }
-                Err(error) => return Err(error),
-            },
-            Request::Get { name: Name { namespace, key }, at } => {
-                let found = match at {
-                    None => client.get(namespace, key).await?,
-                    Some(at) => client.get_at(namespace, key, &at.to_string()).await?,
-                };
-                self.with_version(|applied| match found {
-                    Some(entry) => Ok(Outcome::Found { entry: shown(entry)?, applied }),
-                    None => Ok(Outcome::Absent { revision: applied }),
-                })
-            }
-            Request::List { namespace, prefix, at, limit, after } => {
-                let pages = match at {
-                    None => client.list(namespace, prefix)?,
-                    Some(at) => client.list_at(namespace, prefix, &at.to_string())?,
-                };
-                let page = next_page(pages, *limit, after).await?;
-                self.with_version(|applied| {
-                    let items = page.items.into_iter().map(shown).collect::<Result<Vec<_>, _>>()?;
-                    let revision = page.revision.as_deref().and_then(|text| text.parse().ok());
-                    let revision = revision.ok_or("a list without revision")?;
-                    Ok(Outcome::Listed { items, revision, applied, next: page.cursor })
-                })
-            }
-            Request::History { name: Name { namespace, key }, limit, after } => {
-                match next_page(client.history(namespace, key)?, *limit, after).await {
-                    Ok(page) => self.with_version(|applied| {
-                        let states = page.items.into_iter().map(became).collect::<Result<Vec<_>, _>>()?;
-                        Ok(Outcome::Remembered { states, applied, next: page.cursor })
-                    }),
-                    Err(error) => self.absent(error)?,
-                }
-            }
-            Request::File { .. } | Request::Watch { .. } => unreachable!("the client has its own ways to these"),
-            Request::Diff { namespace, from, to, limit, after } => {
-                let until = to.map_or_else(String::new, |to| to.to_string());
-                let page = next_page(client.diff(namespace, &from.to_string(), &until)?, *limit, after).await?;
-                self.with_version(|applied| {
-                    let items = page.items.into_iter().map(differs).collect::<Result<Vec<_>, _>>()?;
-                    // The client does not return the compared revisions.
-                    let known = |moment| if let Moment::Revision(revision) = moment { Some(revision) } else { None };
-                    let (from, to) = match after {
-                        Some(after) => (after.from, Some(after.revision)),
-                        None => (known(*from), to.map_or(Some(applied), known)),
-                    };
-                    Ok(Outcome::Compared { items, from, to, applied, next: page.cursor })
-                })
-            }
+    /// Does what a request asks for, with the options that the library has. Returns the last response, if it has led to
+    /// a result. `None` if the library has no such operation.
+    pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain) -> Option<Option<Answered>> {
+        let request = model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).filter(model::Request::is_valid)?;
+        let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
+        Some(match &request.op {
+            Op::Write(write) => self.write(&client, id, write, plain).await?,
+            Op::Read(read) => self.read(&client, id, read, request.limit).await?,
         })
     }
 
-    fn set(&self, written: Written<wire::Entry>) -> Outcome {
-        self.with_version(|told| {
-            let entry = shown(written.now)?;
-            if told != entry.revision {
-                return Err(format!("X-Confman-Version {told} and revision {}", entry.revision));
+    async fn write(&self, client: &Client, id: &str, write: &Write, plain: &Plain) -> Option<Option<Answered>> {
+        let body = || plain.body.clone().unwrap_or_default();
+        Some(match write {
+            Write::Set((namespace, key), ..) => {
+                let new = serde_json::from_value(body()).ok()?;
+                self.ask(id, true, client.set_entry(namespace, key, &new), |it| Some(json!(it.now))).await
             }
-            Ok(Outcome::Set { revision: told, created: written.created, version: entry.version })
+            Write::Delete((namespace, key), _) => self.ask(id, true, client.delete(namespace, key), |_| None).await,
+            Write::RollBack((namespace, key), to, _) => {
+                self.ask(id, true, client.rollback(namespace, key, &to.to_string()), |_| None).await
+            }
+            Write::Txn { .. } => {
+                let txn: wire::TxnRequest = serde_json::from_value(body()).ok()?;
+                self.ask(id, true, client.txn(&txn), |it| Some(json!(it))).await
+            }
+            Write::SetNamespace { path, description, owner, .. } => {
+                self.ask(id, true, client.set_namespace(path, description, owner), |it| Some(json!(it.now))).await
+            }
+            Write::DeleteNamespace(path, _) => self.ask(id, true, client.delete_namespace(path), |_| None).await,
+            _ => return None,
         })
     }
 
-    /// Converts an error that means that something does not exist.
-    fn absent(&self, error: Error) -> Result<Outcome, Error> {
-        match error.slug() {
-            Some(Slug::NotFound) => Ok(self.with_version(|revision| Ok(Outcome::Absent { revision }))),
-            _ => Err(error),
-        }
-    }
-
-    fn with_version(&self, outcome: impl FnOnce(LogId) -> Result<Outcome, String>) -> Outcome {
-        let version = self.last().version.ok_or("no X-Confman-Version".to_owned());
-        version.and_then(outcome).unwrap_or_else(Outcome::Wrong)
-    }
-}
-
-/// The outcome that an error of the client means.
-pub(super) fn refused(error: Error) -> Outcome {
-    match error {
-        Error::Refused(Refusal { problem: Some(problem), .. }) if problem.slug() == Some(Slug::Compacted) => {
-            compacted(&problem.members.into()).unwrap_or_else(Outcome::Wrong)
-        }
-        Error::Refused(refusal) if refusal.slug() == Some(Slug::DifferentGroups) => {
-            Outcome::Refused(format!("422 {DIFFERENT_GROUPS}"))
-        }
-        Error::Unavailable { why } => Outcome::Refused(why),
-        Error::OutcomeUnknown { why } => Outcome::Unknown(why),
-        Error::Invalid(_) | Error::Refused(_) | Error::Unexpected { .. } => Outcome::Wrong(error.to_string()),
-    }
-}
-
-async fn next_page<T: DeserializeOwned>(
-    pages: Pages<T>,
-    limit: u64,
-    after: &Option<PageEnd>,
-) -> Result<Page<T>, Error> {
-    let pages = pages.with_page_size(limit as usize);
-    let mut pages = match after {
-        Some(PageEnd { cursor, .. }) => pages.after(cursor.clone()),
-        None => pages,
-    };
-    let none = || Error::Unexpected { what: "no page where one was asked for".to_owned(), may_have_happened: false };
-    pages.next_page().await?.ok_or_else(none)
-}
-
-fn txn(compare: &[Compare], changes: &[Change]) -> wire::TxnRequest {
-    let compare = compare.iter().map(|Compare { name, revision }| wire::Compare {
-        namespace: name.namespace.clone(),
-        key: name.key.clone(),
-        revision: revision.map(|revision| revision.to_string()),
-    });
-    let ops = changes.iter().map(|Change { name, value }| {
-        let (namespace, key) = (name.namespace.clone(), name.key.clone());
-        match value.clone() {
-            Some(value) => wire::TxnOp::Set { namespace, key, value, value_type: wire::ValueType::default() },
-            None => wire::TxnOp::Delete { namespace, key },
-        }
-    });
-    wire::TxnRequest { compare: compare.collect(), ops: ops.collect() }
-}
-
-fn committed(answer: &wire::TxnAnswer) -> Outcome {
-    let results = answer.results.iter().map(|result| match (result.outcome, result.version) {
-        (wire::TxnOutcome::Created | wire::TxnOutcome::Set, Some(version)) => Some(Changed::Set { version }),
-        (wire::TxnOutcome::Deleted, None) => Some(Changed::Deleted),
-        (wire::TxnOutcome::Absent, None) => Some(Changed::Absent),
-        _ => None,
-    });
-    match (answer.revision.parse(), results.collect()) {
-        (Ok(revision), Some(results)) => Outcome::Committed { revision, results },
-        _ => Outcome::Wrong(format!("a transaction came to {answer:?}")),
-    }
-}
-
-fn gone(deleted: &Deleted) -> Outcome {
-    match deleted.revision.parse() {
-        Ok(revision) => Outcome::Deleted { revision },
-        Err(_) => Outcome::Wrong(format!("deleted at {}", deleted.revision)),
-    }
-}
-
-fn became(state: wire::HistoryItem) -> Result<Became, String> {
-    let revision = state.revision.parse().map_err(|_| format!("a state of revision {}", state.revision))?;
-    let to = match (state.deleted, state.value, state.version) {
-        (true, None, None) => None,
-        (false, Some(value), Some(version)) => {
-            let name = Name { namespace: state.namespace, key: state.key };
-            Some(Shown { name, value, version, revision, updated: state.updated_at })
-        }
-        _ => return Err(format!("a state at {revision} that is neither there nor deleted")),
-    };
-    Ok(Became { revision, to })
-}
-
-fn heard_of(event: wire::WatchEvent) -> Result<Heard, String> {
-    let revision = event.revision.parse().map_err(|_| format!("an event of revision {}", event.revision))?;
-    let name = Name { namespace: event.namespace, key: event.key };
-    let (entry, previous) = (event.entry.map(shown).transpose()?, event.previous.map(shown).transpose()?);
-    Ok(Heard { name, revision, entry, previous })
-}
-
-fn differs(item: wire::DiffItem) -> Result<Differs, String> {
-    let (before, after) = (item.before.map(shown).transpose()?, item.after.map(shown).transpose()?);
-    Ok(Differs { key: item.key, before, after })
-}
-
-fn shown(entry: wire::Entry) -> Result<Shown, String> {
-    let revision = entry.revision.parse().map_err(|_| format!("an entry of revision {}", entry.revision))?;
-    let name = Name { namespace: entry.namespace, key: entry.key };
-    Ok(Shown { name, value: entry.value, version: entry.version, revision, updated: entry.updated_at })
-}
-
-struct SimTransport {
-    cluster: Cluster,
-    place: Place,
-    last: Arc<Mutex<Last>>,
-}
-
-impl Transport for SimTransport {
-    fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
-        let connected = match node_of_url(base) {
-            Some(node) => Ok(Box::new(SimConnection {
-                cluster: self.cluster.clone(),
-                place: self.place,
-                node,
-                process: self.cluster.node(node).map(|(process, _)| process),
-                last: self.last.clone(),
-            }) as Box<dyn Connection>),
-            None => Err(format!("{base} is none of the simulated nodes")),
+    async fn read(&self, client: &Client, id: &str, read: &Read, limit: usize) -> Option<Option<Answered>> {
+        let text = |moment: &Moment| match moment {
+            Moment::Time(time) => time.to_string(),
+            Moment::Revisions(all) => Vec::from_iter(all.iter().map(ToString::to_string)).join(","),
         };
-        Box::pin(std::future::ready(connected))
-    }
-}
-
-/// A connection to a process, which ends with it.
-struct SimConnection {
-    cluster: Cluster,
-    place: Place,
-    node: u64,
-    process: Option<Arc<Incarnation>>,
-    last: Arc<Mutex<Last>>,
-}
-
-impl Connection for SimConnection {
-    fn is_open(&self) -> bool {
-        self.process.as_ref().is_some_and(|process| process.is_alive())
-    }
-
-    fn send(&mut self, request: HttpRequest<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, SendError>> {
-        let asked = elapsed();
-        Box::pin(async move {
-            match call(&self.cluster, self.place, self.node, request).await {
-                Reply::Answer(answer) => {
-                    let version = answer.headers().get("x-confman-version").and_then(|text| text.to_str().ok());
-                    let version = version.and_then(|text| text.parse().ok());
-                    *self.last.lock().expect("no panic under this lock") =
-                        Last { node: Some(self.node), version, asked };
-                    Ok(answer)
-                }
-                Reply::NotDelivered(why) => Err(SendError::NotSent(why)),
-                Reply::Broken => Err(SendError::Broken("the connection broke".to_owned())),
+        let entry = |found: Option<wire::Entry>| found.map(|entry| json!(entry));
+        Some(match read {
+            Read::Entry { name: (namespace, key), at: None, .. } => {
+                self.ask(id, false, client.get(namespace, key), entry).await
             }
+            Read::Entry { name: (namespace, key), at: Some(at), .. } => {
+                self.ask(id, false, client.get_at(namespace, key, &text(at)), entry).await
+            }
+            Read::List { filter, .. } => {
+                let pages = match &filter.at {
+                    Some(at) => client.list_at(&filter.namespace, &filter.prefix, &text(at)),
+                    None => client.list_with_labels(&filter.namespace, &filter.prefix, &filter.labels),
+                };
+                self.turn(id, pages.ok()?, limit).await
+            }
+            Read::History((namespace, key)) => self.turn(id, client.history(namespace, key).ok()?, limit).await,
+            Read::Diff { namespace, from, to } => {
+                let pages = client.diff(namespace, &text(from), &to.as_ref().map(text).unwrap_or_default());
+                self.turn(id, pages.ok()?, limit).await
+            }
+            Read::Audit(namespace) => self.turn(id, client.audit(namespace.as_deref()).ok()?, limit).await,
+            Read::Namespaces { prefix } => self.turn(id, client.namespaces(prefix), limit).await,
+            _ => return None,
         })
     }
-}
 
-/// The environment of a client at this place. `seed` and `name` determine its randomness. A client that is created at
-/// another time has other randomness. `last` receives the data of the last response.
-pub(super) fn client_host(
-    cluster: &Cluster,
-    place: Place,
-    (seed, name): (u64, String),
-    last: Arc<Mutex<Last>>,
-) -> ClientHost {
-    ClientHost {
-        transport: Arc::new(SimTransport { cluster: cluster.clone(), place, last }),
-        clock: Arc::new(SimClock::new(Arc::new(ClockSkew::default()))),
-        entropy: Arc::new(ClientEntropy(seed, format!("{name}/{}", elapsed().as_nanos()))),
+    /// Returns the first page.
+    async fn turn<T: Serialize + DeserializeOwned>(&self, id: &str, pages: Pages<T>, limit: usize) -> Option<Answered> {
+        let (mut pages, mut first) = (pages.with_page_size(limit), None);
+        for _ in 0..PAGES_MAX {
+            let told = self.ask(id, false, pages.next_page(), |page| Some(json!(page?.items))).await;
+            let has_more = told.as_ref().is_some_and(|told| told.next_cursor().is_some());
+            first = first.or(told);
+            if !has_more {
+                break;
+            }
+        }
+        first
     }
-}
 
-/// The seed and the name of a client's random streams.
-struct ClientEntropy(u64, String);
+    /// Awaits one call. `shown` turns its result into the body of the response, or into the items there.
+    async fn ask<T>(
+        &self,
+        id: &str,
+        is_write: bool,
+        call: impl Future<Output = Result<T, Error>>,
+        shown: impl FnOnce(T) -> Option<Value>,
+    ) -> Option<Answered> {
+        let (began, result) = (elapsed(), call.await.map(shown));
+        let told = self.wire().last.take().map(|(node, response)| Answered::of(node, &response));
+        if elapsed() - began > self.patience + LATE {
+            self.violate(format!("{id} has taken {:?}, with a timeout of {:?}", elapsed() - began, self.patience));
+        }
+        if is_write && matches!(result, Err(Error::Refused(_) | Error::Unavailable { .. } | Error::Invalid(_))) {
+            self.team.cluster.history().not_executed(id);
+        }
+        let is_shown = |shown: &Value, body: &Value| shown == body.get("items").unwrap_or(body);
+        match (&result, &told) {
+            (Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Invalid(_)), _) => return None,
+            (Err(Error::Refused(_)), Some(told)) if told.status.is_client_error() => {}
+            (Ok(None), Some(told)) if told.status.is_success() || told.status == 404 => {}
+            (Ok(Some(shown)), Some(told)) if is_shown(shown, &told.body) => {}
+            _ => self.violate(model::shorten(&format!("{id} ends with {result:?}, after {told:?}"))),
+        }
+        if let Some(version) = told.as_ref()?.version {
+            self.wire().seen.entry(version.group()).and_modify(|seen| *seen = version.max(*seen)).or_insert(version);
+        }
+        told
+    }
 
-impl Entropy for ClientEntropy {
-    fn fork(&self, label: &'static str) -> Rng {
-        let ClientEntropy(seed, name) = self;
-        stream(*seed, &format!("{name}/{label}"))
+    /// Waits for the next message of a watch. The model checks it as the response to a `request` from the position before.
+    pub async fn hear(&self, watch: &mut Watch, request: Plain, patience: Duration) -> Result<(), Error> {
+        let (plain, began) = (request.asking("from", [watch.position()]), elapsed());
+        let heard = within(patience, watch.next()).await.transpose();
+        let events = heard.as_ref().ok().and_then(Option::as_ref).map_or(&[][..], |message| &message.events);
+        let body = json!({ "events": events, "next": watch.position() }).to_string();
+        self.team.cluster.history().add(Exchange {
+            id: format!("watcher {}", self.place - FIRST_CLIENT),
+            operation: String::new(),
+            node: None,
+            request: model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).expect("the model knows watches"),
+            text: plain.path,
+            began,
+            response: Some((elapsed(), Response::new(body.into()))),
+            events: Vec::new(),
+        });
+        heard.map(drop)
+    }
+
+    /// Whether the position of a watch remains valid after this error.
+    pub fn may_resume(&self, error: &Error) -> bool {
+        let is_gone = error.slug() == Some(Slug::Compacted);
+        if !is_gone && !matches!(error, Error::Unavailable { .. }) {
+            self.violate(format!("a watch fails: {error:?}"));
+        }
+        !is_gone
     }
 }

@@ -1,33 +1,36 @@
-//! Plain requests, which are not part of the history. The caller checks the responses itself.
+//! An HTTP request as plain data.
 
 use std::fmt::Display;
 use std::time::Duration;
 
 use axum::http::{Method, Request as HttpRequest, StatusCode};
 use bytes::Bytes;
-use confman::base::LogId;
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::answer;
-use super::transport::{Reply, call};
-use crate::cluster::{Cluster, node_of_url};
-use crate::host::net::Place;
-use crate::runtime::within;
+use super::transport::{Listens, Reply, call};
+use crate::cluster::{ADMIN_KEY, Cluster, node_of_url};
+use crate::coverage::Point;
+use crate::history::Answered;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::runtime::{elapsed, within};
 
 /// The first request and three redirects, which is the maximum of the REST contract.
 const HOPS_MAX: usize = 4;
-const PATIENCE: Duration = Duration::from_secs(5);
-/// The problem type for writes that need the formats of a new version.
-const UPGRADE_IN_PROGRESS: &str = "upgrade-in-progress";
+/// The place on the network of the clients that [probe] the first node.
+const PROBES: Place = FIRST_CLIENT + 900;
 
-/// A request that is not part of the history.
+/// See the module.
 #[derive(Clone, Debug)]
 pub struct Plain {
-    pub(super) method: Method,
-    pub(super) path: String,
-    pub(super) headers: Vec<(&'static str, String)>,
+    pub method: Method,
+    pub path: String,
+    pub headers: Vec<(&'static str, String)>,
     /// A string is sent as plain text.
-    pub(super) body: Option<Value>,
+    pub body: Option<Value>,
+    /// The timeout, including redirects.
+    pub patience: Duration,
+    /// How long to read a stream, which has no end.
+    pub listens: Option<Duration>,
 }
 
 /// Why a request has no response.
@@ -36,21 +39,8 @@ pub(super) enum Silence {
     NotDelivered,
     /// A write may take effect, also later.
     Unknown,
-}
-
-/// The response to a [`Plain`] request.
-#[derive(Clone, Debug)]
-pub struct Answered {
-    /// The node that responded, after redirects.
-    pub node: u64,
-    pub status: StatusCode,
-    /// The header `X-Confman-Version`.
-    pub version: Option<LogId>,
-    /// The header `X-Confman-Session`.
-    pub session: Option<String>,
-    pub etag: Option<String>,
-    /// The body of the response: JSON, or plain text as a string. Otherwise `Null`.
-    pub body: Value,
+    /// The nodes redirect it without an end, or to a URL that no node has.
+    Misdirected,
 }
 
 impl Plain {
@@ -70,25 +60,45 @@ impl Plain {
         Plain::new(Method::DELETE, path, None)
     }
 
-    fn new(method: Method, path: impl Into<String>, body: Option<Value>) -> Plain {
-        Plain { method, path: path.into(), headers: Vec::new(), body }
+    /// Sets the entry `namespace/key` to a string.
+    pub fn set(entry: &str, value: &str) -> Plain {
+        Plain::put(format!("/api/v1/config/{entry}"), json!({ "value": value }))
     }
 
-    /// Adds a header.
+    fn new(method: Method, path: impl Into<String>, body: Option<Value>) -> Plain {
+        Plain { method, path: path.into(), headers: Vec::new(), body, patience: Duration::from_secs(5), listens: None }
+    }
+
+    /// Sets a header.
     pub fn with(mut self, name: &'static str, value: impl Into<String>) -> Plain {
+        self.headers.retain(|(other, _)| *other != name);
         self.headers.push((name, value.into()));
         self
     }
 
+    /// By default, a follower forwards a write with a bearer token, and redirects any other.
+    pub fn with_key(self, secret: &str, as_bearer: bool) -> Plain {
+        if as_bearer { self.with("authorization", format!("Bearer {secret}")) } else { self.with("x-api-key", secret) }
+    }
+
     /// Adds a parameter for each value.
-    pub(super) fn asking(mut self, name: &str, values: impl IntoIterator<Item: Display>) -> Plain {
+    pub fn asking(mut self, name: &str, values: impl IntoIterator<Item: Display>) -> Plain {
         for value in values {
             self.path += &format!("{}{name}={value}", if self.path.contains('?') { '&' } else { '?' });
         }
         self
     }
 
-    /// Sends the request to a node, and follows redirects. An empty `key` sends no API key. `None` if there is no
+    pub fn within(self, patience: Duration) -> Plain {
+        Plain { patience, ..self }
+    }
+
+    /// Asks a watch for a stream.
+    pub fn listening(self, listens: Duration) -> Plain {
+        Plain { listens: Some(listens), ..self }.with("accept", "text/event-stream")
+    }
+
+    /// Sends the request to a node, and follows redirects. An empty `key` adds no API key. `None` if there is no
     /// response: a write may then take effect, also later.
     pub async fn send(&self, cluster: &Cluster, place: Place, first: u64, key: &str) -> Option<Answered> {
         self.try_send(cluster, place, first, key).await.ok()
@@ -101,44 +111,36 @@ impl Plain {
         first: u64,
         key: &str,
     ) -> Result<Answered, Silence> {
-        let (mut node, mut path) = (first, self.path.clone());
+        let (mut node, mut path, deadline) = (first, self.path.clone(), elapsed() + self.patience);
         for _ in 0..HOPS_MAX {
-            let response = match within(PATIENCE, call(cluster, place, node, self.to_http(&path, key))).await {
+            let request = self.to_http(&path, key);
+            let response = match within(deadline.saturating_sub(elapsed()), call(cluster, place, node, request)).await {
                 Some(Reply::Answer(response)) => response,
                 Some(Reply::NotDelivered(_)) => return Err(Silence::NotDelivered),
                 Some(Reply::Broken) | None => return Err(Silence::Unknown),
             };
-            let header = |name: &str| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
             if response.status() != StatusCode::TEMPORARY_REDIRECT {
-                let (status, version) = (response.status(), answer::version(&response).ok());
-                let body = if header("content-type").is_some_and(|it| it.starts_with("text/plain")) {
-                    String::from_utf8_lossy(response.body()).into()
-                } else {
-                    answer::json(&response).unwrap_or_default()
-                };
-                return Ok(Answered {
-                    node,
-                    status,
-                    version,
-                    session: header("x-confman-session"),
-                    etag: header("etag"),
-                    body,
-                });
+                return Ok(Answered::of(node, &response));
             }
+            cluster.world().trace.sometimes(Point::RedirectFollowed);
+            let location = response.headers().get("location").and_then(|location| location.to_str().ok());
             let target =
                 |to: &str| Some((node_of_url(to)?, format!("/{}", to.strip_prefix("http://")?.split_once('/')?.1)));
-            (node, path) = answer::location(&response).and_then(target).ok_or(Silence::Unknown)?;
+            (node, path) = location.and_then(target).ok_or(Silence::Misdirected)?;
         }
-        Err(Silence::Unknown)
+        Err(Silence::Misdirected)
     }
 
-    fn to_http(&self, path: &str, key: &str) -> HttpRequest<Bytes> {
+    pub fn to_http(&self, path: &str, key: &str) -> HttpRequest<Bytes> {
         let mut request = HttpRequest::builder().method(self.method.clone()).uri(path);
         if !key.is_empty() {
             request = request.header("x-api-key", key);
         }
         for (name, value) in &self.headers {
             request = request.header(*name, value.as_str());
+        }
+        if let Some(listens) = self.listens {
+            request = request.extension(Listens(listens));
         }
         let body = match &self.body {
             Some(body) => {
@@ -152,24 +154,13 @@ impl Plain {
     }
 }
 
-impl Display for Plain {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} {}", self.method, self.path)?;
-        self.headers.iter().try_for_each(|(name, value)| write!(f, ", {name}: {value}"))?;
-        self.body.iter().try_for_each(|body| write!(f, ", {body}"))
-    }
-}
-
-impl Answered {
-    /// The last segment of the type of a problem. Empty for a success.
-    pub fn slug(&self) -> &str {
-        // An entry also has a type.
-        let kind = self.body["type"].as_str().filter(|_| !self.status.is_success());
-        kind.and_then(|kind| kind.rsplit('/').next()).unwrap_or_default()
-    }
-
-    /// Whether nothing was written because the cluster still uses the formats of the old version.
-    pub fn waits_for_upgrade(&self) -> bool {
-        self.slug() == UPGRADE_IN_PROGRESS
+/// Checks that a node serves requests: it acknowledges a write.
+pub async fn probe(cluster: &Cluster, node: u64) -> Result<(), String> {
+    let write = Plain::set(&format!("probe/node.{node}"), "").within(Duration::from_secs(3));
+    let write = write.with_key(ADMIN_KEY, node.is_multiple_of(2));
+    match write.try_send(cluster, PROBES + node, node, "").await {
+        Ok(told) if told.status.is_success() => Ok(()),
+        Ok(told) => Err(format!("{} {}", told.status, told.body["detail"])),
+        Err(silence) => Err(format!("no response: {silence:?}")),
     }
 }

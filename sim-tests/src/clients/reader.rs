@@ -6,7 +6,6 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use tokio::sync::oneshot;
 
-use super::History;
 use crate::cluster::Cluster;
 use crate::laws::{Laws, read_index};
 use crate::runtime::cause::Caused;
@@ -21,14 +20,13 @@ const BURST_MAX: u64 = 4;
 pub struct IndexReader {
     pub cluster: Cluster,
     pub laws: Laws,
-    pub history: History,
     /// The newest state that a read returned.
     served: Arc<Mutex<Option<LogId>>>,
 }
 
 impl IndexReader {
-    pub fn new(cluster: Cluster, laws: Laws, history: History) -> IndexReader {
-        IndexReader { cluster, laws, history, served: Arc::default() }
+    pub fn new(cluster: Cluster, laws: Laws) -> IndexReader {
+        IndexReader { cluster, laws, served: Arc::default() }
     }
 
     /// Sends requests until `until`. Later responses are also checked, for example from a node that was paused.
@@ -49,7 +47,7 @@ impl IndexReader {
     async fn read(&self, node: u64, patience: Duration) -> Option<Result<LogId, String>> {
         let (process, sim_node) = self.cluster.node(node)?;
         let served = *self.served.lock().expect("no panic under this lock");
-        let floor = served.max(self.history.newest_acknowledged());
+        let floor = served.max(self.cluster.history().newest_acknowledged(GroupId::MAIN));
         let (answer, answered) = oneshot::channel();
         let server = process.clone();
         process.tasks().spawn(Caused::new(async move {
@@ -100,17 +98,5 @@ impl IndexReader {
         }
         self.cluster.world().trace.of_run("reads", &[], format_args!("every node tells read indexes"));
         Ok(())
-    }
-}
-
-impl History {
-    /// The newest revision of group 0 that was acknowledged to a client.
-    fn newest_acknowledged(&self) -> Option<LogId> {
-        let records = self.records.lock().expect("no panic under this lock");
-        records
-            .iter()
-            .filter_map(|record| record.acknowledged())
-            .filter(|revision| revision.group() == GroupId::MAIN)
-            .max()
     }
 }

@@ -5,7 +5,7 @@ use confman::base::LogId;
 use confman::client::{Client, ClientConfig, Error};
 use confman::wire::ValueType;
 
-use super::library::client_host;
+use super::library_host::client_host;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::Place;
 use crate::runtime::elapsed;

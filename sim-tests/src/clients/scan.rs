@@ -1,154 +1,67 @@
-use std::collections::BTreeMap;
+//! Reads the whole state of a node, which the model then checks like any other read.
+
 use std::time::Duration;
 
-use axum::http::{Request as HttpRequest, StatusCode};
-use bytes::Bytes;
-use confman::base::LogId;
 use serde_json::Value;
 
-use super::Name;
-use super::answer::{self, Answer};
-use super::transport::{Reply, call};
+use super::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::host::net::FIRST_CLIENT;
-use crate::laws::evidence::Values;
-use crate::laws::lists::pages_may_end_early;
-use crate::runtime::{elapsed, within};
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::served;
+use crate::runtime::{elapsed, sleep};
 
-/// The complete visible state of a node, read through its REST API.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scan {
+const PLACE: Place = FIRST_CLIENT + 980;
+/// More pages than any list has.
+const PAGES_MAX: usize = 20_000;
+
+/// Linearizable reads from a node that must serve them.
+#[derive(Clone, Copy)]
+pub struct Scan<'a> {
+    pub cluster: &'a Cluster,
     pub node: u64,
-    pub began: Duration,
-    pub ended: Duration,
-    pub entries: BTreeMap<Name, Seen>,
-    /// The oldest revision of the history. `None` if everything is kept.
-    pub floor: Option<LogId>,
-    /// The revision that the node had applied when it reported the floor.
-    pub floor_as_of: LogId,
-    /// By namespace, newest first.
-    pub audit: BTreeMap<String, Vec<AuditEvent>>,
-    /// The first event whose value does not match its digest.
-    pub contradiction: Option<String>,
 }
 
-/// The state of an entry.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
-    pub value: String,
-    pub version: u64,
-    pub revision: LogId,
-}
+impl Scan<'_> {
+    /// Reads all namespaces, quotas and API keys. Returns all entries, sorted by namespace and key.
+    pub async fn state(self) -> Result<Vec<Value>, String> {
+        self.items("/api/v1/quotas").await?;
+        self.items("/api/v1/keys").await?;
+        let mut entries = Vec::new();
+        for namespace in self.items("/api/v1/namespaces?limit=1000").await? {
+            let path = namespace["path"].as_str().unwrap_or_default();
+            entries.extend(self.items(&format!("/api/v1/config/{path}/-?limit=200")).await?);
+        }
+        Ok(entries)
+    }
 
-/// An event of the audit log.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AuditEvent {
-    pub id: String,
-    /// The time in the format of the response.
-    pub time: String,
-    pub action: String,
-    pub key: Option<String>,
-    pub revision: LogId,
-    pub request_id: String,
-    pub hash: String,
-}
+    /// All events, newest first.
+    pub async fn audit(self) -> Result<Vec<Value>, String> {
+        self.items("/api/v1/audit?limit=300").await
+    }
 
-/// Reads the complete state of these namespaces from a node. They must be in one group.
-pub async fn scan(cluster: &Cluster, node: u64, namespaces: &[String]) -> Result<Scan, String> {
-    let began = elapsed();
-    let (floor, floor_as_of) = floor(cluster, node, namespaces.last().map_or("probe", String::as_str)).await?;
-    let (entries, audit) = Default::default();
-    let mut values = Values::default();
-    let mut scan = Scan { node, began, ended: began, entries, floor, floor_as_of, audit, contradiction: None };
-    for namespace in namespaces {
-        for item in pages(cluster, node, &format!("/api/v1/config/{namespace}?limit=200")).await? {
-            let shown = answer::shown(&item)?;
-            let seen = Seen { value: shown.value, version: shown.version, revision: shown.revision };
-            if scan.entries.insert(shown.name.clone(), seen).is_some() {
-                return Err(format!("node {node} lists {}/{} twice", shown.name.namespace, shown.name.key));
+    /// The items of all pages. Begins again after an error, because a node may not know yet that it is up to date.
+    pub async fn items(self, path: &str) -> Result<Vec<Value>, String> {
+        let (first, give_up_at) = (Plain::get(path), elapsed() + served::WITHIN);
+        let (mut items, mut cursor) = (Vec::new(), None);
+        for _ in 0..PAGES_MAX {
+            let page = first.clone().asking("consistency", cursor.is_none().then_some("linearizable"));
+            match page.asking("cursor", &cursor).send(self.cluster, PLACE, self.node, ADMIN_KEY).await {
+                Some(mut told) if told.status.is_success() => {
+                    cursor = told.next_cursor().map(str::to_owned);
+                    items.append(told.body["items"].as_array_mut().ok_or("a list without items")?);
+                    if cursor.is_none() {
+                        return Ok(items);
+                    }
+                }
+                told if elapsed() > give_up_at => {
+                    return Err(format!("node {} does not serve {path}: {told:?}", self.node));
+                }
+                _ => {
+                    (items, cursor) = (Vec::new(), None);
+                    sleep(Duration::from_millis(20)).await;
+                }
             }
         }
-        let events = audited(cluster, node, namespace).await?;
-        for event in &events {
-            scan.contradiction = scan.contradiction.or(values.add(event).err());
-        }
-        let events = events.iter().map(event).collect::<Result<Vec<_>, _>>()?;
-        scan.audit.insert(namespace.clone(), events);
+        Err(format!("the pages of {path} at node {} do not end", self.node))
     }
-    scan.ended = elapsed();
-    Ok(scan)
-}
-
-/// All events in the audit log of a namespace, newest first.
-pub async fn audited(cluster: &Cluster, node: u64, namespace: &str) -> Result<Vec<Value>, String> {
-    pages(cluster, node, &format!("/api/v1/audit/{namespace}?limit=500")).await
-}
-
-/// All items of a list, from all pages.
-pub(super) async fn pages(cluster: &Cluster, node: u64, path: &str) -> Result<Vec<Value>, String> {
-    let mut items = Vec::new();
-    let mut cursor = String::new();
-    loop {
-        let target = if cursor.is_empty() { path.to_owned() } else { format!("{path}&cursor={cursor}") };
-        let page = get(cluster, node, &target).await?;
-        let found = page["items"].as_array().ok_or(format!("node {node}: {target}: no items"))?;
-        items.extend(found.iter().cloned());
-        if page["pagination"]["hasMore"] != Value::Bool(true) {
-            return Ok(items);
-        }
-        let next = page["pagination"]["nextCursor"].as_str().ok_or(format!("node {node}: {target}: no nextCursor"))?;
-        if next == cursor || (found.is_empty() && !pages_may_end_early()) {
-            return Err(format!("node {node}: {target}: pages that do not advance"));
-        }
-        next.clone_into(&mut cursor);
-    }
-}
-
-/// The oldest revision of the history, and the revision at which it was read. A read of the distant past returns it as
-/// an error.
-async fn floor(cluster: &Cluster, node: u64, namespace: &str) -> Result<(Option<LogId>, LogId), String> {
-    let answer =
-        ask(cluster, node, &format!("/api/v1/config/{namespace}?at=1970-01-01T00:00:00Z&limit=1"), StatusCode::GONE)
-            .await?;
-    let floor = match answer.status() {
-        StatusCode::GONE => answer::json(&answer).and_then(|problem| answer::revision(&problem, "oldest")).map(Some)?,
-        _ => None,
-    };
-    Ok((floor, answer::version(&answer)?))
-}
-
-async fn get(cluster: &Cluster, node: u64, target: &str) -> Result<Value, String> {
-    let answer = ask(cluster, node, target, StatusCode::OK).await?;
-    answer::json(&answer).map_err(|what| format!("node {node}: GET {target}: {what}"))
-}
-
-/// Sends a GET request. Succeeds if the status is 200 or `other`.
-async fn ask(cluster: &Cluster, node: u64, target: &str, other: StatusCode) -> Result<Answer, String> {
-    let request = HttpRequest::get(target).header("x-api-key", ADMIN_KEY);
-    let request = request.body(Bytes::new()).expect("made of sane parts");
-    let told = |what: String| format!("node {node}: GET {target}: {what}");
-    match within(Duration::from_secs(10), call(cluster, FIRST_CLIENT + 990, node, request)).await {
-        Some(Reply::Answer(answer)) if answer.status() == StatusCode::OK || answer.status() == other => Ok(answer),
-        Some(Reply::Answer(answer)) => {
-            let body = String::from_utf8_lossy(answer.body()).chars().take(300).collect::<String>();
-            Err(told(format!("{} {body}", answer.status())))
-        }
-        Some(Reply::NotDelivered(why)) => Err(told(why)),
-        Some(Reply::Broken) => Err(told("the connection broke".to_owned())),
-        None => Err(told("no answer in 10 s".to_owned())),
-    }
-}
-
-fn event(event: &Value) -> Result<AuditEvent, String> {
-    let text = |member: &str| event[member].as_str().map(str::to_owned);
-    let must = |member: &str| text(member).ok_or(format!("an audit event without {member}"));
-    Ok(AuditEvent {
-        id: must("id")?,
-        time: must("timestamp")?,
-        action: must("action")?,
-        key: text("key"),
-        revision: must("revision")?.parse().map_err(|_| "an audit event whose revision is none".to_owned())?,
-        request_id: must("requestId")?,
-        hash: must("hash")?,
-    })
 }

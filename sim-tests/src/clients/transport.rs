@@ -10,14 +10,14 @@ use madsim::task::AbortHandle;
 use tokio::sync::oneshot;
 use tower::ServiceExt;
 
-use super::answer;
-use super::stream::{Listens, changed_revisions};
-use crate::cluster::{Cluster, SimNode};
+use super::attempt::Attempt;
+use crate::cluster::{ADMIN_KEY, Cluster, SimNode};
 use crate::coverage::Point;
+use crate::history::version_of;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
 use crate::laws::waiting::{self, Needs};
 use crate::runtime::cause::{self, Caused};
-use crate::runtime::{Guarded, elapsed, sleep};
+use crate::runtime::{Guarded, elapsed, sleep, within};
 use crate::schedule;
 use crate::trace::{Actor, Event, Member, Trace};
 
@@ -30,16 +30,31 @@ pub enum Reply {
     Broken,
 }
 
+/// An extension of requests for a stream, which has no end: how long to read it.
+#[derive(Clone, Copy)]
+pub(super) struct Listens(pub Duration);
+
+/// An extension of the requests of the client library: the versions that it has seen.
+#[derive(Clone)]
+pub(super) struct Seen(pub Vec<LogId>);
+
 /// The maximum length of a body under the REST contract.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// Sends a request over the simulated network to the router of a node. The request and the response can be lost
 /// separately. Then this function never returns, so the caller must use a timeout.
 pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<Bytes>) -> Reply {
+    let mut attempt = Attempt::begin(cluster, client, node, request);
+    let reply = deliver(cluster, client, node, &mut attempt).await;
+    attempt.end(Some(&reply));
+    reply
+}
+
+async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Attempt<'_>) -> Reply {
     let (net, trace) = (&cluster.world().net, &cluster.world().trace);
     let asking = Actor::Client(client - FIRST_CLIENT);
-    let message = net.number();
-    let sent = Leg { trace, actor: asking, to: node, message }.send(request.method().as_str());
+    let message = attempt.message;
+    let sent = Leg { trace, actor: asking, to: node, message }.send(attempt.request.method().as_str());
     let there = net.conditions(client, node);
     if there.cut || net.loses(client, node, &there) {
         trace.sometimes(Point::RequestLost);
@@ -53,6 +68,7 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<
         }
         Some(false) => {
             sent.lost("dead");
+            trace.sometimes(Point::ConnectionRefused);
             sleep(net.delay(client, node, &there) * 2).await;
             return Reply::NotDelivered("connection refused".to_owned());
         }
@@ -64,6 +80,7 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<
     };
     let serving_actor = Actor::Node { node, incarnation: process.number };
     sent.received(serving_actor, client);
+    let (request, number) = attempt.arrives();
     let (answer, answered) = oneshot::channel();
     let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {
@@ -71,6 +88,9 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<
         server.reach(schedule::Point::BeforeReply);
         match handled {
             Ok(response) if server.is_alive() => {
+                if let Some((number, response)) = number.zip(response.as_ref()) {
+                    cluster.history().respond(number, response);
+                }
                 // The client may be gone.
                 let _ = answer.send(response);
             }
@@ -81,6 +101,7 @@ pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<
     // A server may or may not notice that its client has disconnected.
     let hang_up = HangUp(net.chance(client, node, Lot::HangUp, 0.5).then(|| serving.abort_handle()));
     let Ok(Some(response)) = answered.await else {
+        trace.sometimes(Point::ConnectionBroke);
         return Reply::Broken;
     };
     drop(hang_up);
@@ -117,21 +138,25 @@ async fn respond(
     // The error type of a router has no values.
     let Ok(response) = sim_node.router().oneshot(Request::from_parts(head, Body::from(body))).await;
     let ((parts, body), at) = (response.into_parts(), elapsed());
-    if let Some(listens) = asked.extensions().get::<Listens>() {
-        let first = |part: &[u8]| changed_revisions(&String::from_utf8_lossy(part)).first().copied();
+    if let Some(Listens(listens)) = asked.extensions().get().filter(|_| parts.status.is_success()) {
         answered(at, &|| None);
-        let heard = listens.to(body, |part| answered(elapsed(), &|| first(part).map(Needs::Applied))).await;
-        return Some(Response::from_parts(parts, heard));
+        let (mut body, mut heard) = (body, Vec::new());
+        while let Some(Some(Ok(frame))) = within((at + *listens).saturating_sub(elapsed()), body.frame()).await {
+            let part = frame.into_data().unwrap_or_default();
+            answered(elapsed(), &|| first_change(&part).map(Needs::Applied));
+            heard.extend(part);
+        }
+        return Some(Response::from_parts(parts, heard.into()));
     }
     let body = http_body_util::Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?.to_bytes();
     let response = Response::from_parts(parts, body);
-    let version = answer::version(&response).ok();
+    let version = version_of(&response);
     // The group of a response is unknown without a version, and for the first entry of a new group.
     let is_unclear = |state: &GroupState| version.is_none_or(|version| version == state.birth);
     let has_no_group = || sim_node.groups().is_some_and(|groups| groups.registry().groups.values().any(is_unclear));
     answered(at, &|| match asked.uri().path() {
         _ if has_no_group() => None,
-        "/api/v1/watch" => first_change(&response).map(Needs::Applied),
+        "/api/v1/watch" => first_change(response.body()).map(Needs::Applied),
         _ => Needs::of(&asked, response.status(), version),
     });
     Some(response)
@@ -140,6 +165,10 @@ async fn respond(
 /// Whether one replica on this node is enough. After a split, a watch must be a long poll that began in one new
 /// group.
 fn is_at_hand(node: &dyn SimNode, request: &Request<()>, needed: LogId) -> bool {
+    // A node asks the leader about a secret that it does not know yet.
+    if !request.headers().values().any(|value| value.as_bytes().ends_with(ADMIN_KEY.as_bytes())) {
+        return false;
+    }
     let query = request.uri().query().unwrap_or_default();
     let from = query.split('&').find_map(|it| it.strip_prefix("from=")?.replace("%3A", ":").parse::<LogId>().ok());
     let is_in_new_group = from.is_some_and(|from| from.group() == needed.group() && from.group() != GroupId::MAIN);
@@ -149,9 +178,9 @@ fn is_at_hand(node: &dyn SimNode, request: &Request<()>, needed: LogId) -> bool 
         || (query.contains("namespace=") && is_in_new_group && request.extensions().get::<Listens>().is_none())
 }
 
-/// The revision of the first event in the response to a long poll.
-fn first_change(response: &Response<Bytes>) -> Option<LogId> {
-    answer::revision(&answer::json(response).ok()?["events"][0], "revision").ok()
+/// The revision of the first event in the response to a long poll, or in a part of a stream.
+fn first_change(body: &[u8]) -> Option<LogId> {
+    std::str::from_utf8(body).ok()?.split_once(r#""revision":""#)?.1.split('"').next()?.parse().ok()
 }
 
 /// One direction of a request or of its response.

@@ -1,220 +1,136 @@
+//! A client that only watches changes. It continues from the end of each response, also on other nodes.
+
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman::base::LogId;
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 
-use super::library::{Library, refused};
-use super::sender::{Asked, Fresh, Sender, perform};
-use super::words::{ask, kind, tell, told};
-use super::{History, Outcome, Record, Request, Terms, Watched};
-use crate::cluster::Cluster;
+use super::library::Library;
+use super::{Plain, Team};
+use crate::cluster::ADMIN_KEY;
+use crate::history::versions;
 use crate::host::net::FIRST_CLIENT;
-use crate::laws::{grants, upgrade};
-use crate::model;
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::{Consistency, Schedule, Work};
-use crate::seed::stream;
+use crate::schedule::NAMESPACES;
+use crate::workload::Draw;
 
-/// The first number of a watcher. No run has this many clients.
-const FIRST_WATCHER: u64 = 500;
-/// The maximum pause between two polls, so that a poll sometimes finds several changes.
-const AGAIN_WITHIN_MS: u64 = 600;
-/// The time that a node has to respond, in addition to the requested wait.
+/// The number of the client before the first watcher.
+const BEFORE_FIRST: u64 = 500;
+/// The timeout of the client library.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// A client that watches changes. It polls from the end of the last response, also on other nodes. Some watchers use
-/// Confman's own client.
+/// See the module.
 pub struct Watcher {
     number: u64,
-    cluster: Cluster,
-    history: History,
+    team: Arc<Team>,
     rng: StdRng,
-    of: Watched,
-    from: Option<LogId>,
+    /// `None` for all.
+    pub namespace: Option<&'static str>,
+    prefix: Option<&'static str>,
+    /// `None` begins now.
+    from: Option<String>,
     node: u64,
     /// Whether the last poll got a response.
-    answered: bool,
-    polls: u64,
-    library: Option<Library>,
-    /// Whether it requests a stream of events when it waits.
-    streams: bool,
-}
-
-/// A pending request of a watcher.
-struct Waiting {
-    id: String,
-    number: usize,
-    request: Request,
+    is_answered: bool,
 }
 
 impl Watcher {
-    pub fn new(number: u64, cluster: Cluster, schedule: &Schedule, history: History) -> Watcher {
-        let mut rng = stream(schedule.seed, &format!("watcher/{number}"));
-        let namespaces = if let Work::Drawn(drawn) = &schedule.workload.work { drawn.namespaces.max(1) } else { 1 };
-        let namespace = format!("app-{}", rng.random_range(0..namespaces));
-        let of = Watched {
-            // With groups, the followers watch all namespaces.
-            namespace: (rng.random_bool(0.6) || schedule.groups.is_some()).then_some(namespace),
-            prefix: if rng.random_bool(0.3) { format!("key.{}", rng.random_range(0..10)) } else { String::new() },
-        };
-        let streams = stream(schedule.seed, &format!("watcher/{number}/streams")).random_bool(0.5);
-        let with_library = stream(schedule.seed, &format!("watcher/{number}/library")).random_bool(0.3);
-        let library = with_library.then(|| {
-            let place = FIRST_CLIENT + FIRST_WATCHER + number;
-            Library::new(cluster.clone(), place, schedule.seed, PATIENCE, false)
-        });
-        Watcher { number, cluster, history, rng, of, from: None, node: 1, answered: true, polls: 0, library, streams }
+    /// Every third watcher has all namespaces. Some begin at `start`, and the others when they first ask.
+    pub fn new(number: u64, team: Arc<Team>, start: LogId) -> Watcher {
+        let mut rng = team.rng(&format!("watcher/{number}"));
+        let namespace = NAMESPACES[..team.workload.namespaces.min(4)].choose(&mut rng).copied();
+        let namespace = namespace.filter(|_| !number.is_multiple_of(3) && rng.random_bool(0.7));
+        let (prefix, from) = (rng.random_bool(0.2).then_some("k1"), rng.random_bool(0.7).then(|| start.to_string()));
+        Watcher { number: BEFORE_FIRST + number, team, rng, namespace, prefix, from, node: 1, is_answered: true }
     }
 
-    /// Watches until `until`. [`Watcher::catch_up`] reads the remaining changes.
-    pub async fn watch(mut self, until: Duration) -> Watcher {
-        if let Some(library) = self.library.take() {
-            while elapsed() < until {
-                self.listen(&library, until).await;
+    /// Watches until the team ends. [`Watcher::catch_up`] reads the remaining changes.
+    pub async fn watches(mut self) -> Watcher {
+        let mut library = self.rng.random_bool(0.35).then(|| Library::new(&self.team, self.number, PATIENCE));
+        while !self.team.is_over() {
+            let before = self.from.clone();
+            match &mut library {
+                Some(library) => self.listen(library).await,
+                None => drop(self.poll(false).await),
             }
-        }
-        while elapsed() < until {
-            let wait_ms = [0, 100, 2_000][self.rng.random_range(0..3)];
-            // Sometimes discard the last response, like a client that crashed before it stored its position. The
-            // changes are then delivered again.
-            let before = self.from;
-            self.poll(wait_ms).await.ok();
+            // Like a client that crashed before it stored its position.
             if before.is_some() && self.rng.random_ratio(1, 20) {
                 self.from = before;
             }
-            sleep(Duration::from_millis(self.rng.random_range(0..=AGAIN_WITHIN_MS))).await;
+            // A poll sometimes finds several changes, or has missed a whole split.
+            let most_ms = *[20, 600, 600, 2_000].choose(&mut self.rng).expect("there are choices");
+            sleep(Duration::from_millis(self.rng.random_range(1..=most_ms))).await;
         }
         self
     }
 
-    pub fn namespace(&self) -> Option<&str> {
-        self.of.namespace.as_deref()
-    }
-
-    /// Reads all remaining changes up to `applied`, which all nodes have applied. Fails after `give_up_at`.
-    pub async fn catch_up(&mut self, applied: LogId, give_up_at: Duration) -> Result<(), String> {
-        while self.from.is_none_or(|from| from.index < applied.index) {
-            let heard = self.poll(0).await;
+    /// Reads all remaining changes up to these entries, which all nodes have applied. Fails after `give_up_at`.
+    pub async fn catch_up(mut self, heads: Vec<LogId>, give_up_at: Duration) -> Result<(), String> {
+        let reaches =
+            |position: &[LogId], head: &LogId| position.iter().any(|it| it.group() == head.group() && it >= head);
+        while self.from.as_deref().map(versions).is_none_or(|from| !heads.iter().all(|head| reaches(&from, head))) {
+            let heard = self.poll(true).await;
             if elapsed() > give_up_at {
                 let why = heard.err().unwrap_or_else(|| format!("it has come to {:?}", self.from));
-                return Err(format!("watcher {} does not hear of what is up to {applied}: {why}", self.number));
+                return Err(format!("watcher {} does not hear of what is up to {heads:?}: {why}", self.number));
             }
-            sleep(Duration::from_millis(10)).await;
+            sleep(Duration::from_millis(5)).await;
         }
         Ok(())
     }
 
-    /// Watches with the client library, until an error ends the watch.
-    async fn listen(&mut self, library: &Library, until: Duration) {
-        let begun = elapsed();
-        let mut watch = match library.watch(self.node, &self.of, self.from).await {
+    /// Watches with the client library for some messages. Another process then continues from its position.
+    async fn listen(&mut self, library: &mut Library) {
+        self.choose_node(1.0);
+        let prefix = self.prefix.unwrap_or_default();
+        let mut watch = match library.client(self.node).watch(self.namespace, prefix, self.from.as_deref()).await {
             Ok(watch) => watch,
-            Err(error) => {
-                let outcome = refused(error);
-                let is_gone = matches!(outcome, Outcome::Compacted { .. });
-                let waiting = self.asks(0, begun);
-                self.is_told(waiting, library.who_answered().unwrap_or(self.node), outcome);
-                if is_gone {
-                    self.from = None;
-                }
-                return sleep(Duration::from_millis(100)).await;
-            }
+            Err(error) => return self.from = self.from.take().filter(|_| library.may_resume(&error)),
         };
-        while elapsed() < until {
-            self.from = watch.position().parse().ok();
-            // Sometimes stop here. Another process then continues from this position.
-            if self.rng.random_ratio(1, 10) {
-                return;
-            }
+        while !self.team.is_over() && !self.rng.random_ratio(1, 20) {
             let patience = Duration::from_millis(self.rng.random_range(1..5_000));
-            let Some((by, asked, outcome)) = library.hear(&mut watch, patience).await else { continue };
-            let is_heard = matches!(outcome, Outcome::Heard { .. });
-            let is_gone = matches!(outcome, Outcome::Compacted { .. });
-            let waiting = self.asks(0, asked);
-            self.is_told(waiting, by, outcome);
-            if is_gone {
-                self.from = None;
-                return;
-            }
-            if !is_heard {
-                // Let time pass after any error.
-                sleep(Duration::from_millis(10)).await;
+            if let Err(error) = library.hear(&mut watch, self.request(), patience).await {
+                return self.from = library.may_resume(&error).then(|| watch.position().to_owned());
             }
         }
-        self.from = watch.position().parse().ok();
+        self.from = Some(watch.position().to_owned());
     }
 
-    async fn poll(&mut self, wait_ms: u64) -> Result<(), String> {
-        // Leave a node that did not respond, as all clients do.
-        if self.rng.random_bool(0.4) || !self.answered {
-            let mut nodes = self.cluster.in_service();
+    /// Leaves a node that did not respond, as all clients do.
+    fn choose_node(&mut self, probability: f64) {
+        if self.rng.random_bool(probability) || !self.is_answered {
+            let cluster = &self.team.cluster;
+            let mut nodes = cluster.in_service();
             // A lost or damaged machine never responds, and the final check has no time to wait for it.
-            nodes.retain(|node| !self.cluster.is_lost(*node) && !self.cluster.has_given_up(*node));
-            nodes.retain(|node| self.answered || *node != self.node);
-            if !nodes.is_empty() {
-                self.node = nodes[self.rng.random_range(0..nodes.len())];
-            }
+            nodes.retain(|node| !cluster.is_lost(*node) && !cluster.has_given_up(*node));
+            nodes.retain(|node| self.is_answered || *node != self.node);
+            self.node = nodes.choose(&mut self.rng).copied().unwrap_or(self.node);
         }
-        let waiting = self.asks(wait_ms, elapsed());
-        let patience = Duration::from_millis(wait_ms) + PATIENCE;
-        let place = FIRST_CLIENT + FIRST_WATCHER + self.number;
-        let sender = Sender { cluster: &self.cluster, place, bearer: false, patience, copies: None };
-        let terms = Terms::default();
-        let asked = Asked { request: &waiting.request, id: &waiting.id, terms: &terms, fresh: Fresh::Eventual };
-        let (by, outcome) = perform(&sender, self.node, &asked).await;
-        let heard = match &outcome {
-            Outcome::Heard { next, .. } => {
-                self.from = Some(*next);
-                Ok(())
-            }
-            // Continue from the current state.
-            Outcome::Compacted { .. } => {
-                self.from = None;
-                Ok(())
-            }
-            other => Err(told(other)),
+    }
+
+    fn request(&self) -> Plain {
+        Plain::get("/api/v1/watch").asking("namespace", self.namespace).asking("prefix", self.prefix)
+    }
+
+    async fn poll(&mut self, at_once: bool) -> Result<(), String> {
+        self.choose_node(0.4);
+        let (plain, team) = (self.request(), &self.team);
+        let plain = if at_once {
+            plain.asking("from", &self.from).asking("wait", ["0s"]).within(PATIENCE)
+        } else {
+            let (workload, memory) = (&team.workload, &team.memory());
+            Draw { rng: &mut self.rng, workload, memory, id: "", name: Default::default() }
+                .watching(plain, self.from.clone())
         };
-        self.answered = heard.is_ok();
-        self.is_told(waiting, by, outcome);
-        heard
-    }
-
-    /// Records a request for the changes after the current position.
-    fn asks(&mut self, wait_ms: u64, invoked: Duration) -> Waiting {
-        self.polls += 1;
-        let (client, node) = (FIRST_WATCHER + self.number, self.node);
-        let id = format!("w{}-{}", self.number, self.polls);
-        let streams = wait_ms > 0 && self.streams;
-        let request = Request::Watch { of: self.of.clone(), from: self.from, wait_ms, streams };
-        let terms = Terms::default();
-        let trace = &self.cluster.world().trace;
-        let asked = ask(trace, client, &id, node, &request, &terms, Consistency::Eventual);
-        let number = self.history.begin(Record {
-            client,
-            request_id: id.clone(),
-            request: request.clone(),
-            consistency: Consistency::Eventual,
-            terms,
-            invoked,
-            returned: None,
-            outcome: Outcome::Unknown("no answer yet".to_owned()),
-            node,
-            events: vec![asked],
-        });
-        Waiting { id, number, request }
-    }
-
-    fn is_told(&self, Waiting { id, number, request }: Waiting, by: u64, mut outcome: Outcome) {
-        if let Outcome::Heard { events, .. } = &mut outcome {
-            events.retain(|heard| {
-                let namespace = heard.name.namespace.as_str();
-                !grants::judge(namespace) && !model::judges(namespace) && namespace != upgrade::NAMESPACE
-            });
+        let told = plain.send(&team.cluster, FIRST_CLIENT + self.number, self.node, ADMIN_KEY).await;
+        self.is_answered = told.as_ref().is_some_and(|told| !told.status.is_server_error());
+        match told.ok_or("no response")? {
+            told if told.status == 410 || !told.body["reset"].is_null() => self.from = None,
+            told => self.from = Some(told.body["next"].as_str().ok_or_else(|| told.body.to_string())?.to_owned()),
         }
-        let trace = &self.cluster.world().trace;
-        let event = tell(trace, FIRST_WATCHER + self.number, &id, by, &outcome);
-        trace.count(kind(&request, &outcome));
-        self.history.end(number, event, by, outcome);
+        Ok(())
     }
 }

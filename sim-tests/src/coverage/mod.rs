@@ -4,14 +4,14 @@
 //! The idea is from the `sometimes` assertions of FoundationDB and Antithesis. The code of the nodes has no hooks for
 //! them. They are derived from the calls to the host ([`Trace::sometimes`](crate::trace::Trace::sometimes)), the
 //! reports of the nodes ([`Watcher`]), their log lines ([`of_log_line`], [`sites`]), and the responses to clients
-//! ([`of_history`]).
+//! ([`of_exchange`]).
 
 mod history;
 mod lines;
 pub mod sites;
 mod watcher;
 
-pub use history::of_history;
+pub use history::of_exchange;
 pub use lines::of_log_line;
 pub use watcher::Watcher;
 
@@ -145,16 +145,10 @@ points! {
     SnapshotInstalled = "a snapshot was installed",
     /// A snapshot was installed on a node whose log was longer.
     SnapshotOverLongerLog = "a snapshot was installed over a log that reached further",
-    /// A write took effect, and its client never learned the outcome.
+    /// A write took effect, and its node did not report that.
     UnknownTookEffect = "a write of unknown outcome took effect",
-    /// A write did not take effect, and its client never learned the outcome.
+    /// A write did not take effect, and its node did not report that.
     UnknownDidNot = "a write of unknown outcome did not take effect",
-    /// A transaction took effect, and its client never learned the outcome.
-    UnknownTxnTookEffect = "a transaction of unknown outcome took effect",
-    /// A transaction changed more than one entry.
-    TxnOfSeveral = "a transaction changed several entries",
-    /// A transaction changed entries of more than one namespace.
-    TxnAcrossNamespaces = "a transaction changed several namespaces",
     /// A comparison of a transaction did not hold.
     TxnCompareFailed = "a transaction's comparison failed",
     /// The condition of a write did not hold.
@@ -165,24 +159,16 @@ points! {
     RolledBackToAbsent = "an entry was rolled back to where it was deleted",
     /// A read returned the state at a time.
     ReadAtATime = "a read showed what was at a time",
-    /// A read of the past found no entry.
-    AbsentThen = "an entry was absent at a moment of the past",
     /// A history had more than one page.
     HistoryInPages = "a history was read in pages",
     /// A diff of two times or revisions had differences.
     Differences = "two moments were compared, and differed",
-    /// A watch returned all changes of a transaction together.
-    HeardOfTxn = "a watcher heard of a transaction",
     /// A watch waited, and then returned a change.
     HeardAsItCame = "a watcher waited until something changed",
     /// A watch returned 20 changes at once.
     HeardOfMany = "a watcher was twenty changes behind",
-    /// A watch advanced past changes that do not match it.
-    WatchMovedOn = "a watcher moved on past what it does not want",
     /// A request for a removed part of the history was refused.
     AskedBelowTheFloor = "what was asked for is no longer kept",
-    /// The history was limited at the end of the run.
-    Trimmed = "history was trimmed",
     /// A request was refused because there was no leader.
     RefusedWithoutLeader = "a request was refused for want of a leader",
     /// A write was refused because the leader's disk was full.
@@ -191,20 +177,22 @@ points! {
     ConnectionRefused = "a client's connection was refused",
     /// A client's connection broke after its request was sent.
     ConnectionBroke = "a client's connection broke",
-    /// An eventual read on a lagging node did not show an earlier acknowledged write.
-    StaleRead = "an eventual read was older than an acknowledged write",
-    /// A delete found no entry.
-    DeletedOfAbsent = "a delete found nothing",
-    /// A deleted key was set again, and its version restarted.
-    SetAgainAfterDelete = "a deleted key was set again",
-    /// Two acknowledged writes of a key overlapped in time.
-    WritesOnOneKeyAtOnce = "two clients wrote one key at once",
+    /// A write needed more than a quota allows.
+    QuotaExceeded = "a write exceeded a quota",
+    /// A write had the idempotency key of another one.
+    KeyOfAnotherRequest = "an idempotency key was used for another request",
+    /// A repeated write got the first response.
+    Repeated = "a write was repeated, and done once",
+    /// A write had a secret that has ended, or never was one.
+    WriteWithoutSecret = "a write had an invalid secret",
+    /// A read named a version that was never committed.
+    VersionUnknown = "a version was unknown",
+    /// An empty namespace was deleted.
+    NamespaceDeleted = "a namespace was deleted",
+    /// A cached list was still current.
+    ListNotModified = "a list was not modified",
     /// A write took more than a second until its acknowledgment.
     SlowWrite = "a write was acknowledged after more than a second",
-    /// A list had at least 20 entries.
-    LongList = "a list had twenty entries",
-    /// A list had no entries.
-    EmptyList = "a list was empty",
     /// A value of at least 20 kB was acknowledged.
     LargeValue = "a value of twenty kilobytes was written",
 }

@@ -9,7 +9,7 @@ const BACK_MAX = 12;
 /** The other requests with which one is compared, at most. */
 const PEERS_MAX = 200;
 
-const WRITES = ["set", "delete", "roll back", "transaction"];
+const WRITES = ["set", "delete", "post"];
 
 /** Outcomes of requests that a node has not carried out. */
 const NOT_DONE = ["refused", "unknown", "wrong", "open"];
@@ -64,7 +64,7 @@ class Requests {
   /** The name of all requests that need the same work: writes, or reads with the same consistency. */
   sort({ what, detail }) {
     if (WRITES.includes(what)) return "writes";
-    const [, consistency] = /, (session|linearizable)$/.exec(detail) || [];
+    const [, consistency] = /(linearizable)/.exec(detail) || [];
     return `${consistency ? consistency + " " : ""}${what} requests`;
   }
 

@@ -10,6 +10,12 @@ pub fn check(node: u64, told: &Value) -> Result<(), String> {
     if told["valid"] == Value::Bool(true) { Ok(()) } else { Err(format!("node {node} says of its audit: {told}")) }
 }
 
+/// The same for a log that has this many events.
+pub fn check_all(node: u64, told: &Value, events: usize) -> Result<(), String> {
+    check(node, told)?;
+    if told["events"] == events { Ok(()) } else { Err(format!("node {node} has {events} events, and says {told}")) }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

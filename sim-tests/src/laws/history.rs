@@ -1,86 +1,90 @@
+//! Checks all responses of a run: against the model, and for linearizability.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::groups::{Lineage, ONE_GROUP};
-use super::model::Model;
-use super::operations::Operations;
-use super::{
-    Laws, acknowledged, conditions, entries, evidence, files, floor, linearizable, lists, log_time, past, transactions,
-    watch, witness,
-};
-use crate::clients::{Record, Scan};
+use confman::base::{GroupId, LogId};
+use confman::model::Registry;
+
+use super::linearizable::{self, Registers};
+use super::{Laws, clients, restored};
+use crate::coverage;
+use crate::history::{Answered, Exchange, History};
+use crate::model::{self, Logs, Model, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
 /// A violation of a law that is checked on the whole history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
-    /// The end of the operation that shows the violation. `None` if the state at the end of the run shows it.
+    /// The time of the response that shows the violation. `None` if the state at the end of the run shows it.
     pub at: Option<Duration>,
     pub what: String,
     /// The events of the trace that show it.
     pub about: Vec<u64>,
 }
 
-impl Broken {
-    /// A violation that `record` shows.
-    pub fn by(record: &Record, what: String) -> Broken {
-        Broken { at: record.returned, what, about: record.events.clone() }
-    }
+/// The cluster at the end of a run.
+pub struct Ending {
+    pub registry: Arc<Registry>,
+    /// The last entry of each group.
+    pub heads: BTreeMap<GroupId, LogId>,
+    /// The revisions in its audit log.
+    pub audited: BTreeSet<LogId>,
+    pub restored: Option<Restored>,
 }
 
-impl From<String> for Broken {
-    fn from(what: String) -> Broken {
-        Broken { at: None, what, about: Vec::new() }
+impl Broken {
+    fn by(exchange: Option<&Exchange>, what: String) -> Broken {
+        let at = exchange.map(Exchange::ended);
+        Broken { at, what, about: exchange.map(|it| it.events.clone()).unwrap_or_default() }
     }
 }
 
 impl Laws {
-    /// Checks the namespaces of one group in a completed run: their history, and their final state on the nodes.
-    pub fn judge_history(&self, trace: &Trace, lineage: Lineage<'_>, records: &[Record], scans: &[Scan]) {
-        let violations = if !self.may_split() {
-            judge(trace, records, scans)
-        } else if let Err(broken) = lineage.check(records) {
-            vec![(ONE_GROUP, broken)]
-        } else {
-            let records = lineage.project(records);
-            Operations::check_order(&records).err().into_iter().chain(judge(trace, &records, scans)).collect()
+    pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) {
+        let (exchanges, not_executed) = history.end();
+        let mut violations = Vec::new();
+        let mut note = |law, exchange, judged: Result<(), String>| {
+            let new = judged.err().filter(|_| violations.iter().all(|(other, _)| *other != law));
+            violations.extend(new.map(|what| (law, Broken::by(exchange, what))));
         };
-        for (law, broken) in violations {
-            let at = broken.at.unwrap_or_else(elapsed);
-            self.lock().note(at, Err((law, broken.what)), &broken.about);
-        }
-    }
-}
-
-/// All violations, the most informative first.
-fn judge(trace: &Trace, records: &[Record], scans: &[Scan]) -> Vec<(&'static str, Broken)> {
-    let mut all = Vec::new();
-    let mut note = |law: &'static str, checked: Result<(), Broken>| {
-        all.extend(checked.err().map(|broken| (law, broken)));
-    };
-    note(acknowledged::NAME, acknowledged::check(records, scans).map_err(Broken::from));
-    note(witness::NAME, witness::one_audit(scans));
-    note(log_time::NAME, log_time::check(scans));
-    note(evidence::NAME, evidence::check(scans));
-    if let Some(first) = scans.first() {
-        match Model::replay(records, &first.audit) {
-            Err(broken) => note(witness::NAME, Err(broken)),
-            Ok(model) => {
-                note(witness::NAME, witness::check(records, &model, scans));
-                note(conditions::NAME, conditions::check(records, &model));
-                note(transactions::NAME, transactions::check(records, &model));
-                note(entries::NAME, entries::check(records, &model));
-                note(lists::NAME, lists::check(records, &model));
-                note(files::NAME, files::check(records, &model));
-                note(past::NAME, past::check(records, &model, first.floor));
-                note(floor::NAME, floor::check(records, &model, scans));
-                note(watch::NAME, watch::check(records, &model));
+        let entries = ending
+            .heads
+            .iter()
+            .map(|(group, head)| Ok((*group, self.lock().durable.of(*group).committed_up_to(*head)?)));
+        let replayed = entries.collect::<Result<_, String>>().map_err(|what| (None, what));
+        let replayed =
+            replayed.and_then(|it| Model::replay(Logs::new(ending.registry, it), &exchanges, &ending.audited));
+        let mut model = replayed.map_err(|(exchange, what)| note(model::NAME, exchange, Err(what))).ok();
+        let (mut registers, mut in_order) = (Registers::default(), Vec::from_iter(&exchanges));
+        in_order.sort_by_key(|exchange| exchange.ended());
+        for exchange in in_order {
+            let told =
+                exchange.response.as_ref().map(|(_, response)| Answered::of(exchange.node.unwrap_or(0), response));
+            registers.add(exchange, told.as_ref());
+            let Some(model) = &mut model else { continue };
+            note(model::NAME, Some(exchange), model.judge_order(exchange));
+            if let Some(told) = &told {
+                trace.count("responses checked against the model");
+                note(model::NAME, Some(exchange), model.judge(exchange, told));
             }
+            coverage::of_exchange(trace, exchange, told.as_ref(), model.took_effect(exchange));
+        }
+        if let Some(model) = &mut model {
+            for operation in &not_executed {
+                let last = exchanges.iter().rfind(|exchange| exchange.operation == *operation);
+                note(clients::LIBRARY, last, model.judge_not_executed(operation));
+            }
+            note(restored::NAME, None, ending.restored.map_or(Ok(()), |restored| model.judge_restored(&restored)));
+        }
+        match registers.check() {
+            Ok(searched) => searched.into_iter().for_each(|searched| trace.count(searched.count())),
+            Err(broken) => violations.push((linearizable::NAME, broken)),
+        }
+        for (law, broken) in violations {
+            self.lock().note(broken.at.unwrap_or_else(elapsed), Err((law, broken.what)), &broken.about);
         }
     }
-    match linearizable::check(records, scans) {
-        Err(broken) => note(linearizable::NAME, Err(broken)),
-        Ok(searched) => searched.into_iter().for_each(|searched| trace.count(searched.count())),
-    }
-    all
 }

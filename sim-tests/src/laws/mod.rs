@@ -1,53 +1,35 @@
 //! The laws: properties that must hold in every run. Each file has one law and its source.
 
-pub mod acknowledged;
 pub mod addresses;
-pub mod answers;
 pub mod audit;
+pub mod clients;
 pub mod clocks;
-pub mod conditions;
 pub mod cut_off;
 pub mod damage;
 pub mod deaths;
 pub mod disks;
 pub mod durable;
 pub mod emptied;
-pub mod entries;
-pub mod evidence;
 mod expected;
 pub mod expiry;
 pub mod failover;
-pub mod files;
-pub mod floor;
-pub mod fresh;
-pub mod grants;
 pub mod groups;
 pub mod handover;
 mod history;
 pub mod leaders;
+pub mod leftovers;
 pub mod linearizable;
 pub mod links;
-pub mod lists;
-pub mod log_time;
-mod lookup;
 pub mod members;
-mod model;
-pub mod monotonic;
-mod operations;
-pub mod past;
 pub mod progress;
 pub mod prompt;
 pub mod quorum;
-pub mod quotas;
-mod reached;
 pub mod read_index;
-pub mod reads;
 pub mod ready;
 pub mod recovery;
 pub mod reports;
 pub mod restored;
 pub mod retention;
-pub mod revisions;
 pub mod rows;
 pub mod secrets;
 pub mod served;
@@ -55,24 +37,18 @@ pub mod sessions;
 pub mod state;
 pub mod strangers;
 pub mod tickets;
-pub mod transactions;
 pub mod upgrade;
 pub mod votes;
 pub mod waiting;
-pub mod watch;
-pub mod witness;
-
-#[cfg(test)]
-pub(crate) mod testing;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use confman::base::{GroupId, Level, LogId};
+pub use history::Ending;
 use tokio::sync::oneshot;
 
-use crate::clients::Record;
 use crate::cluster::Observation;
 use crate::runtime::cause;
 use crate::trace::{Member, Trace};
@@ -108,7 +84,6 @@ pub enum AfterViolation {
 struct Inner {
     leaders: leaders::OneLeaderPerTerm,
     members: members::AskedFor,
-    operations: operations::Operations,
     progress: progress::NothingGoesBack,
     state: state::EqualState,
     upgrade: upgrade::NotTooEarly,
@@ -174,19 +149,6 @@ impl Laws {
     /// Completes with the voter when the next vote reaches its candidate.
     pub fn next_vote(&self) -> oneshot::Receiver<u64> {
         self.lock().votes.next_vote()
-    }
-
-    /// A client has started an operation.
-    pub fn operation_began(&self, record: &Record) {
-        self.lock().operations.began(record);
-    }
-
-    /// A client's operation has ended.
-    pub fn operation_ended(&self, record: &Record) {
-        let mut inner = self.lock();
-        let have_one_order = !inner.replicas.may_split;
-        let checked = inner.operations.ended(record, have_one_order);
-        inner.note(record.returned.unwrap_or(record.invoked), checked, &record.events);
     }
 
     /// Records the result of a law that was checked elsewhere.

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 
-use crate::clients::Outcome;
+use crate::history::Answered;
 
 /// Without faults and with a stable leader, every node responds to every request promptly, with its outcome.
 ///
@@ -23,11 +23,10 @@ pub const WITHIN: Duration = Duration::from_secs(1);
 pub const WITHIN_AT_HAND: Duration = Duration::from_millis(250);
 
 impl Prompt {
-    pub fn judge(&self, outcome: &Outcome) -> Result<(), String> {
-        if !outcome.is_known() {
-            return Err(format!("it was told {outcome:?} after {:?}", self.took));
-        }
-        self.is_in_time()
+    /// `None` if there was no response.
+    pub fn judge(&self, told: Option<&Answered>) -> Result<(), String> {
+        let is_outcome = |status: &StatusCode| [StatusCode::NOT_FOUND, StatusCode::GONE].contains(status);
+        self.judge_status(told.map(|told| Some(told.status).filter(|it| !is_outcome(it)).unwrap_or(StatusCode::OK)))
     }
 
     /// The same for a request that must succeed. `None` if there was no response.
@@ -49,18 +48,12 @@ impl Prompt {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
 
     use super::*;
 
     #[test]
     fn late_answers_and_unknown_outcomes_break_it() {
         let prompt = |took| Prompt { within: WITHIN, took: Duration::from_millis(took) };
-        let deleted = Outcome::Deleted { revision: LogId::new(1, 1) };
-        prompt(900).judge(&deleted).unwrap();
-        assert!(prompt(1_100).judge(&deleted).is_err());
-        assert!(prompt(10).judge(&Outcome::Unknown("no answer in time".to_owned())).is_err());
-        assert!(prompt(10).judge(&Outcome::Refused("503".to_owned())).is_err());
         prompt(10).judge_status(Some(StatusCode::CREATED)).unwrap();
         assert!(prompt(1_100).judge_status(Some(StatusCode::OK)).is_err());
         assert!(prompt(10).judge_status(Some(StatusCode::GATEWAY_TIMEOUT)).is_err());

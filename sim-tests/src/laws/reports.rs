@@ -1,4 +1,4 @@
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::Observation;
 
@@ -8,10 +8,10 @@ use crate::cluster::Observation;
 /// Source: the REST contract, `GET /cluster`, and "Alarms" in the docs about failures.
 pub const NAME: &str = "a node reports the hash of the state that it names";
 
-/// Without faults, there are no alarms, and all members respond.
+/// Without faults, there are no alarms, and what an operator sees of the members and groups is true.
 ///
 /// Source: the same.
-pub const CALM: &str = "where nothing is wrong, no alarm says so";
+pub const CALM: &str = "without faults, the reports are true and have no alarm";
 
 /// The only alarm that may remain after the faults: a clock that was too fast or too slow keeps the difference.
 const OF_CLOCKS: &str = "clocks-differ";
@@ -47,6 +47,31 @@ pub fn check_calm(node: u64, report: &Value) -> Result<(), String> {
     }
 }
 
+/// What `GET /cluster` shows of a replica of group 0 that has all entries.
+pub fn of_replica(seen: &Observation) -> Value {
+    let [committed, applied, snapshot, purged] =
+        [seen.committed, seen.applied, seen.snapshot, seen.purged].map(|id| id.map(|id| id.to_string()));
+    json!({
+        "group": 0, "role": seen.role, "leader": seen.leader, "term": seen.term, "committed": committed,
+        "applied": applied, "snapshot": snapshot, "purged": purged, "lastLogIndex": seen.last_log.map(|id| id.index.0),
+        "stateHash": format!("{:032x}", seen.state_hash), "lag": 0, "caughtUp": true,
+    })
+}
+
+/// Checks that a report has all that is expected. It may have more members.
+pub fn check_has(expected: &Value, report: &Value) -> Result<(), String> {
+    match expected {
+        Value::Object(members) => members
+            .iter()
+            .try_for_each(|(name, member)| check_has(member, &report[name]).map_err(|what| format!(".{name}{what}"))),
+        Value::Array(all) if items(report).count() == all.len() => {
+            (0..all.len()).try_for_each(|n| check_has(&all[n], &report[n]).map_err(|what| format!("[{n}]{what}")))
+        }
+        _ if expected == report => Ok(()),
+        _ => Err(format!(" must be {expected}, and is {report}")),
+    }
+}
+
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
@@ -54,7 +79,6 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 #[cfg(test)]
 mod tests {
     use confman::base::LogId;
-    use serde_json::json;
 
     use super::*;
 
@@ -80,5 +104,16 @@ mod tests {
         check_calm(2, &alarm("clocks-differ")).unwrap();
         assert!(check_calm(2, &alarm("history-differs")).is_err());
         assert!(check_calm(2, &json!({ "nodes": [{ "node": 3, "reachable": false }], "alarms": [] })).is_err());
+    }
+
+    #[test]
+    fn a_report_may_have_more_members_but_not_more_items() {
+        let expected = json!({ "nodes": [{ "node": 1, "leader": null }] });
+        check_has(&expected, &json!({ "nodes": [{ "node": 1, "url": "" }] })).unwrap();
+        assert_eq!(
+            check_has(&expected, &json!({ "nodes": [{ "node": 2 }] })).unwrap_err(),
+            ".nodes[0].node must be 1, and is 2"
+        );
+        assert!(check_has(&expected, &json!({ "nodes": [{ "node": 1 }, { "node": 2 }] })).is_err());
     }
 }

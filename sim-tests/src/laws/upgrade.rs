@@ -16,8 +16,7 @@ pub const NAME: &str = "an upgraded cluster uses its new formats";
 /// Source: "Upgrade" in the guide on deployment.
 pub const EARLY: &str = "an upgrade waits for the last member";
 
-/// The namespace for entries that the old version cannot store. The other laws ignore it, because they do not know who
-/// wrote its entries.
+/// The namespace for entries that the old version cannot store.
 pub const NAMESPACE: &str = "upgraded";
 
 /// How much longer than observed a process may have run.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use axum::http::{Method, Request, StatusCode};
+use axum::http::{Request, StatusCode};
 use confman::base::{GroupId, LogId};
 
 pub const NAME: &str = "a node that can answer does so at once";
@@ -36,7 +36,7 @@ impl Needs {
     /// `version` is that of the response.
     pub fn of<B>(request: &Request<B>, status: StatusCode, version: Option<LogId>) -> Option<Needs> {
         let (path, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
-        if request.method() != Method::GET {
+        if !request.method().is_safe() {
             let is_of_entries = path.starts_with("/api/v1/config/") || path == "/api/v1/txn";
             // A repeated write has the version of its first attempt, and needs a later entry.
             let may_be_repeated = request.headers().contains_key("idempotency-key");
@@ -46,7 +46,7 @@ impl Needs {
         }
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let is_linearizable = query.contains("linearizable") || header("x-confman-consistency") == "linearizable";
-        let waits_for_more = query.contains("cursor=") || query.contains('Z') || query.contains("%3A");
+        let waits_for_more = query.contains("cursor=") || query.contains(['Z', ',']) || query.contains("%3A");
         let is_of_entries = path.starts_with("/api/v1/config/") || path.starts_with("/api/v1/diff/");
         if !is_of_entries || is_linearizable || waits_for_more || !header("x-confman-session").is_empty() {
             return None;

@@ -1,8 +1,10 @@
-//! Expected JSON with gaps, for what the model cannot know: times, digests and secrets.
+//! Expected JSON with gaps, for what the model cannot know: digests, hashes and secrets.
 
-use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use serde_json::Value;
+
+use crate::lookup::Lookup;
 
 /// The first characters of gaps. No value of a client has them.
 const VARIABLE: char = '\u{1}';
@@ -19,44 +21,42 @@ pub fn optional(text: &str) -> Value {
 }
 
 /// A text that is the same wherever this name stands.
-pub fn variable(name: impl std::fmt::Display) -> Value {
+pub fn variable(name: impl Display) -> Value {
     format!("{VARIABLE}{name}").into()
 }
 
 /// What the variables have stood for.
 #[derive(Default)]
-pub struct Variables(BTreeMap<String, Value>);
+pub struct Variables(Lookup<String, Value>);
 
 impl Variables {
     /// Fails with the first difference. In both values, a member with `null` is the same as none.
-    pub fn check(&mut self, expected: &Value, found: &Value) -> Result<(), String> {
-        let mut new = BTreeMap::new();
-        self.compare(expected, found, &mut new).map_err(|difference| format!("body{difference}"))?;
-        self.0.extend(new);
-        Ok(())
+    pub fn check(&mut self, of: impl Display, expected: &Value, found: &Value) -> Result<(), String> {
+        self.compare(expected, found)
+            .map_err(|(path, what)| format!("{of}{}{path} {what}", if path.is_empty() { "" } else { ": " }))
     }
 
-    fn compare(&self, expected: &Value, found: &Value, new: &mut BTreeMap<String, Value>) -> Result<(), String> {
-        let differs = |expected: &Value| Err(format!(" must be {}, and is {}", brief(expected), brief(found)));
+    fn compare(&mut self, expected: &Value, found: &Value) -> Result<(), (String, String)> {
+        let differs =
+            |expected: &Value| Err((String::new(), format!("must be {}, and is {}", brief(expected), brief(found))));
         match (expected, found) {
             (Value::String(text), _) if text.starts_with(OPTIONAL) => match text[1..].strip_prefix('=') {
                 Some(text) if !found.is_null() && found != text => differs(&text.into()),
                 _ => Ok(()),
             },
             (Value::String(name), Value::String(_)) if name.starts_with(VARIABLE) => {
-                let known = self.0.get(name).unwrap_or_else(|| new.entry(name.clone()).or_insert(found.clone()));
+                let known = self.0.entry(name.clone()).or_insert_with(|| found.clone());
                 if known == found { Ok(()) } else { differs(known) }
             }
+            _ if expected == found => Ok(()),
             (Value::Object(members), Value::Object(others)) => {
-                members.keys().chain(others.keys()).try_for_each(|name| {
-                    self.compare(&expected[name], &found[name], new)
-                        .map_err(|difference| format!(".{name}{difference}"))
+                members.keys().chain(others.keys().filter(|name| !members.contains_key(*name))).try_for_each(|name| {
+                    self.compare(&expected[name], &found[name]).map_err(|(path, what)| (format!(".{name}{path}"), what))
                 })
             }
             (Value::Array(items), Value::Array(others)) => (0..items.len().max(others.len())).try_for_each(|n| {
-                self.compare(&expected[n], &found[n], new).map_err(|difference| format!("[{n}]{difference}"))
+                self.compare(&expected[n], &found[n]).map_err(|(path, what)| (format!("[{n}]{path}"), what))
             }),
-            _ if expected == found => Ok(()),
             _ => differs(expected),
         }
     }

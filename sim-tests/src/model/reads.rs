@@ -1,185 +1,359 @@
-//! The response to each read, for a state of the model.
+//! The responses to reads.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
 
 use confman::base::{GroupId, LogId};
 use serde_json::{Map, Value, json};
 
-use super::log::{Change, Id, Log, text};
-use super::pattern::{any, optional, variable};
-use super::request::{Condition, Filter, Read, Role};
-use super::{Caller, Expected, Setting};
-use crate::clients::Answered;
+use super::access::Caller;
+use super::logs::Logs;
+use super::pages::{Item, Position};
+use super::pattern::any;
+use super::real_time::{Bound, Shown};
+use super::request::{Filter, Moment, Read, Request};
+use super::state::{Change, Cut, Id, State, revision, text};
+use super::{Expected, Learned, parse};
+use crate::history::{Answered, Exchange, versions};
 
-/// The state at a revision, as a caller may see it.
+/// A file may be refused if its values have this many bytes.
+const LARGE_FILE_BYTES: usize = 7 << 20;
+
+/// A response, and all that is needed to check it.
 pub struct Reading<'a> {
-    pub log: &'a Log,
-    pub at: LogId,
+    pub logs: &'a Logs,
+    pub state: &'a State,
+    pub shown: &'a Shown,
+    pub learned: &'a mut Learned,
     pub caller: &'a Caller,
-    pub setting: Setting,
+    pub exchange: &'a Exchange,
+    pub request: &'a Request,
+    pub told: &'a Answered,
+    pub bounds: &'a [Bound],
 }
 
-impl Reading<'_> {
-    /// The expected response, with the items of all pages. Where the contract leaves a choice, `told` makes it.
-    pub fn show(&self, read: &Read, told: &Answered) -> Expected {
-        let (log, at) = (self.log, self.at);
-        let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
+impl<'a> Reading<'a> {
+    pub fn check(&mut self, read: &Read) -> Result<(), String> {
+        let group = self.request.op.namespaces().first().map_or(GroupId::MAIN, |namespace| self.logs.owner(namespace));
+        if self.is_excused(read, group)? {
+            return Ok(());
+        }
+        if self.request.cursor.is_some() && self.continued().is_none() {
+            return Err("its cursor must be refused".to_owned());
+        }
+        if let Read::Watch { namespace, prefix, from } = read {
+            return self.check_watch(namespace.as_deref(), prefix, from);
+        }
+        let version = self.told.version.filter(|version| self.logs.has(*version));
+        let version = version.ok_or("it must have the version of a committed entry")?;
+        if let Some(lost) =
+            self.request.versions.iter().find(|it| it.group() == version.group() && !self.logs.has(**it))
+        {
+            return Err(format!("it must be refused, because {lost} is not committed"));
+        }
         match read {
-            Read::Entry { name, at: past, condition } => self.tagged(&Id::Entry(name.clone()), *past, condition),
-            Read::Raw(name) => one(log.row(&Id::Entry(name.clone()), at).map(|entry| entry["value"].clone())),
-            Read::List { filter, fields } => list(self.entries(filter).map(|entry| match fields {
-                Some(fields) => fields.split(',').map(|field| (field, entry[field].clone())).collect(),
-                None => entry.clone(),
-            })),
-            Read::File(filter) => {
-                let members = self.entries(filter).map(|entry| {
-                    let is_typed = entry["type"] != "string" && entry["type"] != "yaml";
-                    let typed = serde_json::from_str(text(&entry["value"])).ok().filter(|_| is_typed);
-                    (text(&entry["key"]).to_owned(), typed.unwrap_or_else(|| entry["value"].clone()))
-                });
-                Expected::ok(Map::from_iter(members).into())
-            }
-            Read::History(name) => self.history(&Id::Entry(name.clone()), told),
-            Read::Diff { namespace, from, to } => {
-                let (old, new) = (log.rows(*from), log.rows(to.unwrap_or(at)));
-                let items =
-                    list(BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter_map(|id| match id {
-                        Id::Entry((of, key)) if of == namespace => {
-                            difference(key, old.get(id).copied(), new.get(id).copied())
-                        }
-                        _ => None,
-                    }));
-                items.with("from", from.to_string().into()).with("to", to.map_or_else(any, |to| to.to_string().into()))
-            }
-            Read::Watch { namespace, prefix, from } => {
-                // A position has a revision of each group that it has reached.
-                let next =
-                    Vec::from_iter(text(&told.body["next"]).split(',').filter_map(|part| part.parse::<LogId>().ok()));
-                let is_told = |at: LogId| match next.iter().find(|next| next.group() == at.group()) {
-                    Some(next) => at <= *next,
-                    None => at.group() == GroupId::MAIN,
-                };
-                let events = log.0.iter().filter(|change| *from < change.stamp.at && is_told(change.stamp.at));
-                let events = events.filter_map(|Change { stamp, id, before, after, .. }| {
-                    let Id::Entry((of, key)) = id else { return None };
-                    let is_watched =
-                        namespace.as_ref().is_none_or(|namespace| namespace == of) && key.starts_with(prefix);
-                    (is_watched && self.may_read(of)).then(|| {
-                        json!({
-                            "action": if after.is_some() { "set" } else { "delete" }, "namespace": of, "key": key,
-                            "revision": stamp.at.to_string(), "entry": after, "previous": before,
-                        })
-                    })
-                });
-                Expected::ok(json!({ "events": Vec::from_iter(events), "next": any() }))
-            }
-            Read::Audit(namespace) => {
-                let changes = log.0.iter().enumerate().rev();
-                let own = changes.filter(|(_, change)| change.stamp.at <= at && change.namespace == *namespace);
-                let own = own.filter(|(_, change)| !(self.setting.has_groups && matches!(change.id, Id::Key(_))));
-                list(own.map(|(n, change)| self.event(n, change))).with("completeUntil", any())
-            }
-            Read::Namespace(path, condition) => self.tagged(&Id::Namespace(path.clone()), None, condition),
-            Read::Namespaces { prefix } => {
-                self.rows(|id, _| matches!(id, Id::Namespace(path) if path.starts_with(prefix) && self.may_read(path)))
-            }
-            Read::Quota(path) => one(log.quota(path, at)),
-            Read::Quotas => list(log.rows(at).into_keys().filter_map(|id| match id {
-                Id::Quota(path) if self.may_read(path) => log.quota(path, at),
-                _ => None,
-            })),
-            Read::Key(name) => one(log.row(&Id::Key(name.clone()), at).filter(|key| self.caller.manages(key)).cloned()),
-            Read::Keys => self.rows(|id, row| matches!(id, Id::Key(_)) && self.caller.manages(row)),
+            Read::Audit(namespace) => self.check_audit(read, namespace.as_deref(), version),
+            Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
+            _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }
     }
 
-    fn rows(&self, is_listed: impl Fn(&Id, &Value) -> bool) -> Expected {
-        list(self.log.rows(self.at).into_iter().filter(|(id, row)| is_listed(id, row)).map(|(_, row)| row.clone()))
-    }
-
-    fn may_read(&self, namespace: &str) -> bool {
-        self.caller.has(Role::Reader, Some(namespace))
-    }
-
-    /// A row that has an ETag.
-    fn tagged(&self, id: &Id, past: Option<LogId>, condition: &Condition) -> Expected {
-        let at = past.unwrap_or(self.at);
-        let (Some(row), etag) = (self.log.row(id, at), self.log.revision(id, at)) else { return Expected::absent() };
-        match condition.holds(etag) {
-            (false, _) => Expected::problem(412, "precondition-failed"),
-            (true, false) => Expected { status: 304, body: Value::Null, etag },
-            (true, true) => Expected { etag, ..Expected::ok(row.clone()) },
+    /// The index of a version in the lineage of a group. It must be new enough.
+    pub(super) fn fresh_index(&self, group: GroupId, version: LogId) -> Result<u64, String> {
+        let index = self.logs.index_in(group, version);
+        let index =
+            index.ok_or_else(|| format!("its namespace is in group {group} since {}", self.logs.birth(group)))?;
+        let least = |bound: LogId| match bound.group() {
+            of if of == group => bound.index.0,
+            GroupId::MAIN => bound.index.0.min(self.logs.birth(group)),
+            _ => 0,
+        };
+        match self.bounds.iter().find(|bound| least(bound.version) > index) {
+            Some(Bound { version, because }) => Err(format!("it must include {version}, {because}")),
+            None => Ok(index),
         }
     }
 
-    fn entries(&self, filter: &Filter) -> impl Iterator<Item = &Value> {
-        self.log.rows(filter.at.unwrap_or(self.at)).into_iter().filter_map(|(id, entry)| {
-            let Id::Entry((namespace, key)) = id else { return None };
-            let has = |label: &&str| match label.split_once(':') {
-                Some((name, value)) => entry["labels"][name] == value,
-                None => !entry["labels"][label].is_null(),
-            };
-            let is_selected = *namespace == filter.namespace
-                && key.starts_with(&filter.prefix)
-                && filter.value_type.is_none_or(|wanted| entry["type"] == wanted)
-                && filter.labels.iter().all(has);
-            is_selected.then_some(entry)
+    /// Checks that a state of several groups lacks no relevant change that it must have.
+    pub(super) fn check_fresh(&self, cut: &Cut, is_relevant: impl Fn(&Change) -> bool) -> Result<(), String> {
+        self.bounds.iter().try_for_each(|Bound { version, because }| {
+            let lacking = self.state.between(version.group(), cut.index(version.group()), version.index.0);
+            match lacking.iter().find(|change| is_relevant(change)) {
+                Some(change) => Err(format!("it lacks {}, and must include {version}, {because}", change.stamp.at)),
+                None => Ok(()),
+            }
         })
     }
 
-    fn history(&self, id: &Id, told: &Answered) -> Expected {
-        let mut changes = Vec::from_iter(self.log.changes(id).rev().filter(|change| change.stamp.at <= self.at));
-        if self.setting.trims_history {
-            // An entry that exists keeps its current state. The response to `HEAD` shows no items.
-            let least = usize::from(self.log.row(id, self.at).is_some() || told.status.is_success());
-            changes.truncate(told.body["items"].as_array().map_or(0, Vec::len).max(least));
+    /// Whether the response is an error that the request or the history explains.
+    fn is_excused(&self, read: &Read, group: GroupId) -> Result<bool, String> {
+        let (request, told) = (self.request, self.told);
+        let is = |status: u16, slug| told.status == status && (request.is_head || told.slug() == slug);
+        let moments = Vec::from_iter(read.moments().into_iter().map(|moment| self.index_of(group, moment)));
+        if is(409, "version-unknown") {
+            let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
+            return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
-        if changes.is_empty() {
-            return Expected::absent();
+        if is(410, "cursor-expired") && request.cursor.is_some() {
+            let position = self.continued();
+            let oldest = |group| position.as_ref().map_or(0, |it| it.cut.index(group).min(it.from.index(group)));
+            return Ok(self.logs.groups().any(|group| oldest(group) < self.logs.floor(group, u64::MAX).most));
         }
-        list(changes.into_iter().map(|Change { stamp, before, after, .. }| {
-            let mut item = after.clone().unwrap_or_else(|| {
-                let before = before.as_ref().unwrap_or(&Value::Null);
+        if is(410, "compacted") {
+            let needed = match read {
+                Read::Watch { from, .. } => Some(self.oldest_watched(from)),
+                // A request can also name another group.
+                _ => moments.iter().map(|index| index.unwrap_or(0)).min(),
+            };
+            return self.check_compacted(&told.body, needed).map(|()| true);
+        }
+        let is_foreign = moments.contains(&None) || matches!(read, Read::Watch { .. }) && self.logs.has_groups();
+        Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.continued().is_none())
+    }
+
+    /// Checks that the history no longer has an index, as a problem says.
+    pub(super) fn check_compacted(&self, problem: &Value, needed: Option<u64>) -> Result<(), String> {
+        let needed = needed.ok_or("it needs no history")?;
+        if self.request.is_head {
+            return Ok(());
+        }
+        let [oldest, current] = ["oldest", "current"].map(|member| text(&problem[member]).parse::<LogId>().ok());
+        let (oldest, current) = oldest.zip(current).ok_or("it must name the oldest and the current revision")?;
+        match self.logs.floor(current.group(), current.index.0) {
+            floor if !(floor.least..=floor.most).contains(&oldest.index.0) => Err(format!("the floor is {floor:?}")),
+            _ if needed >= oldest.index.0 => Err(format!("the history still has index {needed}")),
+            _ => Ok(()),
+        }
+    }
+
+    /// `None` for a revision of another group.
+    fn index_of(&self, group: GroupId, moment: &Moment) -> Option<u64> {
+        match moment {
+            Moment::Time(time) => Some(self.state.index_at(self.logs, group, *time)),
+            Moment::Revisions(all) => {
+                self.logs.index_in(group, *all.iter().find(|it| it.group() == group).or(all.first())?)
+            }
+        }
+    }
+
+    /// The state at a moment, or else the one that the node has applied.
+    fn cut_of(&self, group: GroupId, moment: Option<&Moment>, applied: u64) -> Result<Cut, String> {
+        let index = moment.map_or(Some(applied), |moment| self.index_of(group, moment));
+        match index.ok_or("it must be refused, because it names a revision of another group")? {
+            index if index > applied => Err(format!("the node has not applied index {index} yet")),
+            index if index < self.logs.floor(group, applied).least => Err(format!("index {index} is no longer kept")),
+            index => Ok(self.logs.cut(group, index)),
+        }
+    }
+
+    fn check_in_group(&mut self, read: &Read, group: GroupId, applied: u64) -> Result<(), String> {
+        let (state, caller, moments) = (self.state, self.caller, read.moments());
+        let position = match self.continued() {
+            Some(position) if position.cut.index(group) > applied => Err("it is older than the page before")?,
+            Some(position) => position,
+            None => {
+                let to = if let Read::Diff { to, .. } = read { to.as_ref() } else { moments.first().copied() };
+                let (from, cut) =
+                    (self.cut_of(group, moments.first().copied(), applied)?, self.cut_of(group, to, applied)?);
+                Position { read: read.clone(), cut, from, next: 0 }
+            }
+        };
+        let Position { cut, from, next, .. } = &position.clone();
+        let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
+        match read {
+            Read::Entry { name, is_raw, .. } => {
+                let row = state.row(&Id::Entry(name.clone()), cut);
+                self.check_tagged(row, |entry| if *is_raw { &entry["value"] } else { entry })
+            }
+            Read::Namespace(path) => self.check_tagged(state.row(&Id::Namespace(path.clone()), cut), |row| row),
+            Read::Quota(path) => self.check_all(&one(state.quota(path, cut))),
+            Read::Key(name) => {
+                self.check_all(&one(state.row(&Id::Key(name.clone()), cut).filter(|key| caller.manages(key)).cloned()))
+            }
+            Read::Keys => {
+                let rows = state.rows(Id::Key(String::new()), cut).filter_map(|(_, row)| row);
+                let items = Value::from_iter(rows.filter(|key| caller.manages(key)).cloned());
+                self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })))
+            }
+            Read::List { filter, fields } => {
+                self.check_condition()?;
+                self.check_named("revision", group, cut)?;
+                let shown = |entry| match fields {
+                    Some(fields) => Cow::Owned(only(entry, fields)),
+                    None => Cow::Borrowed(entry),
+                };
+                let entries = selected(state, filter, cut).enumerate().skip(*next);
+                self.check_page(position, entries.map(|(number, entry)| Item::new(number, shown(entry))))
+            }
+            Read::File(filter) => self.check_file(selected(state, filter, cut).collect()),
+            Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
+            Read::Diff { namespace, .. } => {
+                self.check_status(200)?;
+                self.check_named("from", group, from)?;
+                self.check_named("to", group, cut)?;
+                let first = || Id::Entry((namespace.clone(), String::new()));
+                let both = state.rows(first(), from).zip(state.rows(first(), cut)).enumerate().skip(*next);
+                let both = both.map_while(|(number, ((id, before), (_, after)))| match id {
+                    Id::Entry((of, key)) if of == namespace => Some((number, key, before, after)),
+                    _ => None,
+                });
+                let item = |(n, key, old, new)| Some(Item::new(n, Cow::Owned(difference(key, old, new)?)));
+                self.check_page(position, both.filter_map(item))
+            }
+            Read::Watch { .. } | Read::Audit(_) | Read::Namespaces { .. } | Read::Quotas => unreachable!("{read:?}"),
+        }
+    }
+
+    /// Checks a list that has rows of all groups. Its `revision` names their states.
+    fn check_over_groups(&mut self, read: &Read, version: LogId) -> Result<(), String> {
+        let (state, caller) = (self.state, self.caller);
+        let status = if *read == Read::Quotas { self.check_status(200) } else { self.check_condition() };
+        let named = versions(text(&self.told.body["revision"]));
+        if status.is_err() || (named.is_empty() && self.logs.has_groups()) {
+            return status;
+        }
+        let is_listed = |id: &Id| match (read, id) {
+            (Read::Namespaces { prefix }, Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),
+            (Read::Quotas, Id::Quota(path)) => caller.reads(path),
+            _ => false,
+        };
+        let position = match self.continued() {
+            Some(position) => position,
+            None => {
+                let cut = Cut::from_iter(named.into_iter().chain([version]));
+                self.check_fresh(&cut, |change| is_listed(&change.id))?;
+                if *read != Read::Quotas {
+                    state.check_moment(&cut, |change| is_listed(&change.id))?;
+                }
+                Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
+            }
+        };
+        let Position { cut, next, .. } = &position.clone();
+        let rows = state.rows(Id::Namespace(String::new()), cut).enumerate().skip(*next);
+        let rows = rows.filter_map(|(number, (id, row))| Some((number, row.filter(|_| is_listed(id))?)));
+        if *read == Read::Quotas {
+            let items = Value::from_iter(rows.filter_map(|(_, row)| state.quota(text(&row["path"]), cut)));
+            return self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })));
+        }
+        self.check_page(position, rows.map(|(number, row)| Item::new(number, Cow::Borrowed(row))))
+    }
+
+    fn check_all(&mut self, expected: &Expected) -> Result<(), String> {
+        expected.check(self.request, self.told, &mut self.learned.variables)
+    }
+
+    pub(super) fn check_status(&self, status: u16) -> Result<(), String> {
+        if self.told.status == status { Ok(()) } else { Err(format!("the status must be {status}")) }
+    }
+
+    /// Checks the status against the ETag of the response.
+    fn check_condition(&self) -> Result<(), String> {
+        let etag = self.told.etag.as_deref().ok_or("it must have an ETag")?;
+        match self.request.tags.holds(Some(&parse::opaque(etag).to_owned())) {
+            (false, _) => self.check_status(412),
+            (true, false) => self.check_status(304),
+            (true, true) => self.check_status(200),
+        }
+    }
+
+    /// Checks that a member of a page names a revision with this state.
+    fn check_named(&self, member: &str, group: GroupId, cut: &Cut) -> Result<(), String> {
+        if self.told.body["items"].is_null() {
+            return Ok(());
+        }
+        let named = text(&self.told.body[member]).parse().ok().and_then(|named| self.logs.index_in(group, named));
+        let (index, named) = (cut.index(group), named.ok_or_else(|| format!("{member} must be a revision"))?);
+        let between = self.state.lineage(self.logs, group, index.min(named), index.max(named));
+        if between.iter().all(|changes| changes.is_empty()) {
+            Ok(())
+        } else {
+            Err(format!("{member} must be of {index}"))
+        }
+    }
+
+    /// Checks a row whose ETag is its revision.
+    fn check_tagged(&mut self, row: Option<&Value>, shown: impl Fn(&Value) -> &Value) -> Result<(), String> {
+        let Some(row) = row else { return self.check_all(&Expected::absent()) };
+        let whole = Expected { etag: revision(row), ..Expected::ok(shown(row).clone()) };
+        self.check_all(&match self.told.status.as_u16() {
+            304 => Expected { status: 304, body: Value::Null, ..whole },
+            412 => Expected { etag: whole.etag, ..Expected::problem(412, "precondition-failed") },
+            _ => whole,
+        })?;
+        self.check_condition()
+    }
+
+    fn check_file(&mut self, entries: Vec<&Value>) -> Result<(), String> {
+        if self.told.status == 413
+            && entries.iter().map(|it| text(&it["value"]).len()).sum::<usize>() > LARGE_FILE_BYTES
+        {
+            return Ok(());
+        }
+        self.check_condition()?;
+        let members = entries.into_iter().map(|entry| {
+            let is_typed = entry["type"] != "string" && entry["type"] != "yaml";
+            let typed = is_typed.then(|| serde_json::from_str(text(&entry["value"])).ok()).flatten();
+            (text(&entry["key"]).to_owned(), typed.unwrap_or_else(|| entry["value"].clone()))
+        });
+        let (file, told) = (Map::from_iter(members).into(), self.told);
+        match told.status.as_u16() {
+            200 if !self.request.is_head => {
+                self.learned.variables.check("the file", &file, &told.body).and(self.keep_copy(&file))
+            }
+            304 if let Some(copy) = self.copy() => self.learned.variables.check("the unmodified file", &file, &copy),
+            _ => Ok(()),
+        }
+    }
+
+    fn check_history(&mut self, id: &Id, position: Position, group: GroupId, applied: u64) -> Result<(), String> {
+        let changes = Vec::from_iter(self.state.changes(id).rev().filter(|change| position.cut.has(change.stamp.at)));
+        // The history ends with the state at the floor, unless that is a delete.
+        let kept = |floor| {
+            let later = changes.iter().take_while(|change| change.stamp.at.index.0 > floor).count();
+            later + usize::from(changes.get(later).is_some_and(|change| change.after.is_some()))
+        };
+        let floor = self.logs.floor(group, applied);
+        let (least, most) = (kept(floor.most), kept(floor.least));
+        if position.next == 0 && (most == 0 || least == 0 && self.told.status == 404) {
+            return self.check_all(&Expected::absent());
+        }
+        self.check_status(200)?;
+        let items = changes[..most].iter().enumerate().skip(position.next).map(|(number, change)| {
+            let Change { stamp, before, after, .. } = change;
+            let mut item = after.as_deref().cloned().unwrap_or_else(|| {
+                let before = before.as_deref().unwrap_or(&Value::Null);
                 json!({
                     "namespace": before["namespace"], "key": before["key"], "revision": stamp.at.to_string(),
                     "updatedAt": stamp.time(), "updatedBy": stamp.actor,
                 })
             });
             item["deleted"] = after.is_none().into();
-            item
-        }))
-    }
-
-    /// The audit event of the change with this number. Another law checks the chain.
-    fn event(&self, number: usize, Change { stamp, action, namespace, id, before, after }: &Change) -> Value {
-        let n = self.log.0[..number].iter().rev().take_while(|earlier| earlier.stamp.at == stamp.at).count();
-        let value = |row: &Option<Value>| match (id, row) {
-            (Id::Entry(_), Some(entry)) if self.setting.trims_history => optional(text(&entry["value"])),
-            (Id::Entry(_), Some(entry)) => entry["value"].clone(),
-            _ => any(),
-        };
-        // A state has one digest: that of the event that has made it, and of the event that replaces it.
-        let digest = |row: &Option<Value>| row.as_ref().map(|row| variable(format_args!("{id:?} {}", row["revision"])));
-        let key = match id {
-            Id::Entry((_, key)) | Id::Key(key) => Some(key),
-            Id::Namespace(_) | Id::Quota(_) => None,
-        };
-        json!({
-            "id": format!("{}:{n}", stamp.at), "timestamp": stamp.time(), "action": action, "actor": stamp.actor,
-            "namespace": namespace, "key": key, "oldValue": value(before), "newValue": value(after),
-            "oldDigest": digest(before), "newDigest": digest(after), "revision": stamp.at.to_string(),
-            "requestId": stamp.request, "previousHash": any(), "hash": any(),
-        })
+            Item { number, json: Cow::Owned(item), is_required: number < least }
+        });
+        self.check_page(position, items)
     }
 }
 
-fn list(items: impl Iterator<Item = Value>) -> Expected {
-    Expected::ok(json!({ "items": Vec::from_iter(items), "revision": any(), "pagination": any() }))
+/// The entries of a list or a file.
+fn selected<'a>(state: &'a State, filter: &'a Filter, cut: &'a Cut) -> impl Iterator<Item = &'a Value> {
+    let own = state.entries(&filter.namespace, cut).take_while(|((namespace, _), _)| *namespace == filter.namespace);
+    own.filter_map(|((_, key), entry)| {
+        let has = |label: &String| match label.split_once(':') {
+            Some((name, value)) => entry["labels"][name] == value,
+            None => !entry["labels"][label].is_null(),
+        };
+        let has_type = filter.value_type.as_ref().is_none_or(|wanted| entry["type"] == *wanted);
+        (key.starts_with(&filter.prefix) && has_type && filter.labels.iter().all(has)).then_some(entry)
+    })
+}
+
+fn only(entry: &Value, fields: &str) -> Value {
+    fields.split(',').map(|field| (field, entry[field].clone())).collect()
 }
 
 /// The item of a diff, if there is one.
-fn difference(key: &str, before: Option<&Value>, after: Option<&Value>) -> Option<Value> {
+fn difference(key: &String, before: Option<&Value>, after: Option<&Value>) -> Option<Value> {
     let change = match (before, after) {
+        (None, None) => return None,
         (None, _) => "added",
         (_, None) => "removed",
         (Some(old), Some(new)) if ["value", "type", "labels"].iter().all(|member| old[member] == new[member]) => {

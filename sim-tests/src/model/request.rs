@@ -1,19 +1,29 @@
 //! The requests of the REST API as plain data, and the rules that concern a request alone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use confman::base::LogId;
+use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
 /// An operation with the options that every operation has.
 #[derive(Clone, Debug)]
 pub struct Request {
-    /// Its `X-Request-ID`.
-    pub id: String,
     pub op: Op,
     pub credential: Credential,
     pub idempotency_key: Option<String>,
-    pub freshness: Freshness,
+    /// The versions that it must see, including those of its session.
+    pub versions: Vec<LogId>,
+    /// Those in its `X-Confman-Session`.
+    pub session: Vec<LogId>,
+    /// What its client has seen, if the client library keeps the session.
+    pub seen: Vec<LogId>,
+    pub is_linearizable: bool,
+    /// The condition of a read.
+    pub tags: Condition<String>,
+    /// Of the items on a page.
+    pub limit: usize,
+    pub cursor: Option<String>,
     /// It has a parameter or member that does not exist.
     pub is_misspelt: bool,
     /// `HEAD` instead of `GET`.
@@ -53,10 +63,11 @@ pub enum Write {
         name: String,
         principal: Option<String>,
         grants: Vec<Grant>,
+        expires_at: Option<String>,
     },
     RotateKey {
         name: String,
-        keeps_old: bool,
+        keep_old: Duration,
     },
     RevokeKey(String),
 }
@@ -65,29 +76,29 @@ pub enum Write {
 pub enum Read {
     Entry {
         name: Name,
-        at: Option<LogId>,
-        condition: Condition,
+        at: Option<Moment>,
+        is_raw: bool,
     },
-    Raw(Name),
     List {
         filter: Filter,
-        fields: Option<&'static str>,
+        fields: Option<String>,
     },
     File(Filter),
     History(Name),
     Diff {
         namespace: String,
-        from: LogId,
-        to: Option<LogId>,
+        from: Moment,
+        to: Option<Moment>,
     },
-    /// A long poll that does not wait.
+    /// Without a position, it begins now.
     Watch {
         namespace: Option<String>,
         prefix: String,
-        from: LogId,
+        from: Vec<LogId>,
     },
-    Audit(String),
-    Namespace(String, Condition),
+    /// Of one namespace, or of all.
+    Audit(Option<String>),
+    Namespace(String),
     Namespaces {
         prefix: String,
     },
@@ -97,22 +108,30 @@ pub enum Read {
     Keys,
 }
 
+/// A state of the past.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Moment {
+    /// At most one of each group.
+    Revisions(Vec<LogId>),
+    Time(WallTime),
+}
+
 /// Namespace and key.
 pub type Name = (String, String);
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Content {
     pub value: String,
-    pub value_type: &'static str,
+    pub value_type: String,
     /// `None` leaves the labels of the entry.
     pub labels: Option<BTreeMap<String, String>>,
 }
 
 /// `If-Match` and `If-None-Match`. An empty list is `*`.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Condition {
-    pub one_of: Option<Vec<LogId>>,
-    pub none_of: Option<Vec<LogId>>,
+pub struct Condition<Tag = LogId> {
+    pub one_of: Option<Vec<Tag>>,
+    pub none_of: Option<Vec<Tag>>,
 }
 
 /// Which entries a list or a file has.
@@ -120,10 +139,10 @@ pub struct Condition {
 pub struct Filter {
     pub namespace: String,
     pub prefix: String,
-    pub value_type: Option<&'static str>,
+    pub value_type: Option<String>,
     /// Each is `name` or `name:value`.
-    pub labels: Vec<&'static str>,
-    pub at: Option<LogId>,
+    pub labels: Vec<String>,
+    pub at: Option<Moment>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -134,7 +153,7 @@ pub enum Role {
     Admin,
 }
 
-/// A role on a namespace and all below it.
+/// A role on a namespace and all below it. The empty name is everything.
 pub type Grant = (Role, String);
 
 #[derive(Clone, Debug, PartialEq)]
@@ -145,37 +164,60 @@ pub enum Credential {
     Secret(String),
 }
 
-/// Which states a read may show.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Freshness {
-    Eventual,
-    /// At least this version, which is that of the last write.
-    Version(LogId),
-    /// At least this `X-Confman-Session`, which is that of the last write.
-    Session(String),
-    Linearizable,
-}
-
 /// Whether a grant or a quota on `prefix` covers a namespace.
 pub fn is_within(namespace: &str, prefix: &str) -> bool {
-    namespace.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    prefix.is_empty() || namespace.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 impl Role {
+    pub fn parse(name: &str) -> Option<Role> {
+        [Role::Reader, Role::Writer, Role::Publisher, Role::Admin].into_iter().find(|role| role.name() == name)
+    }
+
     pub fn name(self) -> &'static str {
         ["reader", "writer", "publisher", "admin"][self as usize]
     }
 }
 
-impl Condition {
+impl<Tag: PartialEq> Condition<Tag> {
     /// Whether each of the two headers holds for this ETag.
-    pub fn holds(&self, current: Option<LogId>) -> (bool, bool) {
-        let matches = |tags: &Vec<LogId>| current.is_some_and(|current| tags.is_empty() || tags.contains(&current));
+    pub fn holds(&self, current: Option<&Tag>) -> (bool, bool) {
+        let matches = |tags: &Vec<Tag>| current.is_some_and(|current| tags.is_empty() || tags.contains(current));
         (self.one_of.as_ref().is_none_or(matches), !self.none_of.as_ref().is_some_and(matches))
     }
 }
 
+impl Request {
+    /// Whether it is well-formed, and within the limits of the API.
+    pub fn is_valid(&self) -> bool {
+        let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
+        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && self.op.is_within_limits()
+    }
+}
+
+impl Read {
+    /// The states of the past that it names.
+    pub fn moments(&self) -> Vec<&Moment> {
+        match self {
+            Read::Entry { at, .. } | Read::List { filter: Filter { at, .. }, .. } | Read::File(Filter { at, .. }) => {
+                at.iter().collect()
+            }
+            Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
+            _ => Vec::new(),
+        }
+    }
+}
+
 impl Op {
+    pub fn is_write(&self) -> bool {
+        matches!(self, Op::Write(_))
+    }
+
+    /// Whether it can show several groups.
+    pub fn spans_groups(&self) -> bool {
+        matches!(self, Op::Read(Read::Audit(_) | Read::Watch { .. } | Read::Namespaces { .. } | Read::Quotas))
+    }
+
     /// The role that it needs on each namespace. `None` is any namespace.
     pub fn needs(&self) -> Vec<(Role, Option<&str>)> {
         use {Read as R, Write as W};
@@ -197,7 +239,7 @@ impl Op {
                 W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
                 W::RotateKey { .. } | W::RevokeKey(_) => vec![(Role::Admin, None)],
             },
-            Op::Read(R::Key(_) | R::Keys) => vec![(Role::Admin, None)],
+            Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }
@@ -209,7 +251,7 @@ impl Op {
             Op::Write(W::SetNamespace { path, .. } | W::DeleteNamespace(path, _))
             | Op::Write(W::SetQuota { path, .. } | W::DeleteQuota(path))
             | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
-            | Op::Read(R::Audit(path) | R::Namespace(path, _) | R::Quota(path)) => vec![path],
+            | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter)) => vec![&filter.namespace],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
             _ => self.names().into_iter().map(|(path, _)| path.as_str()).collect(),
@@ -217,11 +259,11 @@ impl Op {
     }
 
     /// The entries that it names.
-    fn names(&self) -> Vec<&Name> {
+    pub fn names(&self) -> Vec<&Name> {
         use {Read as R, Write as W};
         match self {
             Op::Write(W::Set(name, ..) | W::Delete(name, _) | W::RollBack(name, ..))
-            | Op::Read(R::Entry { name, .. } | R::Raw(name) | R::History(name)) => vec![name],
+            | Op::Read(R::Entry { name, .. } | R::History(name)) => vec![name],
             Op::Write(W::Txn { compare, ops }) => {
                 compare.iter().map(|(name, _)| name).chain(ops.iter().map(|(name, _)| name)).collect()
             }
@@ -237,8 +279,8 @@ impl Op {
         }
     }
 
-    /// Whether it is within the limits of the API. Clients draw only valid characters.
-    pub fn is_within_limits(&self) -> bool {
+    /// Clients draw only valid characters.
+    fn is_within_limits(&self) -> bool {
         fn is_set<T>(items: &[(Name, T)]) -> bool {
             items.len() <= 512 && BTreeSet::from_iter(items.iter().map(|(name, _)| name)).len() == items.len()
         }
@@ -263,7 +305,7 @@ impl Op {
     /// Whether each value has its type. Clients draw YAML that is also JSON.
     pub fn has_valid_values(&self) -> bool {
         self.contents().iter().all(|content| {
-            match (content.value_type, serde_json::from_str::<Value>(&content.value)) {
+            match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
                 ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
                 (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
             }

@@ -1,139 +1,244 @@
-use axum::http::StatusCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::Response;
+use confman::base::{GroupId, WallTime};
+use confman::model::{GroupState, Namespace, Registry, Take};
 
 use super::*;
+use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
 
-const ROOT: &str = "modelled/u1";
+const ENTRY: &str = "/api/v1/config/n/k";
 
 fn at(index: u64) -> LogId {
     LogId::new(1, index)
 }
 
-fn name() -> Name {
-    (ROOT.to_owned(), "k".to_owned())
+/// Each index is a millisecond of log time.
+fn time(revision: LogId) -> String {
+    WallTime(revision.index.0).to_string()
 }
 
-fn request(op: Op) -> Request {
-    let (credential, freshness) = (Credential::Admin, Freshness::Eventual);
-    Request { id: "r".to_owned(), op, credential, idempotency_key: None, freshness, is_misspelt: false, is_head: false }
+/// A run in which each request begins after the response to the one before.
+#[derive(Clone, Default)]
+struct Run {
+    exchanges: Vec<Exchange>,
+    log: Vec<(LogId, Logged)>,
+    registry: Registry,
 }
 
-fn set(value: &str) -> Request {
-    let content = Content { value: value.to_owned(), value_type: "string", labels: None };
-    request(Op::Write(Write::Set(name(), content, Condition::default())))
+impl Run {
+    /// The entry is "a" from 1:5, and "b" from 1:7.
+    fn new() -> Run {
+        let run = Run::default().logs(at(1), Does::RaiseLevel).writes(set("a"), at(5), 201, entry("a", 1, at(5)));
+        run.logs(at(6), Does::Nothing).writes(set("b"), at(7), 200, entry("b", 2, at(7)))
+    }
+
+    /// The same, and the namespace is in group 1 after 1:10.
+    fn split() -> Run {
+        let take = Take { prefixes: [Namespace::parse("n").unwrap()].into(), ..Take::default() };
+        let (group, routes) = Registry::default().plan(&take, &[]).unwrap();
+        let groups = [(group, GroupState { birth: at(10), ..GroupState::default() })].into();
+        let run = Run { registry: Registry { routes, groups, ..Registry::default() }, ..Run::new() };
+        run.logs(at(10), Does::Nothing).logs(at(11), Does::Nothing)
+    }
+
+    fn logs(mut self, at: LogId, does: Does) -> Run {
+        self.log.push((at, Logged { stamp: WallTime(at.index.0), does }));
+        self
+    }
+
+    /// Commits the last request.
+    fn commits(self, at: LogId) -> Run {
+        let id = self.exchanges.last().unwrap().id.clone();
+        self.logs(at, Does::Request(id))
+    }
+
+    fn asks(mut self, node: u64, plain: Plain, version: LogId, status: u16, body: Value) -> Run {
+        let has_key = plain.headers.iter().any(|(name, _)| *name == "x-api-key");
+        let request = parse(&plain.to_http(&plain.path, if has_key { "" } else { ADMIN_KEY })).unwrap();
+        let response = Response::builder().status(status).header("x-confman-version", version.to_string());
+        let response = response.header("etag", format!("\"{}\"", body["revision"].as_str().unwrap_or("0:0")));
+        let response = response.header("x-confman-session", format!("{version}@{}", version.index));
+        let (id, began) = (format!("r{}", self.exchanges.len()), Duration::from_secs(2 * self.exchanges.len() as u64));
+        let response = Some((began + Duration::from_secs(1), response.body(body.to_string().into()).unwrap()));
+        let (operation, text) = (id.clone(), plain.path);
+        self.exchanges.push(Exchange {
+            id,
+            operation,
+            node: Some(node),
+            request,
+            text,
+            began,
+            response,
+            events: vec![],
+        });
+        self
+    }
+
+    fn writes(self, plain: Plain, at: LogId, status: u16, body: Value) -> Run {
+        self.asks(1, plain, at, status, body).commits(at)
+    }
+
+    /// A read from a node that has shown nothing yet.
+    fn reads(self, path: &str, version: LogId, body: Value) -> Run {
+        self.asks(2, Plain::get(path), version, body["status"].as_u64().unwrap_or(200) as u16, body)
+    }
+
+    fn judge(&self) -> Result<(), String> {
+        let of = |group| (group, self.log.iter().filter(|(id, _)| id.group() == group).cloned().collect());
+        let logs = Logs::new(Arc::new(self.registry.clone()), self.registry.ids().map(of).collect());
+        let mut model = Model::replay(logs, &self.exchanges, &BTreeSet::new()).map_err(|(_, what)| what)?;
+        self.exchanges.iter().try_for_each(|it| model.judge(it, &Answered::of(1, &it.response.as_ref().unwrap().1)))
+    }
+
+    #[track_caller]
+    fn holds(self) -> Run {
+        self.judge().unwrap_or_else(|what| panic!("{what}"));
+        self
+    }
+
+    #[track_caller]
+    fn fails(self, why: &str) {
+        let what = self.judge().unwrap_err();
+        assert!(what.contains(why), "{what}");
+    }
 }
 
-fn get() -> Request {
-    request(Op::Read(Read::Raw(name())))
+fn set(value: &str) -> Plain {
+    Plain::set("n/k", value)
 }
 
-fn told(status: u16, index: u64, body: Value) -> Answered {
-    let (status, etag) = (StatusCode::from_u16(status).unwrap(), Some(format!("\"{}\"", at(index))));
-    Answered { node: 1, status, version: Some(at(index)), session: None, etag, body }
+fn entry(value: &str, version: u64, revision: LogId) -> Value {
+    json!({
+        "namespace": "n", "key": "k", "value": value, "type": "string", "version": version,
+        "revision": revision.to_string(), "createdAt": time(at(5)), "updatedAt": time(revision), "updatedBy": "simulated@client",
+    })
 }
 
-fn problem(status: u16, index: u64, slug: &str) -> Answered {
-    told(status, index, Expected::problem(status, slug).with("detail", json!("why")).body)
-}
-
-/// The response to the write of this version of the entry, which was created at 1:5.
-fn written(value: &str, version: u64, index: u64) -> Answered {
-    let entry = json!({
-        "namespace": ROOT, "key": "k", "value": value, "type": "string", "version": version,
-        "revision": at(index).to_string(), "createdAt": "t5", "updatedAt": format!("t{index}"), "updatedBy": ADMIN,
-    });
-    told(if version == 1 { 201 } else { 200 }, index, entry)
-}
-
-/// The entry is "a" from 1:5, and "b" from 1:7.
-fn model(setting: Setting) -> Model {
-    let mut model = Model::new(ROOT.to_owned(), setting);
-    model.judge(&set("a"), &written("a", 1, 5)).unwrap();
-    model.judge(&set("b"), &written("b", 2, 7)).unwrap();
-    model
+fn problem(status: u16, slug: &str) -> Value {
+    Expected::problem(status, slug).with("status", status.into()).body
 }
 
 #[test]
 fn a_violation_names_the_difference_and_the_last_writes() {
-    let mut wrong = written("c", 3, 9);
-    wrong.body["createdAt"] = json!("t9");
-    let violation = model(Setting::default()).judge(&set("c"), &wrong).unwrap_err();
-    assert!(violation.starts_with("body.createdAt must be \"t5\", and is \"t9\"\n"), "{violation}");
-    assert!(violation.contains("1:7 config.set Entry((\"modelled/u1\", \"k\")) \"b\""), "{violation}");
-    assert!(model(Setting::default()).judge(&set("c"), &written("c", 3, 6)).is_err(), "an earlier revision");
+    let what = Run::new().holds().writes(set("c"), at(9), 200, entry("c", 2, at(9))).judge().unwrap_err();
+    assert!(what.starts_with("the body: .version must be 3, and is 2\n"), "{what}");
+    assert!(what.contains("1:7 by r1: config.set n/-/k \"b\""), "{what}");
 }
 
 #[test]
-fn only_an_eventual_read_may_be_old_and_it_shows_the_state_of_its_version() {
-    let mut model = model(Setting::default());
-    let mut read =
-        |freshness, index, value: &str| model.judge(&Request { freshness, ..get() }, &told(200, index, json!(value)));
-    read(Freshness::Eventual, 6, "a").unwrap();
-    read(Freshness::Version(at(7)), 8, "b").unwrap();
-    assert!(read(Freshness::Eventual, 6, "b").is_err());
-    assert!(read(Freshness::Eventual, 7, "a").is_err());
-    assert!(read(Freshness::Linearizable, 6, "a").is_err());
-    assert!(read(Freshness::Version(at(7)), 6, "b").is_err());
+fn the_log_decides_whether_a_write_has_happened() {
+    Run::new().asks(1, set("c"), at(9), 200, entry("c", 3, at(9))).fails("no committed entry");
+    Run::new().writes(set("c"), at(9), 503, problem(503, "no-leader")).fails("has taken effect at 1:9");
+    let unknown = Run::new().writes(set("c"), at(9), 504, problem(504, "outcome-unknown"));
+    unknown.clone().reads(ENTRY, at(9), entry("c", 3, at(9))).holds();
+    unknown.clone().reads(ENTRY, at(9), entry("b", 2, at(7))).fails("ETag must be of 1:9");
+    unknown.commits(at(10)).fails("twice");
+}
+
+#[test]
+fn a_read_shows_the_state_of_its_version_which_is_as_new_as_required() {
+    let old = || entry("a", 1, at(5));
+    Run::new().reads(ENTRY, at(6), old()).holds();
+    Run::new().reads(ENTRY, at(7), old()).fails("1:7");
+    Run::new().reads(ENTRY, LogId::new(2, 6), old()).fails("committed");
+    Run::new().reads(&format!("{ENTRY}?minVersion=1:7"), at(6), old()).fails("the request names");
+    Run::new().reads(&format!("{ENTRY}?consistency=linearizable"), at(6), old()).fails("a node has shown");
+    Run::new().asks(1, Plain::get(ENTRY), at(6), 200, old()).fails("this node has shown");
+    Run::new().reads(&format!("{ENTRY}?at={}", time(at(6))), at(7), old()).holds();
+    Run::new().reads(&format!("{ENTRY}?at={}", time(at(7))), at(7), old()).fails("1:7");
 }
 
 #[test]
 fn a_repeat_gets_the_first_response_and_another_request_is_refused() {
-    let mut model = model(Setting::default());
-    let once = |value| Request { idempotency_key: Some("once".to_owned()), ..set(value) };
-    model.judge(&once("c"), &written("c", 3, 9)).unwrap();
-    model.judge(&once("c"), &written("c", 3, 9)).unwrap();
-    model.judge(&once("d"), &problem(422, 10, "idempotency-mismatch")).unwrap();
-    assert!(model.judge(&once("c"), &written("c", 4, 11)).is_err());
+    let once = |value| set(value).with("idempotency-key", "once");
+    let first = Run::new().writes(once("c"), at(9), 200, entry("c", 3, at(9)));
+    first.clone().asks(1, once("c"), at(9), 200, entry("c", 3, at(9))).commits(at(10)).holds();
+    first.clone().writes(once("d"), at(10), 422, problem(422, "idempotency-mismatch")).holds();
+    first.writes(once("c"), at(10), 200, entry("c", 4, at(10))).fails("1:9");
 }
 
 #[test]
 fn a_revocation_ends_the_secret_that_a_rotation_has_kept() {
-    let mut model = model(Setting::default());
+    let grants = json!([{ "role": "reader", "prefix": "n" }]);
     let key = |index: u64, secret: &str| {
         let key = json!({
-            "name": "u1-0", "principal": "u1-0", "grants": [{ "role": "reader", "prefix": ROOT }], "createdAt": "t8",
-            "createdBy": ADMIN, "revision": at(index).to_string(),
+            "name": "ci", "principal": "ci", "grants": grants, "createdAt": time(at(8)), "createdBy": "simulated@client",
+            "revision": at(index).to_string(),
         });
         json!({ "apiKey": key, "secret": secret })
     };
-    let (name, grants) = ("u1-0".to_owned(), vec![(Role::Reader, ROOT.to_owned())]);
-    let writes = [
-        (Write::CreateKey { name: name.clone(), principal: None, grants }, told(201, 8, key(8, "old"))),
-        (Write::RotateKey { name: name.clone(), keeps_old: true }, told(200, 9, key(9, "new"))),
-    ];
-    writes.into_iter().for_each(|(write, told)| model.judge(&request(Op::Write(write)), &told).unwrap());
-    let old = |request| Request { credential: Credential::Secret("old".to_owned()), ..request };
-    assert!(model.judge(&old(get()), &problem(401, 9, "unauthorized")).is_err());
-    assert!(model.judge(&old(set("c")), &written("c", 3, 10)).is_err(), "a reader");
-    model.judge(&request(Op::Write(Write::RevokeKey(name))), &told(204, 11, Value::Null)).unwrap();
-    model.judge(&old(get()), &told(200, 10, json!("b"))).unwrap();
-    assert!(model.judge(&old(get()), &told(200, 11, json!("b"))).is_err());
+    let create = Plain::post("/api/v1/keys", Some(json!({ "name": "ci", "grants": grants })));
+    let rotate = Plain::post("/api/v1/keys/ci/rotate", Some(json!({ "keepOld": "3000d" })));
+    let rotated = Run::new().writes(create, at(8), 201, key(8, "old")).writes(rotate, at(9), 200, key(9, "new"));
+    let get = || Plain::get(ENTRY).with_key("old", false);
+    rotated.clone().asks(2, get(), at(9), 401, problem(401, "unauthorized")).fails("must be 200");
+    rotated.clone().writes(set("c").with_key("old", false), at(10), 200, entry("c", 3, at(10))).fails("forbidden");
+    let revoked = rotated.writes(Plain::delete("/api/v1/keys/ci"), at(11), 204, Value::Null);
+    revoked.clone().asks(2, get(), at(9), 200, entry("b", 2, at(7))).holds();
+    revoked.asks(2, get(), at(11), 200, entry("b", 2, at(7))).fails("unauthorized");
 }
 
 #[test]
 fn a_quota_refuses_only_growth_and_a_refused_write_leaves_nothing() {
-    let mut model = model(Setting::default());
     let quota = json!({
-        "path": ROOT, "maxBytes": 0, "entries": 1, "bytes": 1, "updatedAt": "t8", "updatedBy": ADMIN, "revision": "1:8",
+        "path": "n", "maxBytes": 0, "entries": 1, "bytes": 1, "updatedAt": time(at(8)), "updatedBy": "simulated@client",
+        "revision": "1:8",
     });
-    let limit = Write::SetQuota { path: ROOT.to_owned(), entries: None, bytes: Some(0) };
-    model.judge(&request(Op::Write(limit)), &told(200, 8, quota)).unwrap();
-    let mut exceeded = problem(409, 9, "quota-exceeded");
-    exceeded.body["quota"] = json!(ROOT);
-    model.judge(&set("longer"), &exceeded).unwrap();
-    model.judge(&set("c"), &written("c", 3, 10)).unwrap();
-    assert!(model.judge(&set("longer"), &written("longer", 4, 11)).is_err());
+    let limited = Run::new().writes(Plain::put("/api/v1/quotas/n", json!({ "maxBytes": 0 })), at(8), 200, quota);
+    let exceeded = Expected::problem(409, "quota-exceeded").with("quota", "n".into()).body;
+    let run = limited.writes(set("longer"), at(9), 409, exceeded).writes(set("c"), at(10), 200, entry("c", 3, at(10)));
+    run.holds().writes(set("longer"), at(11), 200, entry("longer", 4, at(11))).fails("quota-exceeded");
 }
 
 #[test]
-fn the_past_is_gone_only_if_the_history_is_trimmed_beyond_it() {
-    let past = request(Op::Read(Read::Entry { name: name(), at: Some(at(5)), condition: Condition::default() }));
-    let gone = |oldest: u64| {
-        let mut gone = problem(410, 9, "compacted");
-        gone.body["oldest"] = json!(at(oldest).to_string());
-        gone
+fn the_past_is_gone_exactly_below_the_floor() {
+    let trimmed = || Run::new().logs(at(8), Does::Trim(6));
+    let gone = |oldest: &str| json!({ "type": "https://confman/errors/compacted", "status": 410, "oldest": oldest, "current": "1:8" });
+    let past = |index| format!("{ENTRY}?at=1:{index}");
+    trimmed().reads(&past(5), at(8), gone("1:6")).reads(&past(6), at(8), entry("a", 1, at(5))).holds();
+    trimmed().reads(&past(6), at(8), gone("1:6")).fails("still has");
+    trimmed().reads(&past(6), at(8), gone("1:7")).fails("the floor is");
+    trimmed().reads(&past(5), at(8), entry("a", 1, at(5))).fails("no longer kept");
+}
+
+#[test]
+fn pages_continue_where_their_cursor_says() {
+    let page = |mut item: Value, cursor: Option<&str>| {
+        item["deleted"] = false.into();
+        json!({ "items": [item], "pagination": { "limit": 1, "hasMore": cursor.is_some(), "nextCursor": cursor } })
     };
-    let trimmed = Setting { trims_history: true, ..Setting::default() };
-    model(trimmed).judge(&past, &gone(6)).unwrap();
-    assert!(model(trimmed).judge(&past, &gone(4)).is_err());
-    assert!(model(Setting::default()).judge(&past, &gone(6)).is_err());
+    let (path, a, b) = (format!("{ENTRY}/history?limit=1"), entry("a", 1, at(5)), entry("b", 2, at(7)));
+    Run::new().reads(&path, at(7), page(b.clone(), None)).fails("it lacks");
+    let (first, next) = (Run::new().reads(&path, at(7), page(b.clone(), Some("c"))), format!("{path}&cursor=c"));
+    first.clone().reads(&next, at(7), page(a, None)).holds();
+    first.reads(&next, at(7), page(b, None)).fails("item 0");
+}
+
+#[test]
+fn a_watch_has_each_change_up_to_its_position() {
+    let event = json!({
+        "action": "set", "namespace": "n", "key": "k", "revision": "1:7", "entry": entry("b", 2, at(7)),
+        "previous": entry("a", 1, at(5)),
+    });
+    let watch = |from: &str, events: &[&Value]| {
+        Run::new().reads(&format!("/api/v1/watch?from={from}"), at(7), json!({ "events": events, "next": "1:7" }))
+    };
+    watch("1:5", &[&event]).holds();
+    watch("1:5", &[]).fails("it lacks");
+    watch("1:5", &[&event, &event]).fails("must not have");
+    watch("1:7", &[&event]).fails("must not have");
+}
+
+#[test]
+fn a_namespace_has_the_revisions_of_group_0_only_up_to_its_split() {
+    let own = LogId::new(GroupId(1).base_term().0 + 2, 12);
+    Run::split().writes(set("c"), own, 200, entry("c", 3, own)).reads(ENTRY, at(10), entry("b", 2, at(7))).holds();
+    Run::split().writes(set("c"), at(12), 200, entry("c", 3, at(12))).fails("no committed entry");
+    Run::split().reads(ENTRY, at(11), entry("b", 2, at(7))).fails("in group 1 since 10");
+    let refused = |past| Run::split().reads(&format!("{ENTRY}?at={past}"), at(10), problem(422, "different-groups"));
+    refused("1:11").holds();
+    refused("1:7").fails("must be 200");
 }

@@ -1,37 +1,64 @@
 //! What each write changes, and its response.
 
+use std::collections::BTreeMap;
+
+use confman::base::LogId;
 use serde_json::{Value, json};
 
-use super::log::{Id, Log, NOW, Stamp, text};
+use super::Expected;
+use super::access::Caller;
+use super::logs::Floor;
 use super::pattern::any;
 use super::request::{Condition, Content, Grant, Name, Write, is_within};
-use super::{Caller, Expected};
+use super::state::{Cut, Id, Stamp, State, revision, text};
 
-/// Performs a write that its caller may make.
-pub fn perform(log: &mut Log, write: &Write, caller: &Caller, stamp: &Stamp) -> Expected {
-    let before = log.0.len();
-    let quotas = log.rows(NOW).into_keys().filter_map(|id| if let Id::Quota(path) = id { Some(path) } else { None });
-    let quotas = Vec::from_iter(quotas.map(|path| (path.clone(), log.usage(path, NOW))));
-    let expected = Writing { log, caller, stamp }.perform(write).unwrap_or_else(|refusal| refusal);
-    // What needs no more than before is always allowed.
-    let exceeded = Vec::from_iter(quotas.into_iter().filter_map(|(path, was)| {
-        let (quota, is) = (log.row(&Id::Quota(path.clone()), NOW)?, log.usage(&path, NOW));
-        let grows_over = |n: usize, limit: &str| is[n] > was[n] && quota[limit].as_u64().is_some_and(|max| is[n] > max);
-        (grows_over(0, "maxEntries") || grows_over(1, "maxBytes")).then_some(path)
-    }));
-    // Of the innermost ones, the last in the order of names.
-    let Some(innermost) = exceeded.last() else { return expected };
-    log.0.truncate(before);
-    Expected::problem(409, "quota-exceeded").with("quota", json!(innermost))
-}
-
-struct Writing<'a> {
-    log: &'a mut Log,
-    caller: &'a Caller,
-    stamp: &'a Stamp,
+/// A log entry with a write that its caller may make.
+pub struct Writing<'a> {
+    pub state: &'a mut State,
+    pub caller: &'a Caller,
+    pub stamp: &'a Stamp,
+    pub floor: Floor,
+    /// Whether the cluster has changed anything. It decides only while the floor is uncertain.
+    pub took_effect: bool,
 }
 
 impl Writing<'_> {
+    pub fn write(mut self, write: &Write) -> Expected {
+        let before = self.state.changes.len();
+        let expected = self.perform(write).unwrap_or_else(|refusal| refusal);
+        let Some(quota) = self.exceeded_quota(before) else { return expected };
+        self.state.undo(before);
+        Expected::problem(409, "quota-exceeded").with("quota", json!(quota))
+    }
+
+    /// The state with all changes so far.
+    fn now(&self) -> Cut {
+        let mut cut = Cut::from_iter([self.stamp.at]);
+        cut.0.insert(Default::default(), u64::MAX);
+        cut
+    }
+
+    /// The quota that the changes from this one on exceed: of the innermost ones, the last in the order of names. What
+    /// needs no more than before is always allowed.
+    fn exceeded_quota(&self, first: usize) -> Option<String> {
+        let mut growth: BTreeMap<&str, [i64; 2]> = BTreeMap::new();
+        for change in self.state.changes[first..].iter().filter(|change| matches!(change.id, Id::Entry(_))) {
+            let size = |row: Option<&Value>| row.map_or([0, 0], |row| [1, text(&row["value"]).len() as i64]);
+            let (was, is) = (size(change.before.as_deref()), size(change.after.as_deref()));
+            for path in with_parents(&change.namespace) {
+                let grown = growth.entry(path).or_default();
+                *grown = [0, 1].map(|n| grown[n] + is[n] - was[n]);
+            }
+        }
+        let is_exceeded = |(path, grown): &(&str, [i64; 2])| {
+            let Some(quota) = self.state.quota(path, &self.now()) else { return false };
+            let is_over =
+                |used: &str, limit: &str| quota[limit].as_u64().is_some_and(|max| quota[used].as_u64() > Some(max));
+            grown[0] > 0 && is_over("entries", "maxEntries") || grown[1] > 0 && is_over("bytes", "maxBytes")
+        };
+        growth.into_iter().rfind(is_exceeded).map(|(path, _)| path.to_owned())
+    }
+
     /// A write that fails has changed nothing.
     fn perform(&mut self, write: &Write) -> Result<Expected, Expected> {
         let stamp = self.stamp;
@@ -47,8 +74,7 @@ impl Writing<'_> {
             }
             Write::RollBack(name, to, condition) => {
                 let id = Id::Entry(name.clone());
-                let was = self.log.changes(&id).find(|change| change.stamp.at == *to).ok_or_else(Expected::absent)?;
-                let content = was.after.as_ref().map(content_of);
+                let content = self.content_at(&id, *to)?;
                 self.meets(&id, condition)?;
                 match content {
                     Some(content) => self.put(name, &content),
@@ -57,7 +83,7 @@ impl Writing<'_> {
             }
             Write::Txn { compare, ops } => {
                 let failed = Vec::from_iter(compare.iter().filter_map(|(name, expected)| {
-                    let current = self.log.revision(&Id::Entry(name.clone()), NOW);
+                    let current = self.state.latest(&Id::Entry(name.clone())).and_then(revision);
                     let [expected, current] = [*expected, current].map(|at| at.map(|at| at.to_string()));
                     let failed =
                         json!({ "namespace": name.0, "key": name.1, "expected": expected, "current": current });
@@ -87,7 +113,7 @@ impl Writing<'_> {
             Write::DeleteNamespace(path, condition) => {
                 let id = Id::Namespace(path.clone());
                 self.existing(&id)?;
-                if self.log.rows(NOW).keys().any(|id| matches!(id, Id::Entry((namespace, _)) if namespace == path)) {
+                if self.state.entries(path, &self.now()).any(|((namespace, _), _)| namespace == path) {
                     return Err(Expected::problem(409, "namespace-not-empty"));
                 }
                 self.meets(&id, condition)?;
@@ -98,23 +124,26 @@ impl Writing<'_> {
                     "path": path, "maxEntries": entries, "maxBytes": bytes, "updatedAt": stamp.time(),
                     "updatedBy": stamp.actor,
                 });
-                self.log.change(stamp, "quota.set", path, Id::Quota(path.clone()), Some(row));
-                Expected::ok(self.log.quota(path, NOW).into())
+                self.state.change(stamp, "quota.set", path, Id::Quota(path.clone()), Some(row));
+                Expected::ok(self.state.quota(path, &self.now()).into())
             }
             Write::DeleteQuota(path) => self.remove("quota.delete", path, Id::Quota(path.clone()))?,
             Write::CreateKey { name, .. } if self.existing(&Id::Key(name.clone())).is_ok() => {
                 return Err(Expected::problem(409, "api-key-exists"));
             }
-            Write::CreateKey { name, principal, grants } => {
+            Write::CreateKey { name, principal, grants, expires_at } => {
                 // A grant that another one includes is left out.
                 let includes = |outer: &Grant, inner: &Grant| {
                     outer != inner && outer.0 >= inner.0 && is_within(&inner.1, &outer.1)
                 };
-                let needed = grants.iter().filter(|grant| !grants.iter().any(|other| includes(other, grant)));
-                let grants = Vec::from_iter(needed.map(|(role, path)| json!({ "role": role.name(), "prefix": path })));
+                let mut needed =
+                    Vec::from_iter(grants.iter().filter(|it| !grants.iter().any(|other| includes(other, it))));
+                needed.sort_by_key(|(_, path)| path);
+                let grant = |(role, path): &Grant| json!({ "role": role.name(), "prefix": Some(path).filter(|it| !it.is_empty()) });
+                let grants = Vec::from_iter(needed.into_iter().map(grant));
                 let row = json!({
                     "name": name, "principal": principal.as_ref().unwrap_or(name), "grants": grants,
-                    "createdAt": stamp.time(), "createdBy": stamp.actor,
+                    "createdAt": stamp.time(), "createdBy": stamp.actor, "expiresAt": expires_at,
                 });
                 Expected { status: 201, ..self.put_key("key.create", row) }
             }
@@ -125,24 +154,41 @@ impl Writing<'_> {
         })
     }
 
+    /// What a revision has written, or `None` for a delete. The history begins with the entries at its floor.
+    fn content_at(&self, id: &Id, at: LogId) -> Result<Option<Content>, Expected> {
+        let mut changes = self.state.changes(id).skip_while(|change| change.stamp.at != at);
+        let (was, next) = (changes.next(), changes.next());
+        let outcome = |floor| match was {
+            Some(was) if at.index.0 > floor => Ok(was),
+            Some(was) if was.after.is_some() && next.is_none_or(|next| next.stamp.at.index.0 > floor) => Ok(was),
+            _ => Err(floor > 0 && at.index.0 <= floor),
+        };
+        match (outcome(self.floor.least), outcome(self.floor.most)) {
+            (Ok(was), most) if most.is_ok() || self.took_effect => Ok(was.after.as_deref().map(content_of)),
+            (Err(true), _) => Err(Expected::problem(410, "compacted")),
+            (_, Err(false)) => Err(Expected::absent()),
+            _ => Err(Expected { status: Expected::REFUSED, ..Expected::absent() }),
+        }
+    }
+
     fn existing(&self, id: &Id) -> Result<&Value, Expected> {
-        self.log.row(id, NOW).ok_or_else(Expected::absent)
+        self.state.latest(id).ok_or_else(Expected::absent)
     }
 
     fn managed(&self, name: &str) -> Result<Value, Expected> {
-        let key = self.log.row(&Id::Key(name.to_owned()), NOW);
+        let key = self.state.latest(&Id::Key(name.to_owned()));
         key.filter(|key| self.caller.manages(key)).cloned().ok_or_else(Expected::absent)
     }
 
     fn meets(&self, id: &Id, condition: &Condition) -> Result<(), Expected> {
-        let current = self.log.revision(id, NOW);
+        let current = self.state.latest(id).and_then(revision);
         let refusal = Expected { etag: current, ..Expected::problem(412, "precondition-failed") };
-        if condition.holds(current) == (true, true) { Ok(()) } else { Err(refusal) }
+        if condition.holds(current.as_ref()) == (true, true) { Ok(()) } else { Err(refusal) }
     }
 
     fn remove(&mut self, action: &'static str, namespace: &str, id: Id) -> Result<Expected, Expected> {
         self.existing(&id)?;
-        self.log.change(self.stamp, action, namespace, id, None);
+        self.state.change(self.stamp, action, namespace, id, None);
         Ok(Expected { status: 204, ..Expected::ok(Value::Null) })
     }
 
@@ -152,11 +198,11 @@ impl Writing<'_> {
 
     /// Creates or replaces a row that has an ETag.
     fn put_row(&mut self, action: &'static str, namespace: &str, id: Id, mut row: Value) -> Expected {
-        let created = self.log.row(&id, NOW).map(|before| before["createdAt"].clone());
+        let created = self.state.latest(&id).map(|before| before["createdAt"].clone());
         let status = if created.is_some() { 200 } else { 201 };
         row["createdAt"] = created.unwrap_or_else(|| self.stamp.time());
-        self.log.change(self.stamp, action, namespace, id.clone(), Some(row));
-        Expected { status, body: self.log.row(&id, NOW).cloned().into(), etag: Some(self.stamp.at) }
+        self.state.change(self.stamp, action, namespace, id.clone(), Some(row));
+        Expected { status, body: self.state.latest(&id).cloned().into(), etag: Some(self.stamp.at) }
     }
 
     fn put_namespace(&mut self, path: &str, description: &str, owner: &str) -> Expected {
@@ -169,7 +215,7 @@ impl Writing<'_> {
         if self.existing(&Id::Namespace(namespace.clone())).is_err() {
             self.put_namespace(namespace, "", &stamp.actor);
         }
-        let before = self.log.row(&id, NOW).unwrap_or(&Value::Null);
+        let before = self.state.latest(&id).unwrap_or(&Value::Null);
         let labels = match &content.labels {
             Some(labels) => json!(Some(labels).filter(|labels| !labels.is_empty())),
             None => before["labels"].clone(),
@@ -183,18 +229,17 @@ impl Writing<'_> {
 
     fn put_key(&mut self, action: &'static str, row: Value) -> Expected {
         let id = Id::Key(text(&row["name"]).to_owned());
-        self.log.change(self.stamp, action, &innermost(&row), id.clone(), Some(row));
-        Expected::ok(json!({ "apiKey": self.log.row(&id, NOW), "secret": any() }))
+        self.state.change(self.stamp, action, &innermost(&row), id.clone(), Some(row));
+        Expected::ok(json!({ "apiKey": self.state.latest(&id), "secret": any() }))
     }
 }
 
 /// The content that restores an entry, with exactly its labels.
 fn content_of(entry: &Value) -> Content {
-    let value_type = ["number", "boolean", "json", "yaml"].into_iter().find(|known| entry["type"] == *known);
     let labels = serde_json::from_value(entry["labels"].clone()).unwrap_or_default();
     Content {
         value: text(&entry["value"]).to_owned(),
-        value_type: value_type.unwrap_or("string"),
+        value_type: text(&entry["type"]).to_owned(),
         labels: Some(labels),
     }
 }
@@ -202,6 +247,11 @@ fn content_of(entry: &Value) -> Content {
 /// The innermost namespace that contains all grants of an API key.
 fn innermost(key: &Value) -> String {
     let prefixes = Vec::from_iter(key["grants"].as_array().into_iter().flatten().map(|grant| text(&grant["prefix"])));
-    let mut candidates = std::iter::successors(prefixes.first().copied(), |path| Some(path.rsplit_once('/')?.0));
+    let mut candidates = with_parents(prefixes.first().unwrap_or(&""));
     candidates.find(|path| prefixes.iter().all(|prefix| is_within(prefix, path))).unwrap_or_default().to_owned()
+}
+
+/// A namespace and those above it, the innermost first.
+fn with_parents(path: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(path), |path| Some(path.rsplit_once('/')?.0))
 }

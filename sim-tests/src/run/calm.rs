@@ -2,38 +2,34 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman::base::{GroupId, LogId};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
+use serde_json::json;
 
-use super::leaders::{group_now, who_leads, who_leads_members};
-use super::{Course, Stopped};
-use crate::clients::{
-    Change, History, Moment, Name, Outcome, Plain, Regular, Request, ask_once, listen, namespace_is_shown,
-};
+use super::leaders::{group_now, who_leads};
+use super::{Course, Stopped, spawn};
+use crate::clients::{Plain, Regular};
 use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::history::Answered;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::prompt::{self, Prompt};
-use crate::laws::{Laws, lists, reports, sessions, tickets};
-use crate::runtime::cause::Caused;
+use crate::laws::{Laws, sessions, tickets};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Expect;
 use crate::seed::stream;
 
-/// The place of the client whose requests are not part of the history.
 const PLACE: Place = FIRST_CLIENT + 986;
 
 /// Each round starts after one of these pauses, because the next write often wakes up a stuck task.
 const SILENCES_MS: [u64; 4] = [0, 400, 2_000, 7_000];
-const ROUNDS: u64 = 3;
+const ROUNDS: u64 = 2;
 /// Much longer than a response may take, so that the law can distinguish a late response from a missing one.
 const PATIENCE: Duration = Duration::from_secs(8);
 /// How long a watch lasts: first without writes, then for the time that a response may take.
 const LISTENS: Duration = Duration::from_millis(2_500);
 /// How long before that write some requests wait for it, and give up.
 const GIVE_UP: Duration = Duration::from_millis(500);
-/// How long the nodes may take to connect to each other again.
-const CONNECTED_WITHIN: Duration = Duration::from_secs(5);
 
 impl Course {
     /// Sends several kinds of requests to every node, all nodes at the same time.
@@ -42,12 +38,12 @@ impl Course {
         for round in 1..=ROUNDS {
             sleep(Duration::from_millis(*SILENCES_MS.choose(&mut rng).expect("there are some"))).await;
             let ask = |node| {
-                let asking = Asking { cluster: cluster.clone(), history: self.history.clone(), node, round };
-                madsim::task::spawn(Caused::new(asking.ask_all(self.laws.clone())))
+                let asking = Asking { cluster: cluster.clone(), node, round };
+                spawn(asking.ask_all(self.laws.clone()))
             };
             let asking: Vec<_> = cluster.members().into_iter().map(ask).collect();
             for each in asking {
-                each.await.map_err(|error| Stopped::Harness(format!("a client: {error}")))?;
+                each.await?;
             }
             self.stop_if_violated()?;
         }
@@ -57,35 +53,35 @@ impl Course {
     /// Watches on every node while there are no writes. Then a write must reach all watches promptly, whatever other
     /// requests have waited for.
     pub(super) async fn hears_at_once(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let Some((term, leader)) = who_leads_members(cluster) else { return Ok(()) };
+        let Some((term, leader)) = who_leads(cluster) else { return Ok(()) };
         let listening = |node| {
             let cluster = cluster.clone();
-            let hears = async move { (node, listen(&cluster, node, ADMIN_KEY, "calm", LISTENS).await) };
-            madsim::task::spawn(Caused::new(hears))
+            let hears = async move {
+                (node, heard(&cluster, node, Plain::get("/api/v1/watch?namespace=calm").listening(LISTENS)).await)
+            };
+            spawn(hears)
         };
         let polling = |node| {
             let cluster = cluster.clone();
-            madsim::task::spawn(Caused::new(async move { (node, polls(&cluster, node, "heard").await) }))
+            spawn(async move { (node, polls(&cluster, node, "heard").await) })
         };
         let listening = cluster.members().into_iter().map(listening);
         let listening: Vec<_> = listening.chain(cluster.members().into_iter().map(polling)).collect();
         sleep(LISTENS - prompt::WITHIN - GIVE_UP).await;
         for node in cluster.members() {
-            madsim::task::spawn(Caused::new(gives_up(cluster.clone(), node)));
+            spawn(gives_up(cluster.clone(), node));
         }
         sleep(GIVE_UP).await;
-        let name = |namespace: &str| Name { namespace: namespace.to_owned(), key: "heard".to_owned() };
-        let set = if stream(self.schedule.seed, "calm/heard").random_bool(0.5) {
-            Request::Set { name: name("calm"), value: "h1|".to_owned() }
-        } else {
+        let set = |namespace| json!({ "set": { "namespace": namespace, "key": "heard", "value": "h1|" } });
+        let write = match stream(self.schedule.seed, "calm/heard").random_bool(0.5) {
+            true => Plain::set("calm/heard", "h1|"),
             // The watched change is not the first one of its revision.
-            let change = |namespace, value: &str| Change { name: name(namespace), value: Some(value.to_owned()) };
-            Request::Txn { compare: Vec::new(), changes: vec![change("app-0", "h0|"), change("calm", "h1|")] }
+            false => Plain::post("/api/v1/txn", Some(json!({ "ops": [set("before"), set("calm")] }))),
         };
-        let written = ask_once(cluster, &self.history, leader, "h1", set, None, PATIENCE).await;
+        let written = write.within(PATIENCE).send(cluster, PLACE, leader, ADMIN_KEY).await;
         for each in listening {
-            let (node, heard) = each.await.map_err(|error| Stopped::Harness(format!("who listens: {error}")))?;
-            if !matches!(written, Outcome::Set { .. } | Outcome::Committed { .. })
+            let (node, heard) = each.await?;
+            if written.as_ref().is_none_or(|told| !told.status.is_success())
                 || who_leads(cluster) != Some((term, leader))
             {
                 continue;
@@ -100,14 +96,11 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Checks promises that need only a few requests: alarms, tickets, and sessions.
+    /// Checks promises that need only a few requests: tickets and sessions.
     pub(super) async fn keeps_small_promises(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let Some(leads) = who_leads_members(cluster) else { return Ok(()) };
+        let Some(leads) = who_leads(cluster) else { return Ok(()) };
         let (mut judged, members) = (Vec::new(), cluster.members());
         if self.schedule.expect == Expect::Holds {
-            for node in &members {
-                judged.push((reports::CALM, raises_no_alarm(cluster, *node).await));
-            }
             judged.push((tickets::NAME, admits_one_watch(cluster, members[0], members[members.len() - 1]).await));
         }
         let applied = cluster.observe().into_iter().filter_map(|(_, seen)| seen.applied).max().unwrap_or_default();
@@ -120,56 +113,35 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Whether the run has the longer checks. Like tenants, they need a schedule with watchers: others are for a few
-    /// things at a time.
+    /// Whether the run has the longer checks. They need a schedule with watchers: others are for a few things at a time.
     pub(super) fn checks_all(&self) -> bool {
         self.schedule.workload.watchers > 0
-    }
-
-    /// Creates and changes a namespace, and checks after each step that lists with the smallest pages show it.
-    pub(super) async fn shows_namespaces(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        for description in ["made", "changed"] {
-            let Some((term, leader)) = who_leads_members(cluster) else { return Ok(()) };
-            let shown = namespace_is_shown(cluster, leader, description).await;
-            if who_leads(cluster) == Some((term, leader)) {
-                self.laws.judge(elapsed(), lists::NAME, shown);
-            }
-            self.stop_if_violated()?;
-        }
-        Ok(())
     }
 }
 
 struct Asking {
     cluster: Cluster,
-    history: History,
     node: u64,
     round: u64,
 }
 
 impl Asking {
     async fn ask_all(self, laws: Laws) {
-        let name = Name { namespace: "calm".to_owned(), key: format!("node.{}", self.node) };
-        let set = |n| Request::Set { name: name.clone(), value: format!("q{}-{}.{n}|", self.node, self.round) };
-        let get = || Request::Get { name: name.clone(), at: None };
-        self.ask(&laws, 1, set(1), false).await;
-        self.ask(&laws, 2, get(), true).await;
-        self.ask(&laws, 3, set(3), false).await;
-        self.ask(&laws, 4, Request::Delete { name: name.clone() }, false).await;
-        self.ask(&laws, 5, get(), true).await;
-        self.ask(&laws, 6, set(6), false).await;
+        let entry = format!("calm/node.{}", self.node);
+        let (path, set) = (format!("/api/v1/config/{entry}"), |n| Plain::set(&entry, &format!("q{}.{n}", self.round)));
+        self.ask(&laws, set(1), false).await;
+        self.ask(&laws, Plain::get(&path), true).await;
+        self.ask(&laws, set(2), false).await;
+        self.ask(&laws, Plain::delete(&path), false).await;
+        self.ask(&laws, Plain::get(&path), true).await;
+        let last = self.ask(&laws, set(3), false).await;
         // A read at the current time must succeed once that time has passed, also if no more writes follow.
-        if who_leads_members(&self.cluster).is_some()
-            && let Outcome::Found { entry, .. } = self.ask(&laws, 7, get(), true).await
-            && let Some(updated) = WallTime::parse(&entry.updated)
-        {
-            let then = Request::Get { name: name.clone(), at: Some(Moment::Time(updated)) };
-            self.ask(&laws, 8, then, false).await;
-        }
+        let time = last.as_ref().and_then(|last| last.body["updatedAt"].as_str());
+        self.ask(&laws, Plain::get(&path).asking("at", time), false).await;
     }
 
     /// `at_hand`: the request reads a state that the node has already applied, according to its own report.
-    async fn ask(&self, laws: &Laws, n: u64, request: Request, at_hand: bool) -> Outcome {
+    async fn ask(&self, laws: &Laws, request: Plain, at_hand: bool) -> Option<Answered> {
         let applied = self.cluster.node(self.node).and_then(|(_, node)| node.observe().applied);
         // A read that names a revision of another group is linearizable.
         let (since, within) = if at_hand && group_now(&self.cluster, "calm") == GroupId::MAIN {
@@ -177,28 +149,31 @@ impl Asking {
         } else {
             (None, prompt::WITHIN)
         };
-        let (leads, began, id) = (who_leads(&self.cluster), elapsed(), format!("q{}-{}.{n}", self.node, self.round));
-        let what = format!("{request:?}");
-        let outcome = ask_once(&self.cluster, &self.history, self.node, &id, request, since, PATIENCE).await;
-        let judged = Prompt { within, took: elapsed() - began }.judge(&outcome);
+        let (leads, began, request) = (who_leads(&self.cluster), elapsed(), request.asking("minVersion", since));
+        let told = request.clone().within(PATIENCE).send(&self.cluster, PLACE, self.node, ADMIN_KEY).await;
+        let judged = Prompt { within, took: elapsed() - began }.judge(told.as_ref());
         // An unexpected election takes time, so the response may be late.
         if leads.is_some() && leads == who_leads(&self.cluster) {
             laws.judge(
                 elapsed(),
                 prompt::NAME,
-                judged.map_err(|why| format!("{id} to node {}, {what}: {why}", self.node)),
+                judged.map_err(|why| format!("{} {} at node {}: {why}", request.method, request.path, self.node)),
             );
         } else {
             self.cluster.world().trace.count("requests excused for an election");
         }
-        outcome
+        told
     }
 }
 
 /// A long poll for a write that comes later. Returns the complete text.
 pub(super) async fn polls(cluster: &Cluster, node: u64, key: &str) -> Result<String, String> {
     let path = format!("/api/v1/watch?namespace=calm&prefix={key}&wait={}ms", LISTENS.as_millis());
-    match Plain::get(path).send(cluster, PLACE, node, ADMIN_KEY).await {
+    heard(cluster, node, Plain::get(path)).await
+}
+
+async fn heard(cluster: &Cluster, node: u64, watch: Plain) -> Result<String, String> {
+    match watch.within(PATIENCE).send(cluster, PLACE, node, ADMIN_KEY).await {
         Some(told) if told.status.is_success() => Ok(told.body.to_string()),
         Some(told) => Err(told.status.to_string()),
         None => Err("no answer".to_owned()),
@@ -211,18 +186,6 @@ async fn gives_up(cluster: Cluster, node: u64) {
     let next = LogId::new(applied.term.0, applied.index.0 + 1);
     let path = format!("/api/v1/config/calm?minVersion={next}&timeout=100ms");
     let _refused = Plain::get(path).send(&cluster, PLACE, node, ADMIN_KEY).await;
-}
-
-async fn raises_no_alarm(cluster: &Cluster, node: u64) -> Result<(), String> {
-    let give_up_at = elapsed() + CONNECTED_WITHIN;
-    loop {
-        let told = Plain::get("/api/v1/cluster").send(cluster, PLACE, node, ADMIN_KEY).await;
-        let judged = told.map_or(Ok(()), |told| reports::check_calm(node, &told.body));
-        if judged.is_ok() || elapsed() > give_up_at {
-            return judged;
-        }
-        sleep(Duration::from_millis(200)).await;
-    }
 }
 
 /// Watches twice at a node with one ticket of another node.

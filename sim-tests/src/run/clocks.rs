@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::leaders::who_leads_members;
+use super::leaders::who_leads;
 use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::clients::Plain;
@@ -34,7 +34,7 @@ impl Course {
     pub(super) async fn limits_wrong_clocks(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "clocks");
         let is_due = rng.random_bool(SHARE) && self.checks_all();
-        let Some((_, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
+        let Some((_, leader)) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let (world, members) = (cluster.world(), cluster.members());
         let processes = || members.iter().map(|node| world.incarnation(*node)).collect::<Vec<_>>();
         let running = processes();

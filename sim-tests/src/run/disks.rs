@@ -3,22 +3,26 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, WallTime};
+use confman::base::GroupId;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::calm::polls;
 use super::leaders::{group_now, groups_survive, leads_a_group, who_leads};
 use super::{Course, Stopped};
-use crate::clients::{Moment, Name, Outcome, Request, ask_once};
-use crate::cluster::Cluster;
+use crate::clients::Plain;
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::history::Answered;
 use crate::host::files::{Disk, DiskFault};
+use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::disks;
 use crate::laws::prompt::{self, Prompt};
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep, within};
 use crate::seed::stream;
 
+const ENTRY: &str = "calm/disks";
+const PLACE: Place = FIRST_CLIENT + 983;
 /// The cause of these faults. Those of the schedule have smaller numbers.
 const TRIAL: u64 = u64::MAX - 2;
 /// Much longer than a response may take.
@@ -108,16 +112,16 @@ impl Steady<'_> {
         self.course.stop_if_violated()
     }
 
-    async fn ask(&self, node: u64, id: &str, request: Request) -> Outcome {
-        ask_once(self.cluster, &self.course.history, node, id, request, None, PATIENCE).await
+    async fn ask(&self, node: u64, request: Plain) -> Option<Answered> {
+        request.within(PATIENCE).send(self.cluster, PLACE, node, ADMIN_KEY).await
     }
 
-    async fn set(&self, node: u64, id: &str) -> Outcome {
-        self.ask(node, id, Request::Set { name: name(), value: format!("{id}|") }).await
+    async fn set(&self, node: u64, id: &str) -> Option<Answered> {
+        self.ask(node, Plain::set(ENTRY, &format!("{id}|"))).await
     }
 
     /// Repeats a write until the leader gives the expected response.
-    async fn set_until(&self, id: &str, is_expected: impl Fn(&Outcome) -> bool) -> Result<(), String> {
+    async fn set_until(&self, id: &str, is_expected: impl Fn(&Option<Answered>) -> bool) -> Result<(), String> {
         let give_up_at = elapsed() + NOTICED_WITHIN;
         for number in 1.. {
             let outcome = self.set(self.leader, &format!("{id}-{number}")).await;
@@ -133,8 +137,7 @@ impl Steady<'_> {
     }
 
     async fn with_full_disks(&self) -> Result<(), String> {
-        let is_set = |outcome: &Outcome| matches!(outcome, Outcome::Set { .. });
-        let is_refused = |outcome: &Outcome| matches!(outcome, Outcome::Refused(why) if why.contains("storage-full"));
+        let is_refused = |told: &Option<Answered>| told.as_ref().is_some_and(|told| told.slug() == "storage-full");
         self.set_until("d1", is_set).await?;
         // The reserve of the nodes is four segments. With less than two, they would write no new segment.
         let free = 3 * self.course.schedule.knobs.segment_bytes;
@@ -151,13 +154,13 @@ impl Steady<'_> {
 
     /// Reads the last write at its own time, on every node. That must wait until log time has passed it.
     async fn reads_the_present(&self) -> Result<(), String> {
-        let get = |at| Request::Get { name: name(), at };
-        let Outcome::Found { entry, .. } = self.ask(self.leader, "d4", get(None)).await else { return Ok(()) };
-        let Some(updated) = WallTime::parse(&entry.updated) else { return Ok(()) };
+        let get = Plain::get(format!("/api/v1/config/{ENTRY}"));
+        let found = self.ask(self.leader, get.clone()).await;
+        let Some(updated) = found.as_ref().and_then(|found| found.body["updatedAt"].as_str()) else { return Ok(()) };
         for node in self.cluster.members() {
             let began = elapsed();
-            let outcome = self.ask(node, &format!("d5-{node}"), get(Some(Moment::Time(updated)))).await;
-            let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(&outcome);
+            let outcome = self.ask(node, get.clone().asking("at", [updated])).await;
+            let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(outcome.as_ref());
             judged.map_err(|why| format!("with full disks, a read at the time {updated} from node {node}: {why}"))?;
         }
         Ok(())
@@ -170,7 +173,7 @@ impl Steady<'_> {
         disk.disturb(TRIAL, DiskFault::Stall(until));
         let began = elapsed();
         let outcome = self.set(self.leader, "d6").await;
-        let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(&outcome);
+        let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(outcome.as_ref());
         let mut told = judged.map_err(|why| format!("a write, while the disk of node {follower} hangs: {why}"));
         while told.is_ok() && elapsed() < until {
             sleep(PAUSE).await;
@@ -202,7 +205,7 @@ impl Steady<'_> {
         sleep(WATCHES_WITHIN).await;
         let polling = self.polls(follower, "disks");
         sleep(WATCH_STARTS_WITHIN).await;
-        if !matches!(self.set(self.leader, "d10").await, Outcome::Set { .. }) {
+        if !is_set(&self.set(self.leader, "d10").await) {
             return Ok(());
         }
         let heard = match within(prompt::WITHIN, polling).await {
@@ -231,9 +234,8 @@ impl Steady<'_> {
         let disk = self.cluster.world().disk(self.leader);
         disk.disturb(TRIAL, DiskFault::Stall(until));
         // The outcome of a write that waits for this disk is unknown.
-        let waits = Request::Set { name: name(), value: "d7|".to_owned() };
-        let (cluster, history) = (self.cluster, &self.course.history);
-        ask_once(cluster, history, self.leader, "d7", waits, None, Duration::from_millis(300)).await;
+        let cluster = self.cluster;
+        Plain::set(ENTRY, "d7|").within(Duration::from_millis(300)).send(cluster, PLACE, self.leader, ADMIN_KEY).await;
         let mut told = Err(format!("the disk of the leader, node {}, hangs, and no other node leads", self.leader));
         for number in 1.. {
             if elapsed() >= until {
@@ -242,7 +244,7 @@ impl Steady<'_> {
             sleep(PAUSE).await;
             let next = who_leads(cluster).filter(|(term, leader)| *term > self.term && *leader != self.leader);
             if let Some((_, next)) = next
-                && matches!(self.set(next, &format!("d8-{number}")).await, Outcome::Set { .. })
+                && is_set(&self.set(next, &format!("d8-{number}")).await)
             {
                 told = Ok(());
                 break;
@@ -254,6 +256,6 @@ impl Steady<'_> {
 }
 
 /// The entry that these checks write.
-fn name() -> Name {
-    Name { namespace: "calm".to_owned(), key: "disks".to_owned() }
+fn is_set(told: &Option<Answered>) -> bool {
+    told.as_ref().is_some_and(|told| told.status.is_success())
 }

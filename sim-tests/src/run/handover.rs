@@ -81,7 +81,7 @@ impl Course {
         self.stop_if_violated()?;
         if ends {
             cluster.start(leader);
-            self.serves(cluster, &BTreeSet::new(), 2_500).await?;
+            self.serves(cluster, &BTreeSet::new()).await?;
         }
         Ok(())
     }

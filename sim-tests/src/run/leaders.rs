@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use confman::api::{GroupReport, RaftRole};
 use confman::base::{GroupId, LogId, NodeId};
-use confman::model::Registry;
+use confman::model::{Namespace, Registry};
 
 use crate::cluster::Cluster;
-use crate::laws::groups::group_of;
 
 /// The current term of group 0 and its leader.
 pub(super) fn who_leads_main(cluster: &Cluster) -> Option<(u64, u64)> {
@@ -25,12 +24,6 @@ pub(super) fn who_leads(cluster: &Cluster) -> Option<(u64, u64)> {
     let terms =
         newest_registry(cluster).groups.keys().map(|group| Some(leads(cluster, *group)?.0)).sum::<Option<u64>>();
     Some((term + terms?, leader))
-}
-
-/// The same, but only if nodes report the members. The fake nodes of some tests do not.
-pub(super) fn who_leads_members(cluster: &Cluster) -> Option<(u64, u64)> {
-    let knows = cluster.observe().iter().any(|(_, seen)| !seen.membership.voters.is_empty());
-    who_leads(cluster).filter(|_| knows)
 }
 
 /// The current term of another group than group 0, and its leader.
@@ -60,7 +53,7 @@ pub(super) fn newest_registry(cluster: &Cluster) -> Arc<Registry> {
 
 /// The group that has a namespace now.
 pub(super) fn group_now(cluster: &Cluster, namespace: &str) -> GroupId {
-    group_of(&newest_registry(cluster), namespace)
+    newest_registry(cluster).routes.group_of(&Namespace::parse(namespace).expect("a valid name"))
 }
 
 /// The last entry that any node has applied in a group.

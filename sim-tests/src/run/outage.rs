@@ -6,7 +6,7 @@ use std::time::Duration;
 use confman::client::Error;
 use rand::RngExt;
 
-use super::leaders::{groups_survive, leads_a_group, who_leads, who_leads_members};
+use super::leaders::{groups_survive, leads_a_group, who_leads};
 use super::{Course, Stopped};
 use crate::clients::{Plain, Regular};
 use crate::cluster::{ADMIN_KEY, Cluster};
@@ -38,7 +38,7 @@ impl Course {
         let mut rng = stream(seed, "outage");
         let election_timeout = Duration::from_millis(self.schedule.knobs.election_timeout_ms.1);
         let is_due = rng.random_bool(SHARE) && self.checks_all() && election_timeout <= ELECTION_TIMEOUT_MAX;
-        let Some((_, leader)) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
+        let Some((_, leader)) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let Some(others) = enough_others(cluster, leader) else { return Ok(()) };
         let users = users(cluster, seed, leader, &others);
         for user in &users {
@@ -70,7 +70,7 @@ impl Course {
         }
         cuts.into_iter().for_each(|cut| cluster.world().net.calm(cut));
         self.stop_if_violated()?;
-        self.serves(cluster, &BTreeSet::new(), 4_000).await
+        self.serves(cluster, &BTreeSet::new()).await
     }
 }
 

@@ -51,6 +51,6 @@ impl Course {
             cluster.end_outage(*node, AWAY);
         }
         self.stop_if_violated()?;
-        self.serves(cluster, &BTreeSet::new(), 2_700).await
+        self.serves(cluster, &BTreeSet::new()).await
     }
 }

@@ -2,18 +2,21 @@
 
 use std::time::Duration;
 
-use axum::http::Request as HttpRequest;
-use bytes::Bytes;
-use confman::base::{GroupId, LogId, WallTime};
+use confman::base::{LogId, WallTime};
 use rand::RngExt;
 
 use super::calm::outlives;
+use super::leaders::newest_registry;
+use super::operator::{Backup, Operator};
 use super::{Course, Stopped};
-use crate::clients::{self, Plain, Record, Reply, Scan, call, scan};
+use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::{expiry, restored, rows, served, sessions};
-use crate::runtime::{elapsed, sleep, within};
+use crate::model::Restored;
+use crate::runtime::{elapsed, sleep};
+use crate::schedule::NAMESPACES;
 use crate::seed::stream;
 use crate::world::{RESTORED, Stop};
 
@@ -25,83 +28,93 @@ const LEAP_MS: i64 = 14 * 60_000;
 const LEAPS: u64 = 110;
 
 impl Course {
-    /// Compares the restored cluster with the final state of the old one.
-    pub(super) async fn judge_restored(&self, onto: &Cluster, revision: LogId, old: &Scan) -> Result<(), Stopped> {
-        let namespaces: Vec<String> = old.audit.keys().cloned().collect();
-        let give_up_at = elapsed() + served::WITHIN;
-        let scan = loop {
-            match scan(onto, RESTORED, &namespaces).await {
-                Ok(scan) => break scan,
-                Err(_) if elapsed() < give_up_at => sleep(Duration::from_millis(50)).await,
-                Err(why) => return self.restored_badly(format!("the restored node does not serve: {why}")),
+    /// Checks a cluster that was restored during the faults, or with groups sometimes a new one. Returns its first state,
+    /// for the model.
+    pub(super) async fn looks_at_restored(
+        &self,
+        cluster: &Cluster,
+        earlier: Option<(&Cluster, Backup)>,
+    ) -> Result<Option<Restored>, Stopped> {
+        let (mut rng, has_groups) = (stream(self.schedule.seed, "restored"), self.schedule.groups.is_some());
+        let (onto, Backup { revision, is_one_moment }) = match earlier {
+            Some((onto, backup)) => (onto.clone(), backup),
+            None if has_groups && cluster.world().incarnation(RESTORED) == 0 && rng.random_bool(0.2) => {
+                let (onto, members) = (cluster.another(), cluster.members());
+                let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: served::WITHIN };
+                let from = members[rng.random_range(0..members.len())];
+                let backup = operator.restore(&onto, from, elapsed() + served::WITHIN, 2, &mut rng).await;
+                (onto, self.served(backup.ok_or(format!("node {from} gives no backup")))?)
             }
+            None => return Ok(None),
         };
-        let records: Vec<Record> = self.history.records();
-        if let Err(what) = restored::check(&records, old, &scan, revision) {
-            return self.restored_badly(what);
+        self.phase("look at what was restored");
+        let scan = Scan { cluster: &onto, node: RESTORED };
+        let (entries, events) = (self.served(scan.state().await)?, self.scans_audit(scan).await?);
+        let judged = self.has_new_tokens(&onto, revision).await;
+        self.laws.judge(elapsed(), restored::NAME, judged);
+        if !has_groups && rng.random_bool(DAY_SHARE) {
+            self.trace.count("days until idempotency keys expired");
+            let expired = lets_a_day_pass(&onto).await;
+            self.laws.judge(elapsed(), expiry::NAME, expired);
         }
-        match ask(onto, "GET", "/api/v1/audit/verify", "").await {
-            Ok((_, body)) if body["valid"] == true => {}
-            Ok((_, body)) => return self.restored_badly(format!("its audit is not valid: {body}")),
-            Err(why) => return self.restored_badly(format!("its audit is not verified: {why}")),
-        }
-        let written = match ask(onto, "PUT", "/api/v1/config/restored/key", r#"{"value":"new"}"#).await {
-            Ok((Some(written), _)) => written,
-            other => return self.restored_badly(format!("it does not take a write: {other:?}")),
-        };
-        let newest = records.iter().filter_map(Record::acknowledged).max();
-        if let Err(what) = restored::check_token(newest, written) {
-            return self.restored_badly(what);
-        }
-        for token in restored::tokens_to_try(&records, revision) {
-            let shown = ask(onto, "GET", &format!("/api/v1/config/restored/key?minVersion={token}"), "").await;
-            let unknown = shown.as_ref().is_err_and(|why| why.starts_with("409") && why.contains("version-unknown"));
-            if let Err(what) = restored::check_old_token(token, revision, shown.is_ok(), unknown) {
-                return self.restored_badly(format!("{what}: {shown:?}"));
+        for group in newest_registry(&onto).ids() {
+            if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows(group)) {
+                self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, group, &all));
             }
         }
-        if let Some(newest) = newest.filter(|newest| newest.index > revision.index) {
+        self.trace.count("backups restored");
+        onto.stop(RESTORED, Stop::PowerLoss);
+        self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries }))
+    }
+
+    /// Writes in each group, and reads with the versions of the old cluster.
+    async fn has_new_tokens(&self, onto: &Cluster, revision: LogId) -> Result<(), String> {
+        let namespaces = if self.schedule.groups.is_some() { &NAMESPACES[..] } else { &[] };
+        for namespace in namespaces.iter().chain(&["restored"]) {
+            // A delete exceeds no quota.
+            let told = insist(onto, &Plain::delete(format!("/api/v1/config/{namespace}/-/none"))).await?;
+            let written = told.version.ok_or_else(|| format!("it does not take a write: {told:?}"))?;
+            restored::check_token(self.history.newest_acknowledged(written.group()), written)?;
+        }
+        let (read, mut old) = (Plain::get("/api/v1/config/restored/key"), self.history.acknowledged());
+        insist(onto, &Plain::set("restored/key", "new")).await?;
+        old.retain(|written| written.group() == revision.group());
+        for token in restored::tokens_to_try(&old, revision) {
+            let told = insist(onto, &read.clone().asking("minVersion", [token])).await?;
+            restored::check_old_token(token, revision, told.status.is_success(), told.slug() == "version-unknown")
+                .map_err(|what| format!("{what}: {told:?}"))?;
+        }
+        if let Some(newest) = old.into_iter().max().filter(|newest| newest.index > revision.index) {
             // This client was running before the restore.
             let read = outlives(onto, self.schedule.seed, &[RESTORED], newest).await;
             self.laws.judge(elapsed(), sessions::NAME, read);
         }
-        match restart(onto, Stop::PowerLoss, &Plain::get("/api/v1/config/restored/key")).await {
-            Ok(told) if told.body["value"] == "new" => {}
-            other => return self.restored_badly(format!("its write does not survive a power loss: {other:?}")),
+        match restart(onto, Stop::PowerLoss, &read).await? {
+            told if told.body["value"] == "new" => Ok(()),
+            told => Err(format!("its write does not survive a power loss: {told:?}")),
         }
-        if stream(self.schedule.seed, "restored/day").random_bool(DAY_SHARE) {
-            self.trace.count("days until idempotency keys expired");
-            let expired = lets_a_day_pass(onto).await;
-            self.laws.judge(elapsed(), expiry::NAME, expired);
-        }
-        if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows(GroupId::MAIN)) {
-            self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, GroupId::MAIN, &all));
-        }
-        self.trace.count("backups restored and found whole");
-        onto.stop(RESTORED, Stop::PowerLoss);
-        Ok(())
-    }
-
-    fn restored_badly(&self, what: String) -> Result<(), Stopped> {
-        self.laws.judge(elapsed(), restored::NAME, Err(what));
-        self.stop_if_violated()
     }
 }
 
 /// Restarts the node, and repeats a request until the node serves it.
-async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<clients::Answered, String> {
+async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<Answered, String> {
     onto.stop(RESTORED, how);
     onto.start(RESTORED);
+    sleep(Duration::from_millis(50)).await;
+    insist(onto, request).await
+}
+
+async fn insist(onto: &Cluster, request: &Plain) -> Result<Answered, String> {
     let give_up_at = elapsed() + served::WITHIN;
     while elapsed() < give_up_at {
-        sleep(Duration::from_millis(50)).await;
         if let Some(told) =
             request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| !told.status.is_server_error())
         {
             return Ok(told);
         }
+        sleep(Duration::from_millis(50)).await;
     }
-    Err("the node does not serve after a restart".to_owned())
+    Err(format!("the restored node does not serve {}", request.path))
 }
 
 /// Repeats a write until its idempotency key has expired. Log time follows a leap of the clock only after a restart,
@@ -109,7 +122,7 @@ async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<clients::
 async fn lets_a_day_pass(onto: &Cluster) -> Result<(), String> {
     let write = Plain::put("/api/v1/config/restored/day", serde_json::json!({ "value": "" }));
     let once = write.clone().with("idempotency-key", "day");
-    let time = |told: &clients::Answered| {
+    let time = |told: &Answered| {
         told.body["updatedAt"].as_str().and_then(WallTime::parse).ok_or_else(|| format!("a write is told {told:?}"))
     };
     let first = restart(onto, Stop::Crash, &once).await?;
@@ -124,21 +137,4 @@ async fn lets_a_day_pass(onto: &Cluster) -> Result<(), String> {
         }
     }
     Ok(())
-}
-
-type Answered = Result<(Option<LogId>, serde_json::Value), String>;
-
-async fn ask(onto: &Cluster, method: &str, path: &str, body: &str) -> Answered {
-    let request = HttpRequest::builder().method(method).uri(path).header("x-api-key", ADMIN_KEY);
-    let request = request.header("content-type", "application/json").body(Bytes::from(body.to_owned()));
-    let asked = call(onto, PLACE, RESTORED, request.expect("sane parts"));
-    match within(Duration::from_secs(10), asked).await {
-        Some(Reply::Answer(answer)) if answer.status().is_success() => {
-            let version = answer.headers().get("x-confman-version").and_then(|text| text.to_str().ok());
-            let body = serde_json::from_slice(answer.body()).map_err(|error| error.to_string())?;
-            Ok((version.and_then(|text| text.parse().ok()), body))
-        }
-        Some(Reply::Answer(answer)) => Err(format!("{} {}", answer.status(), String::from_utf8_lossy(answer.body()))),
-        _ => Err("no answer".to_owned()),
-    }
 }

@@ -6,7 +6,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::leaders::who_leads_members;
+use super::leaders::who_leads;
 use super::outage::enough_others;
 use super::{Course, Stopped};
 use crate::clients::Plain;
@@ -37,7 +37,7 @@ impl Course {
     pub(super) async fn takes_a_member_back(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "returns");
         let is_due = rng.random_bool(SHARE) && self.checks_all() && self.schedule.expect == Expect::Holds;
-        let Some(leads) = who_leads_members(cluster).filter(|_| is_due) else { return Ok(()) };
+        let Some(leads) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let others = enough_others(cluster, leads.1).unwrap_or_default();
         let Some(node) = others.choose(&mut rng).copied() else { return Ok(()) };
         self.trace.count("members that came back");
@@ -59,7 +59,7 @@ impl Course {
             self.reads_again(cluster, node).await?;
             let written = writes(cluster, node).await;
             // An unexpected election takes time.
-            if who_leads_members(cluster) == Some(leads) {
+            if who_leads(cluster) == Some(leads) {
                 self.laws.judge(elapsed(), prompt::NAME, written);
             }
             self.stop_if_violated()?;

@@ -28,18 +28,20 @@ impl Course {
         self.phase("upgrade");
         let old = cluster.of_old_version();
         for node in &old {
-            self.upgrades(cluster, *node, 10_000 * node).await?;
+            self.upgrades(cluster, *node).await?;
         }
         if of_old_level(cluster).is_some()
             && let Some(last) = cluster.members().last().copied()
         {
             // The upgrade must wait for the member that was started last.
             if old.last() != Some(&last) {
-                self.upgrades(cluster, last, 5_000).await?;
+                self.upgrades(cluster, last).await?;
             }
             self.waits_for(cluster, last, Duration::from_millis(finish_after_ms)).await;
         }
         self.laws.upgrade_may_finish();
+        // The leader finishes it by itself, unless that takes too long for a run.
+        let needs_operator = finish_after_ms > 2_000;
         let until = elapsed() + WITHIN;
         let mut why = String::new();
         while let Some(old) = of_old_level(cluster) {
@@ -48,7 +50,9 @@ impl Course {
                 self.laws.judge(elapsed(), upgrade::NAME, Err(what));
                 return self.stop_if_violated();
             }
-            why = finish(cluster, old).await.err().unwrap_or_default();
+            if needs_operator {
+                why = finish(cluster, old).await.err().unwrap_or_default();
+            }
             sleep(PAUSE).await;
         }
         for node in cluster.members() {
@@ -59,7 +63,7 @@ impl Course {
     }
 
     /// Restarts a node with the new version. While it is down, the upgrade cannot be finished.
-    async fn upgrades(&self, cluster: &Cluster, node: u64, first_count: u64) -> Result<(), Stopped> {
+    async fn upgrades(&self, cluster: &Cluster, node: u64) -> Result<(), Stopped> {
         let is_member = cluster.members().contains(&node);
         cluster.install(node, true);
         cluster.begin_outage(node, OUTAGE);
@@ -75,7 +79,7 @@ impl Course {
             self.laws.judge(elapsed(), upgrade::EARLY, Err(what));
         }
         cluster.end_outage(node, OUTAGE);
-        self.serves(cluster, &BTreeSet::new(), first_count).await
+        self.serves(cluster, &BTreeSet::new()).await
     }
 
     /// Checks how long the cluster is going to wait after the start of the last member, if it reports that.

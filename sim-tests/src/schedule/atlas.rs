@@ -30,7 +30,8 @@
 
 use std::collections::BTreeSet;
 
-use super::{Action, Expect, Fault, Schedule, USER, What, When, Where, Who, Work, limits};
+use super::{Expect, Fault, NAMESPACES, Schedule, What, When, Where, Who, Workload, limits};
+use crate::workload::KINDS;
 
 /// The maximum duration of the faults, in milliseconds.
 const DISTURBED_MS_MAX: u64 = 300_000;
@@ -224,9 +225,16 @@ fn damage(schedule: &Schedule) -> Result<(), String> {
 }
 
 fn operations(schedule: &Schedule) -> Result<(), String> {
-    let Work::Operations(operations) = &schedule.workload.work else { return Ok(()) };
+    let Workload { mix, namespaces, keys, operations, .. } = &schedule.workload;
+    let mut kinds = mix.keys().chain(operations.iter().flatten().map(|operation| &operation.kind));
+    if let Some(unknown) = kinds.find(|kind| KINDS.iter().all(|(name, ..)| name != kind)) {
+        return Err(format!("{unknown:?} is not a kind of request"));
+    }
+    if mix.values().all(|weight| *weight == 0) || *keys == 0 || !(1..=NAMESPACES.len()).contains(namespaces) {
+        return Err(format!("a workload needs a kind of request, a key, and 1 to {} namespaces", NAMESPACES.len()));
+    }
     let mut ids = BTreeSet::new();
-    for operation in operations {
+    for operation in operations.iter().flatten() {
         let wrong = |what: String| Err(format!("operation {}: {what}", operation.id));
         if !ids.insert(&operation.id) {
             return wrong("its id is there twice".to_owned());
@@ -234,10 +242,7 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
         if !(1..=schedule.machines()).contains(&operation.node) {
             return wrong(format!("it asks node {}, and there are {} nodes", operation.node, schedule.machines()));
         }
-        if (operation.action == Action::Drawn) != (operation.client == USER || operation.client <= schedule.writers()) {
-            return wrong(format!("\"drawn\" is the operation of client {USER}, and of the writers of groups"));
-        }
-        if operation.client > schedule.workload.clients {
+        if !(1..=schedule.workload.clients).contains(&operation.client) {
             let clients = schedule.workload.clients;
             return wrong(format!("it is of client {}, and there are {clients} clients", operation.client));
         }
@@ -247,7 +252,7 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Action, At, Consistency, Damaged, Operation, Point, Whose, Workload, generate};
+    use super::super::{At, Damaged, Operation, Point, Whose, generate};
     use super::*;
 
     fn with(faults: Vec<Fault>) -> Schedule {
@@ -333,21 +338,14 @@ mod tests {
 
     #[test]
     fn operations_name_what_there_is_once() {
-        let get = Action::Get { namespace: "app-0".to_owned(), key: "k".to_owned() };
-        let consistency = Consistency::Session;
-        let one =
-            Operation { id: "c1-1".to_owned(), client: 1, at_ms: 0, node: 1, action: get, consistency, past: None };
+        let [id, kind, namespace, key] = ["c1-1", "get", "a", "k"].map(str::to_owned);
+        let one = Operation { id, client: 1, at_ms: Some(0), node: 1, kind, namespace, key };
         let listed = |operations| {
-            let workload = Workload {
-                clients: 2,
-                patience_ms: 1,
-                with_library: 0,
-                terms_percent: 0,
-                watchers: 0,
-                work: Work::Operations(operations),
-            };
-            Schedule { workload, ..with(vec![]) }
+            let mut schedule = with(vec![]).listed(operations);
+            schedule.workload.clients = 2;
+            schedule
         };
+        refused(&listed(vec![Operation { kind: "fetch".to_owned(), ..one.clone() }]), "not a kind of request");
         check(&listed(vec![one.clone(), Operation { id: "c1-2".to_owned(), ..one.clone() }])).unwrap();
         refused(&listed(vec![one.clone(), one.clone()]), "twice");
         refused(&listed(vec![Operation { node: 4, ..one.clone() }]), "node 4");

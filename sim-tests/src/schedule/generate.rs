@@ -5,8 +5,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Drawn, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Mix, Point, Schedule, VERSION,
-    What, When, Where, Who, Whose, Work, Workload, draw, limits, members, theme,
+    At, Damaged, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Point, Schedule, VERSION, What, When,
+    Where, Who, Whose, Workload, draw, limits, members, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -16,6 +16,9 @@ use crate::seed::stream;
 const DAMAGE_ONE_IN: u32 = 12;
 /// In one of this many seeds, a member is silent while the cluster is initialized.
 const SILENT_AT_START_EVERY: u64 = 17;
+
+/// About this many operations of the clients at most, during the faults.
+const OPERATIONS_MAX: u64 = 800;
 
 /// Generates the schedule of a seed. Each part has its own random stream, so that changing one does not affect the
 /// others.
@@ -71,10 +74,7 @@ pub fn generate(seed: u64) -> Schedule {
             silent_at_start: silent_at_start(seed, nodes),
             ..knobs(&mut stream(seed, "schedule/knobs"), outage)
         },
-        workload: Workload {
-            terms_percent: *pick(&mut stream(seed, "schedule/terms"), &[0, 20, 60]),
-            ..workload(seed)
-        },
+        workload: Workload::draw(seed),
         network: network(&mut stream(seed, "schedule/network")),
         disk: disk(&mut stream(seed, "schedule/disk")),
         disturbed_ms,
@@ -98,6 +98,7 @@ pub fn generate(seed: u64) -> Schedule {
     } else {
         theme::add(&mut schedule)
     }
+    schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
     schedule
 }
 
@@ -140,47 +141,6 @@ fn history(rng: &mut StdRng) -> History {
     History {
         retention_ms: *pick(rng, &[1_000, 5_000, usual.retention_ms, usual.retention_ms]),
         bytes: *pick(rng, &[4 << 10, 16 << 10, 64 << 10, usual.bytes]),
-    }
-}
-
-fn workload(seed: u64) -> Workload {
-    let rng = &mut stream(seed, "schedule/workload");
-    let (mut library, mut consistency) = (stream(seed, "schedule/library"), stream(seed, "schedule/consistency"));
-    let mixes = [
-        Mix { set: 6, delete: 1, get: 3, list: 1, ..Mix::default() },
-        Mix { set: 4, delete: 4, get: 2, list: 1, ..Mix::default() },
-        Mix { set: 1, delete: 1, get: 8, list: 1, ..Mix::default() },
-        Mix { set: 1, ..Mix::default() },
-    ];
-    let value_bytes = *pick(rng, &[32, 32, 300, 5_000, 40_000]);
-    // Large values need real time to process, so they are written at a slower pace.
-    let pause_ms_min = if value_bytes >= 5_000 { 200 } else { 0 };
-    let pause_ms = *pick(rng, &[20, 50, 100, 200, 200, 400, 400, 1_000]);
-    let clients = rng.random_range(2..=8);
-    let (mut several, mut past) = (stream(seed, "schedule/txn"), stream(seed, "schedule/past"));
-    Workload {
-        clients,
-        with_library: library.random_range(0..=clients),
-        terms_percent: 0,
-        watchers: *pick(&mut stream(seed, "schedule/watchers"), &[0, 1, 2, 4]),
-        patience_ms: *pick(rng, &[1_000, 3_000, 8_000]),
-        work: Work::Drawn(Drawn {
-            namespaces: *pick(rng, &[1, 1, 3]),
-            keys: *pick(rng, &[1, 3, 10, 50, 500]),
-            mix: Mix {
-                txn: *pick(&mut several, &[0, 1, 3]),
-                roll_back: *pick(&mut past, &[0, 1]),
-                history: *pick(&mut past, &[0, 1]),
-                diff: *pick(&mut past, &[0, 1]),
-                file: *pick(&mut stream(seed, "schedule/files"), &[0, 1]),
-                ..pick(rng, &mixes).clone()
-            },
-            session_reads: *pick(&mut consistency, &[0, 10, 40]),
-            linearizable_reads: *pick(&mut consistency, &[0, 10, 40]),
-            past_reads: *pick(&mut past, &[0, 10, 40]),
-            pause_ms: pause_ms.max(pause_ms_min),
-            value_bytes,
-        }),
     }
 }
 

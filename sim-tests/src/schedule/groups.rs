@@ -7,14 +7,11 @@ use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Expect, Fault, Point, Schedule, StoreLoss, What, When, Where, Who, Whose, draw};
+use super::{At, Expect, Fault, NAMESPACES, Point, Schedule, Share, StoreLoss, What, When, Where, Who, Whose, draw};
 use crate::seed::stream;
 
 /// These seeds have several Raft groups: all with 16 digits and a leading 1.
 pub const GROUP_SEEDS: Range<u64> = 1_000_000_000_000_000..2_000_000_000_000_000;
-/// The namespaces that the clients write. Their slots are 202, 62, 46, 24, 63 and 37, by their first letters.
-pub const NAMESPACES: [&str; 12] = ["a/x/deep", "a/x", "a/xy", "b/x", "c/x", "d/x", "a", "b", "c", "d", "e", "f"];
-
 /// What an operator does with groups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -22,8 +19,7 @@ pub struct GroupPlan {
     /// Spare machines that are added as learners before the faults begin.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub learners: Vec<u64>,
-    /// How many of the clients write and read across groups: see `clients::groups`.
-    pub writers: u64,
+
     /// One after the other. Those that the faults prevent are done afterwards.
     pub steps: Vec<GroupStep>,
     /// Instead of faults: measures the writes per second before and after the steps, which must grow by this factor.
@@ -63,7 +59,10 @@ pub(super) fn add(schedule: &mut Schedule) {
     schedule.spares += u64::saturating_sub(wanted, before);
     let mut changes = Vec::new();
     let splits = if is_large { 11 } else { *pick(rng, &[1, 1, 2, 2, 3]) };
-    for (nth, own) in NAMESPACES.into_iter().enumerate().take(splits) {
+    // Only group 0 can be split, so longer prefixes come first.
+    let mut longest_first = NAMESPACES;
+    longest_first.sort_by_key(|namespace| std::cmp::Reverse(namespace.len()));
+    for (nth, own) in longest_first.into_iter().enumerate().take(splits) {
         if rng.random_ratio(1, 8) && !is_large {
             changes.push(GroupChange::Cancel((*pick(rng, &NAMESPACES)).to_owned()));
         }
@@ -71,8 +70,7 @@ pub(super) fn add(schedule: &mut Schedule) {
             _ if is_large => GroupChange::Split(own.to_owned()),
             0 => GroupChange::SplitSlots((*pick(rng, &["128-255", "0-40", "41-127", "0-255"])).to_owned()),
             _ => GroupChange::Split(
-                (*pick(rng, &["a", "a/x", "a/x", "b", "c", "d/x", "app-0", "app-0", "app-1", "tenant1", "calm"]))
-                    .to_owned(),
+                (*pick(rng, &["a", "a", "a/x", "a/x", "a/x", "a/xy", "b", "c/x", "calm"])).to_owned(),
             ),
         });
         for _ in 0..if is_large { 1 } else { *pick(rng, &[1, 1, 2, 3]) } {
@@ -139,9 +137,11 @@ pub(super) fn add(schedule: &mut Schedule) {
     }
     // All groups share the links.
     schedule.knobs.limits.retain(|name, _| !name.starts_with("link"));
-    let writers = rng.random_range(1..=3);
-    schedule.workload.clients = writers + schedule.workload.clients.min(3);
+    let workload = &mut schedule.workload;
+    workload.namespaces = if is_large { NAMESPACES.len() } else { *pick(rng, &[2, 4, 6, 7]) };
+    workload.keys = workload.keys.min(10);
+    // Only sessions order the writes of different groups.
+    workload.shares.entry(Share::Session).or_insert(60);
     let steps = times.into_iter().zip(changes).map(|(at_ms, change)| GroupStep { at_ms, change }).collect();
-    schedule.groups =
-        Some(GroupPlan { learners: (before + 1..=schedule.machines()).collect(), writers, steps, speedup: None });
+    schedule.groups = Some(GroupPlan { learners: (before + 1..=schedule.machines()).collect(), steps, speedup: None });
 }

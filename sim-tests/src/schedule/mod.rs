@@ -14,7 +14,6 @@ mod generate;
 mod groups;
 pub mod limits;
 mod members;
-mod operation;
 mod point;
 #[cfg(test)]
 mod tests;
@@ -27,18 +26,18 @@ use std::path::Path;
 
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
-pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep, NAMESPACES};
-pub use operation::{Action, Changes, Consistency, LIMIT_MAX, Operation, Past, Place, USER};
+pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep};
+
 pub use point::Point;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
-pub use workload::{Drawn, Mix, Work, Workload};
+pub use workload::{NAMESPACES, Operation, Share, Workload};
 
 use crate::host::files::DiskSettings;
 use crate::host::net::{Lost, NetSettings};
 
 /// The version of the schedule format that this code reads and writes.
-pub const VERSION: u32 = 2;
+pub const VERSION: u32 = 3;
 
 /// The plan of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -183,18 +182,13 @@ impl Schedule {
 
     /// The same schedule with an explicit list of the operations that a run has drawn.
     pub fn listed(&self, operations: Vec<Operation>) -> Schedule {
-        let workload = Workload { work: Work::Operations(operations), ..self.workload.clone() };
+        let workload = Workload { operations: Some(operations), ..self.workload.clone() };
         Schedule { workload, ..self.clone() }
     }
 
     /// The number of machines, including the spares.
     pub fn machines(&self) -> u64 {
         self.nodes + self.spares
-    }
-
-    /// The number of clients for the laws of reads over several groups. They come first.
-    pub fn writers(&self) -> u64 {
-        self.groups.as_ref().map_or(0, |plan| plan.writers.min(self.workload.clients))
     }
 
     /// Whether operators change the members.

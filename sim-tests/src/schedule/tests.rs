@@ -9,9 +9,9 @@ fn a_schedule_reads_back_what_it_prints_and_refuses_what_it_does_not_know() {
         assert_eq!(Schedule::parse(&schedule.print()), Ok(schedule));
     }
     let newer = Schedule { version: VERSION + 1, ..generate(1) };
-    assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 3"));
+    assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 4"));
     let older = r#"{"version": 1, "seed": 1, "unlike": "this one"}"#;
-    assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 2"));
+    assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 3"));
     let misspelt = generate(1).print().replace("\"forMs\"", "\"forMillis\"");
     assert!(Schedule::parse(&misspelt).unwrap_err().contains("forMillis"));
 }
@@ -33,19 +33,9 @@ fn it_reads_as_an_engineer_would_write_it() {
         {"id": 7, "when": {"atMs": 30}, "who": "leader", "what": "failedSync"},
     ]);
     assert_eq!(printed, expected);
-    let key = || ("app-0".to_owned(), "key.1".to_owned());
-    let (namespace, key) = key();
-    let set = Operation {
-        id: "c1-7".to_owned(),
-        client: 1,
-        at_ms: 40,
-        node: 3,
-        action: Action::Set { namespace, key, bytes: 8 },
-        consistency: Consistency::default(),
-        past: None,
-    };
-    let expected = serde_json::json!({"id": "c1-7", "client": 1, "atMs": 40, "node": 3,
-        "do": {"set": {"namespace": "app-0", "key": "key.1", "bytes": 8}}});
+    let [id, kind, namespace, key] = ["c1-7", "set", "a", "k1"].map(str::to_owned);
+    let set = Operation { id, client: 1, at_ms: Some(40), node: 3, kind, namespace, key };
+    let expected = serde_json::json!({"id": "c1-7", "client": 1, "atMs": 40, "node": 3, "do": "set", "namespace": "a", "key": "k1"});
     assert_eq!(serde_json::to_value(set).unwrap(), expected);
     assert_eq!(serde_json::to_value(Expect::Holds).unwrap(), serde_json::json!("holds"));
 }

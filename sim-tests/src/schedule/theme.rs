@@ -7,7 +7,7 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Drawn, Expect, Fault, FollowerWrites, Mix, Point, Schedule, What, When, Where, Who, Whose, Work};
+use super::{At, Expect, Fault, FollowerWrites, Point, Schedule, Share, What, When, Where, Who, Whose, Workload};
 use crate::seed::stream;
 
 /// One in this many seeds has a theme.
@@ -37,10 +37,12 @@ pub enum Theme {
     SlowReads,
     /// Values have up to a megabyte, and a follower is away for a while.
     LargeValues,
+    /// Most requests have the secrets of API keys, which are rotated and revoked meanwhile.
+    Secrets,
 }
 
 impl Theme {
-    const ALL: [Theme; 9] = [
+    const ALL: [Theme; 10] = [
         Theme::LostAnswers,
         Theme::LeftBehind,
         Theme::FullPages,
@@ -50,6 +52,7 @@ impl Theme {
         Theme::Sessions,
         Theme::SlowReads,
         Theme::LargeValues,
+        Theme::Secrets,
     ];
 
     /// The name in the summary.
@@ -64,6 +67,7 @@ impl Theme {
             Theme::Sessions => "theme: sessions",
             Theme::SlowReads => "theme: slow reads",
             Theme::LargeValues => "theme: large values",
+            Theme::Secrets => "theme: secrets",
         }
     }
 }
@@ -76,12 +80,12 @@ pub(super) fn add(schedule: &mut Schedule) {
     }
     let theme = *pick(&mut rng, &Theme::ALL);
     schedule.theme = Some(theme);
-    let Work::Drawn(work) = &mut schedule.workload.work else { return };
+    let work = &mut schedule.workload;
     match theme {
         Theme::LostAnswers => {
             conditional(work);
-            schedule.workload.terms_percent = 60;
-            schedule.workload.patience_ms = 8_000;
+            work.shares.extend([(Share::IdempotencyKey, 60), (Share::Condition, 60)]);
+            work.patience_ms = 8_000;
             schedule.knobs.follower_writes = FollowerWrites::Forward;
             for _ in 0..rng.random_range(2..6) {
                 let points = [Point::AfterApplyBeforeReply, Point::BeforeForwardAnswer, Point::BeforeReply];
@@ -96,7 +100,7 @@ pub(super) fn add(schedule: &mut Schedule) {
         }
         Theme::LeftBehind => {
             conditional(work);
-            schedule.workload.patience_ms = 8_000;
+            work.patience_ms = 8_000;
             schedule.knobs.log_entries_kept = 0;
             schedule.knobs.snapshot_log_bytes = 2 << 10;
             for _ in 0..rng.random_range(1..4) {
@@ -107,16 +111,15 @@ pub(super) fn add(schedule: &mut Schedule) {
         }
         Theme::FullPages => {
             (work.keys, work.namespaces) = (50, 1);
-            work.mix =
-                Mix { set: 4, delete: 2, get: 1, list: 4, txn: 2, history: 2, diff: 2, file: 1, ..Mix::default() };
+            work.favor(&[("set", 4), ("delete", 2), ("list", 4), ("txn", 2), ("history", 2), ("diff", 2), ("file", 1)]);
             work.pause_ms = work.pause_ms.max(100);
-            schedule.workload.watchers = 4;
+            work.watchers = 4;
             let low = ["pageBytes", "watchBytes", "watchRevisions", "changesPassed", "batchEntries", "sendBytes"];
             schedule.knobs.limits.extend(low.map(|name| (name.to_owned(), *pick(&mut rng, &[1, 300, 1_500]))));
         }
         Theme::Resets => {
             conditional(work);
-            schedule.workload.terms_percent = 60;
+            work.shares.extend([(Share::IdempotencyKey, 60), (Share::Condition, 60)]);
             schedule.knobs.follower_writes = FollowerWrites::Forward;
             for _ in 0..rng.random_range(5..15) {
                 let points =
@@ -126,9 +129,9 @@ pub(super) fn add(schedule: &mut Schedule) {
         }
         Theme::Sessions => {
             conditional(work);
-            work.mix = Mix { set: 2, get: 6, txn: 4, ..Mix::default() };
-            (work.session_reads, work.past_reads) = (100, 0);
-            schedule.workload.with_library = schedule.workload.clients;
+            work.favor(&[("set", 2), ("get", 6), ("txn", 4)]);
+            work.shares.extend([(Share::Session, 100), (Share::Past, 0), (Share::Condition, 60)]);
+            work.with_library = work.clients;
             for node in 1..=schedule.nodes {
                 let what = What::LinkDelay { to: node, ms: *pick(&mut rng, &[50, 300]) };
                 let from_ms = rng.random_range(1_000..schedule.disturbed_ms);
@@ -138,18 +141,19 @@ pub(super) fn add(schedule: &mut Schedule) {
         Theme::SlowReads => {
             (work.keys, work.namespaces) = (10, 1);
             work.pause_ms = work.pause_ms.min(30);
-            work.mix = Mix { set: 4, get: 2, list: 6, history: 1, file: 1, ..Mix::default() };
-            work.past_reads = 0;
+            work.favor(&[("set", 4), ("get", 2), ("list", 6), ("history", 1), ("file", 1)]);
+            work.shares.remove(&Share::Past);
             schedule.disk.access_us = (500, 8_000);
             schedule.knobs.limits.extend(["memoryRows", "memoryValueBytes"].map(|name| (name.to_owned(), 1)));
         }
         Theme::LargeValues => {
             (work.keys, work.namespaces, work.value_bytes) = (5, 1, 700_000);
             // They need much real time to process.
-            work.pause_ms = 1_500;
-            work.mix = Mix { set: 4, get: 1, ..Mix::default() };
-            (schedule.workload.clients, schedule.workload.watchers) = (2, 0);
-            schedule.workload.with_library = schedule.workload.with_library.min(2);
+            (work.pause_ms, work.calm_operations) = (1_500, 0);
+            work.mix = [("set".to_owned(), 4), ("get".to_owned(), 1)].into();
+            work.shares.clear();
+            (work.clients, work.watchers) = (2, 0);
+            work.with_library = work.with_library.min(2);
             (schedule.disturbed_ms, schedule.spares) = (20_000, 0);
             schedule.knobs.append_entries_max = 300;
             schedule.knobs.segment_bytes = 1 << 20;
@@ -167,7 +171,7 @@ pub(super) fn add(schedule: &mut Schedule) {
         Theme::ShortLogs => {
             (work.keys, work.namespaces, work.value_bytes) = (20, 1, 2_000);
             work.pause_ms = work.pause_ms.min(100);
-            work.mix = Mix { set: 6, delete: 1, get: 2, ..Mix::default() };
+            work.favor(&[("set", 6), ("delete", 1), ("get", 2)]);
             schedule.knobs.log_entries_kept = 0;
             (schedule.knobs.segment_bytes, schedule.knobs.snapshot_log_bytes) = (4 << 10, 4 << 10);
             schedule.knobs.limits.insert("snapshotChunkBytes".to_owned(), 10_000);
@@ -179,6 +183,19 @@ pub(super) fn add(schedule: &mut Schedule) {
                 let what = if rng.random_bool(0.5) { What::Crash } else { What::PowerLoss };
                 at_any(&mut rng, schedule, &[Point::SegmentRemoved, Point::AfterSnapshotRename], what);
             }
+        }
+        Theme::Secrets => {
+            conditional(work);
+            work.favor(&[
+                ("set", 6),
+                ("get", 4),
+                ("list", 1),
+                ("watch", 1),
+                ("createKey", 2),
+                ("rotateKey", 1),
+                ("revokeKey", 1),
+            ]);
+            work.shares.insert(Share::Secret, 70);
         }
         Theme::FullDisks => {
             conditional(work);
@@ -194,12 +211,12 @@ pub(super) fn add(schedule: &mut Schedule) {
 }
 
 /// Few entries and many changes, so that conditions both hold and fail, and wrong responses are detected.
-fn conditional(work: &mut Drawn) {
+fn conditional(work: &mut Workload) {
     work.keys = work.keys.min(3);
     work.namespaces = 1;
     work.pause_ms = work.pause_ms.min(100);
     work.value_bytes = work.value_bytes.min(300);
-    work.mix = Mix { set: 6, delete: 2, get: 2, txn: 1, ..Mix::default() };
+    work.favor(&[("set", 6), ("delete", 2), ("get", 2), ("txn", 1)]);
 }
 
 /// Adds a fault that waits for one of these calls of the leader.

@@ -1,120 +1,169 @@
+//! The clients of a run, and what they draw their requests from.
+
+use std::collections::BTreeMap;
+
+use rand::RngExt;
+use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
-use super::{Operation, is_zero};
+use super::generate::pick;
+use super::is_zero;
+use crate::seed::stream;
+use crate::workload::KINDS;
 
-/// The clients and their operations.
+/// The namespaces that the clients use. `a` contains `a/x`, which does not contain `a/xy`. Their slots are 202, 62, 46,
+/// 24, 63 and 37, by their first letters.
+pub const NAMESPACES: [&str; 12] = ["a/x", "a", "a/xy", "a/x/deep", "b/x", "c/x", "d/x", "b", "c", "d", "e", "f"];
+
+/// See the module.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(try_from = "WorkloadFile", into = "WorkloadFile")]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Workload {
     pub clients: u64,
     /// The timeout of a request.
     pub patience_ms: u64,
     /// The number of clients that use `confman::client`. They come before those that send their own HTTP requests.
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub with_library: u64,
-    /// The percentage of the other clients' writes that have an idempotency key, and also the percentage that have a
-    /// condition.
-    pub terms_percent: u64,
-    /// The number of additional clients that watch changes.
+    /// The number of additional clients that only watch changes.
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub watchers: u64,
-    pub work: Work,
-}
-
-/// The operations of the clients.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Work {
-    /// Each client draws one operation after the other.
-    Drawn(Drawn),
-    /// Only these operations.
-    Operations(Vec<Operation>),
-}
-
-/// The parameters for drawing operations.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Drawn {
-    pub namespaces: u64,
+    /// So many of the first [`NAMESPACES`].
+    pub namespaces: usize,
     /// Per namespace.
     pub keys: u64,
-    /// The relative frequency of each kind of operation.
-    pub mix: Mix,
-    /// The percentage of reads that must be as new as everything that the client has seen before.
+    /// The number of entries that exist before the clients begin.
     #[serde(default, skip_serializing_if = "is_zero")]
-    pub session_reads: u64,
-    /// The percentage of reads that are linearizable.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub linearizable_reads: u64,
-    /// The percentage of reads and lists of the past.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub past_reads: u64,
-    /// The maximum pause of a client between two operations.
-    pub pause_ms: u64,
+    pub first_entries: u64,
     /// The maximum length of a value, in bytes.
     pub value_bytes: u64,
-}
-
-/// The relative frequency of each kind of operation.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Mix {
-    pub set: u32,
-    pub delete: u32,
-    pub get: u32,
-    pub list: u32,
-    #[serde(default, skip_serializing_if = "is_never")]
-    pub txn: u32,
-    #[serde(default, skip_serializing_if = "is_never")]
-    pub roll_back: u32,
-    #[serde(default, skip_serializing_if = "is_never")]
-    pub history: u32,
-    #[serde(default, skip_serializing_if = "is_never")]
-    pub diff: u32,
-    #[serde(default, skip_serializing_if = "is_never")]
-    pub file: u32,
-}
-
-fn is_never(weight: &u32) -> bool {
-    *weight == 0
-}
-
-/// The file format of a workload: the work has the name of its kind.
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct WorkloadFile {
-    clients: u64,
-    patience_ms: u64,
+    /// The maximum pause of a client between two operations.
+    pub pause_ms: u64,
+    /// The number of operations of each client after the faults, without pauses.
     #[serde(default, skip_serializing_if = "is_zero")]
-    with_library: u64,
-    #[serde(default, skip_serializing_if = "is_zero")]
-    terms_percent: u64,
-    #[serde(default, skip_serializing_if = "is_zero")]
-    watchers: u64,
+    pub calm_operations: u64,
+    /// The weight of each kind of request.
+    pub mix: BTreeMap<String, u32>,
+    /// The percentage of the operations that have each option, of those that can have it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub shares: BTreeMap<Share, u32>,
+    /// Only these operations. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    drawn: Option<Drawn>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    operations: Option<Vec<Operation>>,
+    pub operations: Option<Vec<Operation>>,
 }
 
-impl TryFrom<WorkloadFile> for Workload {
-    type Error = &'static str;
+/// An option of operations.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Share {
+    /// The request names what its client has seen.
+    Session,
+    Linearizable,
+    /// It reads at a revision or a time.
+    Past,
+    IdempotencyKey,
+    /// `If-Match`, `If-None-Match`, or the comparisons of a transaction.
+    Condition,
+    /// It repeats an earlier write, or uses its idempotency key.
+    Repeat,
+    /// It repeats an earlier read with the ETag of its response.
+    Cache,
+    /// It has the secret of an API key that a client has created.
+    Secret,
+    Label,
+    /// The value is one of a few, and can have another type than `string`.
+    Type,
+    /// It has a size at its limit or just beyond it, or another mistake.
+    Extreme,
+    /// `HEAD` instead of `GET`.
+    Head,
+    /// It follows the one before at once, at another node, which may still lag.
+    Hurry,
+    /// It begins at the same moment as those of other clients.
+    Together,
+}
 
-    fn try_from(file: WorkloadFile) -> Result<Workload, &'static str> {
-        let WorkloadFile { clients, patience_ms, with_library, terms_percent, watchers, drawn, operations } = file;
-        let work = match (drawn, operations) {
-            (Some(drawn), None) => Work::Drawn(drawn),
-            (None, Some(operations)) => Work::Operations(operations),
-            _ => return Err("a workload has either \"drawn\" or \"operations\""),
-        };
-        Ok(Workload { clients, patience_ms, with_library, terms_percent, watchers, work })
+/// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Operation {
+    /// It does not depend on other operations.
+    pub id: String,
+    pub client: u64,
+    /// Its earliest time, from the start of the faults on. `None` if it comes when the cluster has recovered from them.
+    pub at_ms: Option<u64>,
+    /// The node that receives the request first.
+    pub node: u64,
+    /// The kind of request.
+    #[serde(rename = "do")]
+    pub kind: String,
+    pub namespace: String,
+    pub key: String,
+}
+
+/// The percentages that a seed chooses from.
+const SHARES: [(Share, &[u32]); 14] = [
+    (Share::Session, &[0, 30, 90]),
+    (Share::Linearizable, &[0, 15, 50]),
+    (Share::Past, &[0, 15, 50]),
+    (Share::IdempotencyKey, &[0, 20, 60, 100]),
+    (Share::Condition, &[0, 20, 60]),
+    (Share::Repeat, &[0, 5, 20]),
+    (Share::Cache, &[0, 10, 40]),
+    (Share::Secret, &[0, 30, 70]),
+    (Share::Label, &[0, 20, 60]),
+    (Share::Type, &[0, 20, 70]),
+    (Share::Extreme, &[0, 0, 2, 5]),
+    (Share::Head, &[0, 5]),
+    (Share::Hurry, &[0, 30, 75]),
+    (Share::Together, &[0, 30, 90]),
+];
+
+impl Workload {
+    pub(super) fn draw(seed: u64) -> Workload {
+        let rng = &mut stream(seed, "schedule/workload");
+        let mix = KINDS.iter().map(|(kind, weight, _)| ((*kind).to_owned(), weight * pick(rng, &[0, 1, 1, 3])));
+        let mut mix = BTreeMap::from_iter(mix.filter(|(_, weight)| *weight > 0));
+        mix.entry("set".to_owned()).or_insert(8);
+        let shares = SHARES.map(|(share, choices)| (share, *pick(rng, choices)));
+        let clients = rng.random_range(2..=8);
+        Workload {
+            clients,
+            patience_ms: *pick(rng, &[1_000, 3_000, 8_000]),
+            with_library: rng.random_range(0..=clients) * pick(rng, &[0, 1, 1]) * 2 / 3,
+            watchers: *pick(rng, &[0, 1, 2, 3]),
+            namespaces: *pick(rng, &[1, 2, 4, 6]),
+            keys: *pick(rng, &[1, 3, 3, 10, 10, 50, 500]),
+            first_entries: *pick(rng, &[0, 0, 30, 300]),
+            value_bytes: *pick(rng, &[32, 32, 32, 300, 300, 5_000, 40_000]),
+            pause_ms: *pick(rng, &[20, 50, 100, 200, 200, 400, 400, 1_000]),
+            calm_operations: *pick(rng, &[0, 80, 160]) / clients,
+            mix,
+            shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
+            operations: None,
+        }
     }
-}
 
-impl From<Workload> for WorkloadFile {
-    fn from(workload: Workload) -> WorkloadFile {
-        let Workload { clients, patience_ms, with_library, terms_percent, watchers, work } = workload;
-        let (drawn, operations) = match work {
-            Work::Drawn(drawn) => (Some(drawn), None),
-            Work::Operations(operations) => (None, Some(operations)),
-        };
-        WorkloadFile { clients, patience_ms, with_library, terms_percent, watchers, drawn, operations }
+    /// Draws whether an operation has an option.
+    pub fn has(&self, share: Share, rng: &mut StdRng) -> bool {
+        rng.random_range(0..100) < self.shares.get(&share).copied().unwrap_or(0)
+    }
+
+    /// Makes these kinds of requests most of all.
+    pub(super) fn favor(&mut self, kinds: &[(&str, u32)]) {
+        self.mix.values_mut().for_each(|weight| *weight = (*weight).min(3));
+        self.mix.extend(kinds.iter().map(|(kind, weight)| ((*kind).to_owned(), weight * 10)));
+    }
+
+    /// Limits the real time of a run. Clients that would send more requests work in bursts, which overlap as much.
+    pub(super) fn limit(&mut self, disturbed_ms: u64, operations_max: u64) {
+        let operations_max = operations_max.min(6_000_000 / self.value_bytes.max(1)).max(60);
+        let pause_ms = |hurry: u32| self.clients * disturbed_ms * 200 / operations_max / u64::from(100 - hurry);
+        let hurry = self.shares.get(&Share::Hurry).copied().unwrap_or(0);
+        if self.pause_ms < pause_ms(hurry) {
+            self.pause_ms = pause_ms(hurry.max(60));
+            self.shares.extend([(Share::Hurry, hurry.max(60)), (Share::Together, 70)]);
+        }
+        self.calm_operations = self.calm_operations.min(operations_max / 4 / self.clients);
     }
 }

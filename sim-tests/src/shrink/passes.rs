@@ -2,7 +2,7 @@ use super::ddmin::ddmin;
 use super::search::Search;
 use super::{Failure, simpler};
 use crate::host::net::Lost;
-use crate::schedule::{Fault, Operation, Schedule, Work};
+use crate::schedule::{Fault, Operation, Schedule};
 
 /// A violation is detected a little later than it happens.
 const AFTER_VIOLATION_MS: u64 = 200;
@@ -57,9 +57,9 @@ fn round(search: &mut Search<'_>) {
     search.descend(simpler::simpler_faults);
     search.pass("settings");
     search.descend(simpler::calmer_settings);
-    search.pass("client numbers and values");
+    search.pass("client numbers and options");
     search.descend(simpler::renumbered_clients);
-    search.descend(simpler::smaller_values);
+    search.descend(simpler::plainer_operations);
 }
 
 fn faults(search: &mut Search<'_>) {
@@ -70,11 +70,11 @@ fn faults(search: &mut Search<'_>) {
 
 /// Removes clients: first drawing clients, and then, after their operations were listed, all that are not needed.
 fn clients(search: &mut Search<'_>) {
-    if matches!(search.best.workload.work, Work::Drawn(_)) {
+    if search.best.workload.operations.is_none() {
         search.descend(simpler::fewer_drawing_clients);
         search.list_what_was_drawn();
     }
-    let Work::Operations(all) = search.best.workload.work.clone() else { return };
+    let Some(all) = search.best.workload.operations.clone() else { return };
     let with = |best: &Schedule, clients: &[u64]| {
         let kept = all.iter().filter(|operation| clients.contains(&operation.client));
         simpler::with_operations(best, kept.cloned().collect())
@@ -83,7 +83,7 @@ fn clients(search: &mut Search<'_>) {
 }
 
 fn operations(search: &mut Search<'_>) {
-    let Work::Operations(all) = search.best.workload.work.clone() else { return };
+    let Some(all) = search.best.workload.operations.clone() else { return };
     let with = |best: &Schedule, operations: &[Operation]| simpler::with_operations(best, operations.to_vec());
     ddmin(all, |candidates| take_first(search, candidates, with));
 }

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::host::net::{FIRST_CLIENT, Lost, Place};
-use crate::schedule::{Action, Schedule, When, Where, Who, Whose, Work};
+use crate::schedule::{Operation, Schedule, When, Where, Who, Whose};
 
 /// Describes the removed, changed and remaining parts of a schedule, one per line.
 pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
@@ -40,18 +40,15 @@ pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
     for Lost { from, to, nth } in to.lost.iter().flatten() {
         lines.push(format!("left   lost: message {nth} from {} to {}", place(*from), place(*to)));
     }
-    match &to.workload.work {
-        Work::Operations(operations) => {
+    match &to.workload.operations {
+        Some(operations) => {
             for operation in operations {
-                let (id, client, at_ms, node) = (&operation.id, operation.client, operation.at_ms, operation.node);
-                let does = match &operation.action {
-                    Action::Drawn => "draws an operation".to_owned(),
-                    action => format!("asks node {node}: {}", json(action)),
-                };
-                lines.push(format!("left   {id}: client {client} at {at_ms} ms {does}"));
+                let Operation { id, client, at_ms, node, kind, namespace, key } = operation;
+                let when = at_ms.map_or("after the faults".to_owned(), |at_ms| format!("at {at_ms} ms"));
+                lines.push(format!("left   {id}: client {client} {when} asks node {node}: {kind} {namespace}/-/{key}"));
             }
         }
-        Work::Drawn(_) => lines.push(format!("left   {} clients that draw their operations", to.workload.clients)),
+        None => lines.push(format!("left   {} clients that draw their operations", to.workload.clients)),
     }
     lines
 }

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule, USER, What,
-    When, Where, Who, Work,
+    Expect, Fault, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule, What, When,
+    Where, Who, Workload,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -33,8 +33,8 @@ pub fn what_happened(schedule: &Schedule, until_ms: u64, fired: &BTreeSet<u64>) 
 fn cut(schedule: &Schedule, disturbed_ms: u64) -> Schedule {
     let mut short = Schedule { disturbed_ms, ..schedule.clone() };
     short.faults.retain(|fault| begins(fault) < disturbed_ms);
-    if let Work::Operations(operations) = &mut short.workload.work {
-        operations.retain(|operation| operation.at_ms < disturbed_ms);
+    if let Some(operations) = &mut short.workload.operations {
+        operations.retain(|operation| operation.at_ms < Some(disturbed_ms));
     }
     for step in short.groups.iter_mut().flat_map(|plan| &mut plan.steps) {
         step.at_ms = step.at_ms.min(disturbed_ms);
@@ -54,8 +54,8 @@ pub fn shorter(schedule: &Schedule) -> Vec<Schedule> {
 pub fn without_gaps(schedule: &Schedule) -> Vec<Schedule> {
     let mut moments: BTreeSet<u64> = schedule.faults.iter().map(begins).collect();
     moments.extend(schedule.groups.iter().flat_map(|plan| &plan.steps).map(|step| step.at_ms));
-    if let Work::Operations(operations) = &schedule.workload.work {
-        moments.extend(operations.iter().map(|operation| operation.at_ms));
+    if let Some(operations) = &schedule.workload.operations {
+        moments.extend(operations.iter().filter_map(|operation| operation.at_ms));
     } else {
         return Vec::new();
     }
@@ -78,9 +78,9 @@ fn moved(schedule: &Schedule, to: impl Fn(u64) -> u64) -> Schedule {
             When::At(at) => at.from_ms = to(at.from_ms),
         }
     }
-    if let Work::Operations(operations) = &mut moved.workload.work {
+    if let Some(operations) = &mut moved.workload.operations {
         for operation in operations {
-            operation.at_ms = to(operation.at_ms);
+            operation.at_ms = operation.at_ms.map(&to);
         }
     }
     for step in moved.groups.iter_mut().flat_map(|plan| &mut plan.steps) {
@@ -122,7 +122,7 @@ fn with_machines(schedule: &Schedule, voters: u64, spares: u64) -> Schedule {
             When::AtMs(_) => true,
         }
     });
-    if let Work::Operations(operations) = &mut fewer.workload.work {
+    if let Some(operations) = &mut fewer.workload.operations {
         for operation in operations {
             operation.node = (operation.node - 1) % nodes + 1;
         }
@@ -132,11 +132,11 @@ fn with_machines(schedule: &Schedule, voters: u64, spares: u64) -> Schedule {
 
 /// The clients with operations, or all clients if they draw their operations.
 pub fn clients(schedule: &Schedule) -> Vec<u64> {
-    match &schedule.workload.work {
-        Work::Operations(operations) => {
+    match &schedule.workload.operations {
+        Some(operations) => {
             operations.iter().map(|operation| operation.client).collect::<BTreeSet<_>>().into_iter().collect()
         }
-        Work::Drawn(_) => (1..=schedule.workload.clients).collect(),
+        None => (1..=schedule.workload.clients).collect(),
     }
 }
 
@@ -158,26 +158,20 @@ pub fn with_operations(schedule: &Schedule, operations: Vec<Operation>) -> Sched
     let mut fewer = schedule.clone();
     let most = operations.iter().map(|operation| operation.client).max();
     fewer.workload.clients = most.unwrap_or(1).max(1);
-    fewer.workload.work = Work::Operations(operations);
+    fewer.workload.operations = Some(operations);
     fewer
 }
 
 /// Renumbers the clients without gaps, or moves all operations to one client.
 pub fn renumbered_clients(schedule: &Schedule) -> Vec<Schedule> {
-    let Work::Operations(operations) = &schedule.workload.work else { return Vec::new() };
-    let clients = Vec::from_iter(clients(schedule).into_iter().filter(|client| *client != USER));
+    let Some(operations) = &schedule.workload.operations else { return Vec::new() };
+    let clients = clients(schedule);
     let number = |client| clients.partition_point(|other| *other < client) as u64 + 1;
     let renumber = |to: &dyn Fn(u64) -> u64| {
-        let renumbered = operations.iter().map(|operation| {
-            let client = if operation.client == USER { USER } else { to(operation.client) };
-            Operation { client, ..operation.clone() }
-        });
-        let mut renumbered = with_operations(schedule, renumbered.collect());
-        if let Some(plan) = &mut renumbered.groups {
-            plan.writers =
-                clients.iter().filter(|client| **client <= plan.writers).map(|it| to(*it)).max().unwrap_or(0);
-        }
-        renumbered
+        with_operations(
+            schedule,
+            operations.iter().map(|it| Operation { client: to(it.client), ..it.clone() }).collect(),
+        )
     };
     let candidates = [renumber(&|_| 1), renumber(&number)];
     candidates.into_iter().filter(|candidate| candidate.workload.clients < schedule.workload.clients).collect()
@@ -194,39 +188,30 @@ pub fn sooner(schedule: &Schedule) -> Vec<Schedule> {
 }
 
 fn with_big_values(schedule: &Schedule) -> Schedule {
-    let Work::Operations(operations) = &schedule.workload.work else { return schedule.clone() };
-    let mut operations = operations.clone();
-    for bytes in operations.iter_mut().flat_map(|operation| operation.action.bytes()) {
-        *bytes = (*bytes).max(BIG_BYTES);
+    let mut big = schedule.clone();
+    big.workload.value_bytes = big.workload.value_bytes.max(BIG_BYTES);
+    big
+}
+
+/// Uses small values, no first entries, no client library and no options: first all together, then each alone.
+pub fn plainer_operations(schedule: &Schedule) -> Vec<Schedule> {
+    let now = &schedule.workload;
+    let all = Workload { value_bytes: 0, first_entries: 0, with_library: 0, shares: BTreeMap::new(), ..now.clone() };
+    let mut plainer = vec![
+        all,
+        Workload { value_bytes: 0, ..now.clone() },
+        Workload { first_entries: 0, ..now.clone() },
+        Workload { with_library: 0, ..now.clone() },
+    ];
+    for share in now.shares.keys() {
+        let shares = now.shares.clone().into_iter().filter(|(other, _)| other != share).collect();
+        plainer.push(Workload { shares, ..now.clone() });
     }
-    with_operations(schedule, operations)
-}
-
-/// Uses small values in operations: first in all, then in some.
-pub fn smaller_values(schedule: &Schedule) -> Vec<Schedule> {
-    let small = |operation: &Operation| {
-        let mut small = operation.clone();
-        small.action.bytes().into_iter().for_each(|bytes| *bytes = 0);
-        (small != *operation).then_some(small)
-    };
-    changed_operations(schedule, small)
-}
-
-/// Changes all operations, then each half, then single ones.
-fn changed_operations(schedule: &Schedule, change: impl Fn(&Operation) -> Option<Operation>) -> Vec<Schedule> {
-    let Work::Operations(operations) = &schedule.workload.work else { return Vec::new() };
-    let changes: Vec<(usize, Operation)> =
-        operations.iter().enumerate().filter_map(|(at, operation)| Some((at, change(operation)?))).collect();
-    let with = |changes: &[(usize, Operation)]| {
-        let mut operations = operations.clone();
-        for (at, operation) in changes {
-            operations[*at] = operation.clone();
-        }
-        with_operations(schedule, operations)
-    };
-    let (first, second) = changes.split_at(changes.len() / 2);
-    let parts = std::iter::once(&changes[..]).chain([first, second]).chain(changes.chunks(1));
-    parts.filter(|part| !part.is_empty()).map(with).collect()
+    plainer
+        .into_iter()
+        .filter(|workload| workload != now)
+        .map(|workload| Schedule { workload, ..schedule.clone() })
+        .collect()
 }
 
 /// Removes splits and moves: first all but one, then single ones. A move needs an earlier split.

@@ -1,6 +1,6 @@
 use std::fmt;
 
-use crate::schedule::{Schedule, Work};
+use crate::schedule::Schedule;
 
 /// The size of a schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,10 +17,7 @@ pub struct Size {
 
 impl Size {
     pub fn of(schedule: &Schedule) -> Size {
-        let operations = match &schedule.workload.work {
-            Work::Operations(operations) => Some(operations.len()),
-            Work::Drawn(_) => None,
-        };
+        let operations = schedule.workload.operations.as_ref().map(Vec::len);
         Size {
             faults: schedule.faults.len(),
             operations,

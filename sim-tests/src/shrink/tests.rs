@@ -2,9 +2,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::*;
 use crate::host::net::Lost;
-use crate::schedule::{
-    Action, Consistency, Expect, Fault, GROUP_SEEDS, Operation, What, When, Who, Work, atlas, generate,
-};
+use crate::schedule::{Expect, Fault, GROUP_SEEDS, Operation, What, When, Who, atlas, generate};
 
 /// A trial in which a schedule violates the law if `needs` returns true.
 struct Pretend<F> {
@@ -50,10 +48,8 @@ fn failure(at_ms: u64) -> Failure {
 
 /// An operation from a list of 400, by five clients over 20 seconds.
 fn operation(number: u64) -> Operation {
-    let action = Action::Set { namespace: "app-0".to_owned(), key: format!("key.{number}"), bytes: 1_000 };
-    let (client, node) = (number % 5 + 1, number % 3 + 1);
-    let (id, consistency) = (format!("o{number}"), Consistency::Eventual);
-    Operation { id, client, at_ms: number * 50, node, action, consistency, past: None }
+    let [id, kind, namespace, key] = [&format!("o{number}"), "set", "a", "k"].map(str::to_owned);
+    Operation { id, client: number % 5 + 1, at_ms: Some(number * 50), node: number % 3 + 1, kind, namespace, key }
 }
 
 /// A schedule with enough faults, nodes and clients.
@@ -82,9 +78,9 @@ fn listed() -> Schedule {
 }
 
 fn has_operation(schedule: &Schedule, id: &str) -> bool {
-    match &schedule.workload.work {
-        Work::Operations(operations) => operations.iter().any(|operation| operation.id == id),
-        Work::Drawn(_) => true,
+    match &schedule.workload.operations {
+        Some(operations) => operations.iter().any(|operation| operation.id == id),
+        None => true,
     }
 }
 
@@ -93,9 +89,9 @@ fn has_fault(schedule: &Schedule, id: u64) -> bool {
 }
 
 fn ids(schedule: &Schedule) -> (Vec<u64>, Vec<String>) {
-    let operations = match &schedule.workload.work {
-        Work::Operations(operations) => operations.iter().map(|operation| operation.id.clone()).collect(),
-        Work::Drawn(_) => vec!["drawn".to_owned()],
+    let operations = match &schedule.workload.operations {
+        Some(operations) => operations.iter().map(|operation| operation.id.clone()).collect(),
+        None => vec!["drawn".to_owned()],
     };
     (schedule.faults.iter().map(|fault| fault.id).collect(), operations)
 }
@@ -132,7 +128,7 @@ fn drawn_operations_become_a_list_where_that_breaks_the_law_too() {
     let trial = Pretend::new(|schedule: &Schedule| has_operation(schedule, "o7"));
     let shrunk = trial.shrink(&rich(), None);
     assert_eq!(ids(&shrunk.schedule), (vec![], vec!["o7".to_owned()]));
-    let drawn = Pretend::new(|schedule: &Schedule| matches!(schedule.workload.work, Work::Drawn(_)));
+    let drawn = Pretend::new(|schedule: &Schedule| schedule.workload.operations.is_none());
     let shrunk = drawn.shrink(&rich(), None);
     assert_eq!(ids(&shrunk.schedule), (vec![], vec!["drawn".to_owned()]));
     assert_eq!(shrunk.schedule.workload.clients, 1);
@@ -186,9 +182,9 @@ fn a_candidate_that_needs_another_scheduler_gets_it() {
 fn a_list_that_breaks_the_law_in_few_orders_of_its_tasks_shrinks_too() {
     // About one order in six.
     let in_order = |schedule: &Schedule| schedule.scheduler().wrapping_mul(0x9E37_79B9).is_multiple_of(6);
-    let trial = Pretend::new(move |schedule: &Schedule| match schedule.workload.work {
-        Work::Drawn(_) => true,
-        Work::Operations(_) => has_operation(schedule, "o17") && in_order(schedule),
+    let trial = Pretend::new(move |schedule: &Schedule| match schedule.workload.operations {
+        None => true,
+        Some(_) => has_operation(schedule, "o17") && in_order(schedule),
     });
     let mut from = rich();
     from.scheduler_seed = Some(1);
@@ -276,18 +272,14 @@ fn a_report_tells_what_is_gone_set_and_left() {
 #[test]
 fn limits_that_need_fewer_operations_are_tried_before_operations_go() {
     // Violates the law if the operations write enough bytes for a snapshot.
-    let trial = Pretend::new(|schedule: &Schedule| match &schedule.workload.work {
-        Work::Operations(operations) => {
-            let bytes = operations.iter().map(|operation| match operation.action {
-                Action::Set { bytes, .. } => bytes,
-                _ => 0,
-            });
-            bytes.sum::<u64>() >= schedule.knobs.snapshot_log_bytes
+    let trial = Pretend::new(|schedule: &Schedule| match &schedule.workload.operations {
+        Some(operations) => {
+            operations.len() as u64 * schedule.workload.value_bytes >= schedule.knobs.snapshot_log_bytes
         }
-        Work::Drawn(_) => true,
+        None => true,
     });
     let mut from = listed();
-    from.knobs.snapshot_log_bytes = 100_000;
+    (from.knobs.snapshot_log_bytes, from.workload.value_bytes) = (100_000, 1_000);
     let shrunk = trial.shrink(&from, None);
     assert_eq!(ids(&shrunk.schedule).1.len(), 1);
     assert!(shrunk.schedule.knobs.snapshot_log_bytes <= 4_000);

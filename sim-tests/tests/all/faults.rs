@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use crate::program::{sim, text};
 use serde_json::Value;
 use sim_tests::schedule::{
-    At, Damaged, Drawn, Expect, Fault, Knobs, Mix, Operation, Point, Schedule, StoreLoss, What, When, Where, Who,
-    Whose, Work, Workload, generate,
+    At, Damaged, Expect, Fault, Knobs, Operation, Point, Schedule, Share, StoreLoss, What, When, Where, Who, Whose,
+    Workload, generate,
 };
 use tempfile::TempDir;
 
@@ -77,7 +77,7 @@ fn holds(schedule: &Schedule) -> (Vec<Operation>, Events) {
     let ran = sim(&["run", "--schedule", &given, "--trace", &trace, "--save-schedule", &listed, "--listed"]);
     let printed = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "{:?}: {printed}", schedule.faults);
-    let Work::Operations(operations) = Schedule::read(listed.as_ref()).unwrap().workload.work else {
+    let Some(operations) = Schedule::read(listed.as_ref()).unwrap().workload.operations else {
         panic!("--listed saves the operations");
     };
     let trace = std::fs::read_to_string(&trace).unwrap();
@@ -87,17 +87,6 @@ fn holds(schedule: &Schedule) -> (Vec<Operation>, Events) {
 /// Three nodes, three busy clients, small logs and snapshots.
 fn calm(faults: Vec<Fault>) -> Schedule {
     let base = generate(1);
-    let mix = Mix { set: 4, delete: 1, get: 2, list: 1, ..Mix::default() };
-    let drawn = Drawn {
-        namespaces: 1,
-        keys: 20,
-        mix,
-        session_reads: 30,
-        linearizable_reads: 30,
-        past_reads: 10,
-        pause_ms: 40,
-        value_bytes: 300,
-    };
     Schedule {
         nodes: 3,
         knobs: Knobs {
@@ -113,9 +102,18 @@ fn calm(faults: Vec<Fault>) -> Schedule {
             clients: 3,
             patience_ms: 2_000,
             with_library: 0,
-            terms_percent: 0,
             watchers: 1,
-            work: Work::Drawn(drawn),
+            namespaces: 1,
+            keys: 20,
+            first_entries: 0,
+            value_bytes: 300,
+            pause_ms: 40,
+            calm_operations: 0,
+            mix: [("set", 4), ("delete", 1), ("get", 2), ("list", 1)]
+                .map(|(kind, weight)| (kind.to_owned(), weight))
+                .into(),
+            shares: [(Share::Session, 30), (Share::Linearizable, 30), (Share::Past, 10)].into(),
+            operations: None,
         },
         disturbed_ms: 7_000,
         faults,
@@ -130,7 +128,7 @@ fn fault(who: Who, for_ms: u64, what: What) -> Fault {
 
 #[track_caller]
 fn does(faults: Vec<Fault>, shows: impl FnOnce(&Events) -> bool) {
-    // Without tenants, because their writes would cause more snapshots and syncs.
+    // Without the longer checks, because their writes would cause more snapshots and syncs.
     let mut schedule = calm(faults.clone());
     schedule.workload.watchers = 0;
     let (_, events) = holds(&schedule);
@@ -293,7 +291,7 @@ fn a_fault_at_a_point_strikes_in_that_call() {
 
 /// The operations by ID, without their times.
 fn by_id(operations: &[Operation]) -> BTreeMap<String, Operation> {
-    operations.iter().map(|each| (each.id.clone(), Operation { at_ms: 0, ..each.clone() })).collect()
+    operations.iter().map(|each| (each.id.clone(), Operation { at_ms: None, ..each.clone() })).collect()
 }
 
 #[test]

@@ -4,10 +4,8 @@
 mod commands;
 mod explain;
 mod faults;
-mod harness;
 mod host;
 mod points;
-mod pretend;
 mod program;
 #[path = "../../../tests/support/skip.rs"]
 mod skip;

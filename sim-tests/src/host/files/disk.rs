@@ -240,6 +240,11 @@ impl Disk {
         self.lock().room()
     }
 
+    /// The paths of all files.
+    pub fn paths(&self) -> Vec<String> {
+        self.lock().names.files.keys().cloned().collect()
+    }
+
     /// The size of all files and stores.
     pub fn used(&self) -> u64 {
         self.lock().used()

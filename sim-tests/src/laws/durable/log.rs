@@ -3,7 +3,9 @@ use std::collections::BTreeMap;
 use confman::base::LogId;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::order::logged;
 use super::reader::{Ballot, Said, Summary, voters};
+use crate::model::Logged;
 
 /// The contents of the synced records of a machine's log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,6 +25,7 @@ pub enum Event {
         before: Option<LogId>,
         hash: u64,
         voters: Option<Vec<Vec<u64>>>,
+        logged: Logged,
     },
     /// These entries were removed.
     Truncated(Vec<LogId>),
@@ -52,7 +55,7 @@ impl DurableLog {
                 let hash = xxh3_64(payload);
                 summary.last = Some(id);
                 self.entries.insert(id.index.0, (id.term.0, hash));
-                Event::Appended { id, before, hash, voters: voters(payload) }
+                Event::Appended { id, before, hash, voters: voters(payload), logged: logged(payload) }
             }
             Said::Truncate(to) => {
                 let to = later(to, summary.purged);

@@ -6,6 +6,7 @@
 //! | `log.rs`, `machine.rs` | the synced records of a machine, updated as syncs take effect |
 //! | `members.rs` | the voters in the durable logs |
 //! | `frames.rs` | votes, acknowledgments and commits in the frames between nodes |
+//! | `order.rs` | the committed writes, for the model |
 //! | the others | one law each |
 //!
 //! Durable data is synced data: the content at the last sync that took effect, in files whose folder was synced. The
@@ -22,6 +23,7 @@ mod log;
 mod machine;
 mod matching;
 mod members;
+mod order;
 mod promotion;
 mod quorum;
 mod reader;
@@ -39,6 +41,7 @@ use machine::Machine;
 use super::Laws;
 use crate::cluster::Observation;
 use crate::host::files::{Change, DiskTap, DurableFiles};
+use crate::model::Logged;
 use crate::runtime::{cause, elapsed};
 
 /// The error contains the name of the violated law, and a description.
@@ -113,6 +116,7 @@ pub struct DurableState {
     elected: elected::Elected,
     caught_up: promotion::CaughtUp,
     matching: matching::LogMatching,
+    order: order::Order,
     quorum: quorum::CommittedOnQuorum,
     completeness: completeness::LeaderCompleteness,
 }
@@ -134,6 +138,7 @@ impl DurableState {
                     .map_err(|what| (promotion::NAME, what))?;
             }
             self.matching.observe(node, event).map_err(|what| (matching::NAME, what))?;
+            self.order.observe(event);
             votes::observe(node, event).map_err(|what| (votes::NAME, what))?;
             forward::observe(node, event).map_err(|what| (forward::NAME, what))?;
             forward::has_entry(node, event, &self.machines[&node]).map_err(|what| (forward::AHEAD, what))?;
@@ -141,6 +146,11 @@ impl DurableState {
                 .map_err(|what| (kept::NAME, what))?;
         }
         Ok(())
+    }
+
+    /// The own entries of the group up to a committed one.
+    pub fn committed_up_to(&self, last: LogId) -> Result<Vec<(LogId, Logged)>, String> {
+        self.order.up_to(self.group, last)
     }
 
     /// Whether no node has a log. Then the reports of the nodes cannot be checked.

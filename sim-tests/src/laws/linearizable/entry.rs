@@ -17,6 +17,8 @@ pub struct Value(pub u32);
 
 impl Value {
     pub const UNSHOWN: Value = Value(0);
+    /// That of a rollback without a response.
+    pub const ANY: Value = Value(u32::MAX);
 }
 
 /// An operation and its response. The response is `None` if the client received none.
@@ -53,7 +55,11 @@ impl Specification for EntryRegister {
                 right.then_some(State::Present { value, version })
             }
             Operation::Delete { existed } => existed.is_none_or(|existed| existed == present).then_some(State::Absent),
-            Operation::Read(shown) => (shown == *state).then_some(*state),
+            Operation::Read(shown) => {
+                let any = |version| State::Present { value: Value::ANY, version };
+                (shown == *state || matches!(shown, State::Present { version, .. } if any(version) == *state))
+                    .then_some(shown)
+            }
         }
     }
 }

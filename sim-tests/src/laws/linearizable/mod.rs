@@ -2,17 +2,20 @@
 
 mod entry;
 mod line;
+mod registers;
 mod search;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use entry::{EntryRegister, Operation, State, Told, Value};
+pub use registers::Registers;
 use search::{Call, End, Found, search};
 
 use super::history::Broken;
-use crate::clients::{self, Name, Record, Scan, Write};
+use crate::model::Name;
 
 pub const NAME: &str = "the history of each entry is linearizable";
 
@@ -38,101 +41,80 @@ impl Searched {
     }
 }
 
+/// An operation on one entry.
+#[derive(Clone, Debug)]
+struct Step {
+    /// Its request, and the events of that in the trace.
+    id: String,
+    events: Vec<u64>,
+    invoked: Duration,
+    /// `None` if the outcome is unknown. Then `does` says only what was asked for.
+    returned: Option<Duration>,
+    does: Does,
+}
+
+/// Values are hashes.
+#[derive(Clone, Copy, Debug)]
+enum Does {
+    /// `None` for any value.
+    Set(Option<u64>, Told),
+    Delete {
+        existed: bool,
+    },
+    /// The value and the version, if it exists.
+    Read(Option<(u64, u64)>),
+}
+
+/// The kinds of writes with an unknown outcome that cannot be told apart: see [`End::Unknown`].
+const UNSEEN_SET: u32 = 1;
+const ANY_DELETE: u32 = 2;
+const ANY_SET: u32 = 3;
+
 /// The operations on each entry are linearizable: some order of them explains every response and matches real time.
 ///
 /// Herlihy and Wing, "Linearizability" (1990). Each entry is checked alone, because linearizability is local (their
 /// theorem 1; Horn and Kroening, "Faster linearizability checking via P-compositionality", 2015). The response to a
 /// write shows the previous state, so it counts as an observation. A refused write has no effect. A write with an
-/// unknown outcome may take effect at any time after its invocation, or never. Reads of clients are not included,
-/// because they may be stale; other laws check them. The scans at the end of the run, without concurrent operations,
-/// are exact.
-pub fn check(records: &[Record], scans: &[Scan]) -> Result<Vec<Searched>, Broken> {
-    let mut by_name: BTreeMap<&Name, Vec<Write<'_>>> = BTreeMap::new();
-    for write in records.iter().flat_map(Record::writes) {
-        by_name.entry(write.name).or_default().push(write);
+/// unknown outcome may take effect at any time after its invocation, or never. Only linearizable reads are included.
+fn judge_entry((namespace, key): &Name, steps: &[Step], budget: u64) -> Result<Searched, Broken> {
+    let mut shown = BTreeMap::new();
+    for step in steps {
+        if let Does::Read(Some((value, _))) = step.does {
+            let next = Value(shown.len() as u32 + 1);
+            shown.entry(value).or_insert(next);
+        }
     }
-    by_name.into_iter().map(|(name, writes)| judge_entry(name, &writes, scans, BUDGET)).collect()
-}
-
-fn judge_entry(name: &Name, writes: &[Write<'_>], scans: &[Scan], budget: u64) -> Result<Searched, Broken> {
-    let values = Values::of(name, scans);
-    let writes: Vec<(&Record, Call<Operation>)> =
-        writes.iter().filter_map(|write| Some((write.record, values.call(write)?))).collect();
-    let mut calls: Vec<Call<Operation>> = writes.iter().map(|(_, call)| call.clone()).collect();
-    calls.extend(values.reads(name, scans));
+    let calls = Vec::from_iter(steps.iter().map(|step| call(step, &shown)));
     match search::<EntryRegister>(State::Absent, &calls, budget) {
         Found::Linearizable => Ok(Searched::Holds),
         Found::OutOfBudget => Ok(Searched::Inconclusive),
         Found::Stuck { call, state } => {
-            let Name { namespace, key } = name;
-            let who = writes.get(call).map_or("what the nodes show in the end", |(record, _)| &record.request_id);
-            let (answer, many) = (calls[call].operation, calls.len());
+            let (Step { id, events, returned, .. }, answer, many) = (&steps[call], calls[call].operation, calls.len());
             let what = format!(
-                "{namespace}/{key}: no order of its {many} operations explains {who} ({answer:?}); all up to there have \
+                "{namespace}/{key}: no order of its {many} operations explains {id} ({answer:?}); all up to there have \
                  one, which makes it {state:?}"
             );
-            let about = writes.get(call).map_or_else(Vec::new, |(record, _)| record.events.clone());
-            Err(Broken { at: calls[call].returned(), what, about })
+            Err(Broken { at: *returned, what, about: events.clone() })
         }
     }
 }
 
-/// The values of an entry that reads returned.
-struct Values<'a>(BTreeMap<&'a str, Value>);
-
-/// The kinds of sets with an unknown outcome and a value that nobody read, and of deletes with an unknown outcome: see
-/// [`End::Unknown`].
-const UNSEEN_SET: u32 = 1;
-const ANY_DELETE: u32 = 2;
-
-impl<'a> Values<'a> {
-    fn of(name: &Name, scans: &'a [Scan]) -> Values<'a> {
-        let mut values = BTreeMap::new();
-        for seen in scans.iter().filter_map(|scan| scan.entries.get(name)) {
-            let next = Value(values.len() as u32 + 1);
-            values.entry(seen.value.as_str()).or_insert(next);
+/// `shown` has the values that reads have returned.
+fn call(step: &Step, shown: &BTreeMap<u64, Value>) -> Call<Operation> {
+    let number = |value| shown.get(&value).copied().unwrap_or(Value::UNSHOWN);
+    let operation = match step.does {
+        Does::Set(value, told) => {
+            Operation::Set { value: value.map_or(Value::ANY, number), told: step.returned.map(|_| told) }
         }
-        Values(values)
-    }
-
-    fn number(&self, value: &str) -> Value {
-        self.0.get(value).copied().unwrap_or(Value::UNSHOWN)
-    }
-
-    /// Converts a write to a call. `None` if it had no effect and observed nothing.
-    fn call(&self, write: &Write<'_>) -> Option<Call<Operation>> {
-        let (set, existed) = match write.told {
-            clients::Told::Set { created, version, .. } => (Some(Told { created, version }), None),
-            clients::Told::Deleted { .. } => (None, Some(true)),
-            clients::Told::Absent => (None, Some(false)),
-            // Another law checks the conditions.
-            clients::Told::Unchanged => return None,
-            clients::Told::Unknown => (None, None),
-        };
-        let operation = match write.value {
-            Some(value) => Operation::Set { value: self.number(value), told: set },
-            None => Operation::Delete { existed },
-        };
-        let answered = set.is_some() || existed.is_some();
-        let alike = match operation {
-            Operation::Set { value: Value::UNSHOWN, .. } => Some(UNSEEN_SET),
-            Operation::Delete { .. } => Some(ANY_DELETE),
-            _ => None,
-        };
-        let returned = write.record.returned.filter(|_| answered);
-        let end = returned.map_or(End::Unknown { alike }, End::Returned);
-        Some(Call { operation, invoked: write.record.invoked, end })
-    }
-
-    /// The final state on each node. The reads overlap, so a write that was still in progress may come between them.
-    fn reads(&self, name: &Name, scans: &[Scan]) -> Vec<Call<Operation>> {
-        let invoked = scans.iter().map(|scan| scan.began).min().unwrap_or_default();
-        let end = End::Returned(scans.iter().map(|scan| scan.ended).max().unwrap_or_default());
-        let shown = |scan: &Scan| match scan.entries.get(name) {
-            Some(seen) => State::Present { value: self.number(&seen.value), version: seen.version },
-            None => State::Absent,
-        };
-        let call = |scan| Call { operation: Operation::Read(shown(scan)), invoked, end };
-        scans.iter().map(call).collect()
-    }
+        Does::Delete { existed } => Operation::Delete { existed: step.returned.map(|_| existed) },
+        Does::Read(Some((value, version))) => Operation::Read(State::Present { value: number(value), version }),
+        Does::Read(None) => Operation::Read(State::Absent),
+    };
+    let alike = match operation {
+        Operation::Set { value: Value::UNSHOWN, .. } => Some(UNSEEN_SET),
+        Operation::Set { value: Value::ANY, .. } => Some(ANY_SET),
+        Operation::Delete { .. } => Some(ANY_DELETE),
+        _ => None,
+    };
+    Call { operation, invoked: step.invoked, end: step.returned.map_or(End::Unknown { alike }, End::Returned) }
 }

@@ -3,7 +3,7 @@ use std::hash::Hash;
 use std::time::Duration;
 
 use super::line::{Event, Line};
-use crate::laws::lookup::Lookup;
+use crate::lookup::Lookup;
 
 /// The sequential behavior of an object.
 pub trait Specification {

@@ -1,182 +1,121 @@
-use std::time::{Duration, Instant};
-
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 
-use super::super::testing::{delete, scan, set};
 use super::search::Specification;
 use super::*;
-use crate::clients::{Outcome, Request};
 use crate::seed::stream;
 
-fn told(mut record: Record, created: bool, version: u64) -> Record {
-    record.outcome = Outcome::Set { revision: "1:1".parse().unwrap(), created, version };
-    record
+fn step(does: Does, invoked: u64, returned: u64) -> Step {
+    let (id, returned) = (format!("o{invoked}"), Some(Duration::from_secs(returned)));
+    Step { id, events: Vec::new(), invoked: Duration::from_secs(invoked), returned, does }
 }
 
-fn deleted(id: &str, invoked: u64, returned: u64) -> Record {
-    delete(id, "k", invoked, returned).acknowledged_at("1:1")
+fn set(value: u64, version: u64, invoked: u64, returned: u64) -> Step {
+    step(Does::Set(Some(value), Told { created: version == 1, version }), invoked, returned)
 }
 
-fn judge(records: &[Record], shown: Option<(&str, u64)>) -> Result<Searched, Broken> {
-    let mut scan = scan(&shown.map_or(vec![], |(value, _)| vec![("k", value, "1:1")]));
-    scan.entries.values_mut().for_each(|seen| seen.version = shown.map_or(0, |(_, version)| version));
-    check(records, &[scan]).map(|all| all[0])
+fn delete(existed: bool, invoked: u64, returned: u64) -> Step {
+    step(Does::Delete { existed }, invoked, returned)
 }
 
-fn holds(records: &[Record], shown: Option<(&str, u64)>) -> bool {
-    match judge(records, shown) {
-        Ok(searched) => {
-            assert_eq!(searched, Searched::Holds);
-            true
-        }
-        Err(_) => false,
-    }
+fn unknown(step: Step) -> Step {
+    Step { returned: None, ..step }
+}
+
+/// Whether the steps can end with this value and version.
+fn holds(steps: &[Step], last: Option<(u64, u64)>) -> bool {
+    judge_entry(&Name::default(), &[steps, &[step(Does::Read(last), 100, 101)]].concat(), BUDGET) == Ok(Searched::Holds)
 }
 
 #[test]
 fn good_histories_hold() {
-    let a = || told(set("a", "k", 0, 10), true, 1);
-    assert!(holds(&[a(), told(set("b", "k", 11, 20), false, 2)], Some(("b", 2))));
-    assert!(holds(&[a(), told(set("b", "k", 5, 20), false, 2)], Some(("b", 2))));
-    assert!(holds(&[told(set("a", "k", 0, 10), false, 2), told(set("b", "k", 5, 20), true, 1)], Some(("a", 2))));
-    assert!(holds(&[a(), deleted("d", 11, 20)], None));
-    assert!(holds(&[a(), deleted("d", 11, 20), told(set("b", "k", 21, 30), true, 1)], Some(("b", 1))));
-    assert!(holds(&[a(), delete("d", "k", 0, 10).absent_as_of("1:1")], Some(("a", 1))));
-    assert!(holds(&[a(), set("b", "k", 11, 20).refused()], Some(("a", 1))));
+    let a = || set(7, 1, 0, 10);
+    assert!(holds(&[a(), set(8, 2, 11, 20)], Some((8, 2))));
+    assert!(holds(&[set(7, 2, 0, 10), set(8, 1, 5, 20)], Some((7, 2))));
+    assert!(holds(&[a(), delete(true, 11, 20)], None));
+    assert!(holds(&[a(), delete(true, 11, 20), set(8, 1, 21, 30)], Some((8, 1))));
+    assert!(holds(&[a(), delete(false, 0, 10)], Some((7, 1))));
 }
 
 #[test]
 fn a_lost_update_is_seen() {
-    let both = [told(set("a", "k", 0, 10), true, 1), told(set("b", "k", 5, 20), true, 1)];
-    assert!(!holds(&both, Some(("b", 1))), "both found nothing");
-    let first = told(set("a", "k", 0, 10), true, 1);
-    assert!(!holds(&[first.clone(), told(set("b", "k", 11, 20), false, 2)], Some(("a", 1))), "the second is gone");
-    assert!(!holds(std::slice::from_ref(&first), None));
-    assert!(!holds(&[first.clone(), told(set("b", "k", 11, 20), false, 2)], Some(("a", 3))), "the first is repeated");
-    assert!(!holds(&[first.clone(), delete("d", "k", 11, 20).absent_as_of("1:1")], Some(("a", 1))));
-    assert!(!holds(&[first, deleted("d", 11, 20), deleted("e", 11, 20)], None), "deleted twice");
+    let a = || set(7, 1, 0, 10);
+    assert!(!holds(&[a(), set(8, 1, 5, 20)], Some((8, 1))), "both found nothing");
+    assert!(!holds(&[a(), set(8, 2, 11, 20)], Some((7, 1))), "the second is gone");
+    assert!(!holds(&[a()], None));
+    assert!(!holds(&[a(), set(8, 2, 11, 20)], Some((7, 3))), "the first is repeated");
+    assert!(!holds(&[a(), delete(false, 11, 20)], Some((7, 1))));
+    assert!(!holds(&[a(), delete(true, 11, 20), delete(true, 11, 20)], None), "deleted twice");
 }
 
 #[test]
 fn an_unknown_write_takes_effect_once_late_or_never_but_not_before_it_began() {
-    let a = || told(set("a", "k", 0, 10), true, 1);
-    let unknown = || set("u", "k", 11, 12).unknown();
-    assert!(holds(&[a(), unknown()], Some(("a", 1))));
-    assert!(holds(&[a(), unknown()], Some(("u", 2))));
-    let after = |version| told(set("b", "k", 50, 60), false, version);
-    assert!(holds(&[a(), unknown(), after(2)], Some(("b", 2))));
-    assert!(holds(&[a(), unknown(), after(3)], Some(("b", 3))));
-    assert!(holds(&[a(), unknown(), after(2)], Some(("u", 3))), "long after the client gave up");
-    assert!(!holds(&[a(), unknown(), after(4)], Some(("b", 4))), "twice");
-    assert!(!holds(&[a(), unknown(), after(3)], Some(("u", 4))), "before and after");
-    assert!(!holds(&[a(), set("u", "k", 61, 70).unknown(), after(3)], Some(("b", 3))), "before it was asked for");
-    let gone = delete("d", "k", 11, 12).unknown();
-    assert!(holds(&[a(), gone.clone(), told(set("b", "k", 50, 60), true, 1)], Some(("b", 1))));
-    assert!(holds(&[a(), gone.clone()], None));
-    assert!(holds(&[a(), gone.clone()], Some(("a", 1))));
-    assert!(!holds(&[a(), gone, deleted("e", 50, 60), deleted("f", 61, 70)], None));
-    assert!(!holds(&[a(), set("r", "k", 11, 12).refused()], Some(("r", 2))), "refused, and it happened");
+    let (a, u, after) = (|| set(7, 1, 0, 10), || unknown(set(9, 0, 11, 12)), |version| set(8, version, 50, 60));
+    assert!(holds(&[a(), u()], Some((7, 1))));
+    assert!(holds(&[a(), u()], Some((9, 2))));
+    assert!(holds(&[a(), u(), after(3)], Some((8, 3))));
+    assert!(holds(&[a(), u(), after(2)], Some((9, 3))), "long after the client gave up");
+    assert!(!holds(&[a(), u(), after(4)], Some((8, 4))), "twice");
+    assert!(!holds(&[a(), u(), after(3)], Some((9, 4))), "before and after");
+    assert!(!holds(&[a(), unknown(set(9, 0, 61, 70)), after(3)], Some((8, 3))), "before it was asked for");
+    let gone = || unknown(delete(false, 11, 12));
+    assert!(holds(&[a(), gone(), after(1)], Some((8, 1))));
+    assert!(holds(&[a(), gone()], None));
+    assert!(!holds(&[a(), gone(), delete(true, 50, 60), delete(true, 61, 70)], None));
+    let rollback = unknown(step(Does::Set(None, Told { created: false, version: 0 }), 11, 12));
+    assert!(holds(&[a(), rollback], Some((5, 2))), "a rollback can have any value");
 }
 
 #[test]
 fn the_violation_has_the_moment_and_the_operation() {
-    let records = [
-        told(set("a", "k", 0, 10), true, 1),
-        told(set("b", "k", 11, 20), true, 1),
-        told(set("c", "k", 21, 30), false, 2),
-    ];
-    let broken = judge(&records, Some(("c", 2))).unwrap_err();
-    assert_eq!(broken.at, records[1].returned);
-    assert!(broken.what.contains("explains b"), "{}", broken.what);
+    let steps = [set(7, 1, 0, 10), set(8, 1, 11, 20), set(9, 2, 21, 30)];
+    let broken = judge_entry(&Name::default(), &steps, BUDGET).unwrap_err();
+    assert_eq!(broken.at, steps[1].returned);
+    assert!(broken.what.contains("explains o11"), "{}", broken.what);
+    assert_eq!(judge_entry(&Name::default(), &steps, 1), Ok(Searched::Inconclusive));
 }
 
-#[test]
-fn a_spent_budget_is_inconclusive() {
-    let name = Name { namespace: "n".to_owned(), key: "k".to_owned() };
-    let sound = history(&mut stream(1, "sound"), 200, 8);
-    let stale = [told(set("a", "k", 0, 10), true, 1), told(set("b", "k", 11, 20), true, 1)];
-    for records in [&sound[..], &stale[..]] {
-        let writes: Vec<Write<'_>> = records.iter().flat_map(Record::writes).collect();
-        assert_eq!(judge_entry(&name, &writes, &[], 1), Ok(Searched::Inconclusive));
-    }
-}
-
-/// A history of a correct register. Each operation takes effect between its invocation and its return, or later if its
-/// outcome is unknown.
-fn history(rng: &mut StdRng, operations: usize, clients: usize) -> Vec<Record> {
-    let mut records = Vec::new();
-    let mut effects: Vec<(u64, usize)> = Vec::new();
-    let mut free = vec![0; clients];
+/// A history of a correct register and eight clients. Each operation takes effect between its invocation and its
+/// return, or later if its outcome is unknown.
+fn history(rng: &mut StdRng, operations: usize) -> Vec<Step> {
+    let (mut steps, mut effects, mut free) = (Vec::new(), Vec::new(), [0; 8]);
     for number in 0..operations {
-        let client = rng.random_range(0..clients);
+        let client = rng.random_range(0..free.len());
         let invoked = free[client] + rng.random_range(1..20);
-        let returned = invoked + rng.random_range(1..40);
-        free[client] = returned;
-        let id = format!("o{number}");
-        let record =
-            if rng.random_bool(0.7) { set(&id, "k", invoked, returned) } else { delete(&id, "k", invoked, returned) };
-        let record = match rng.random_range(0..10) {
-            0 => record.refused(),
-            1 => record.unknown(),
-            _ => told(record, false, 0),
-        };
-        let unknown = matches!(record.outcome, Outcome::Unknown(_));
-        if matches!(record.outcome, Outcome::Set { .. }) {
-            effects.push((rng.random_range(invoked..=returned), number));
-        } else if unknown && rng.random_bool(0.6) {
-            effects.push((invoked + rng.random_range(0..200), number));
+        free[client] = invoked + rng.random_range(1..40);
+        let step =
+            if rng.random_bool(0.7) { set(0, 0, invoked, free[client]) } else { delete(false, invoked, free[client]) };
+        if rng.random_bool(0.9) {
+            effects.push((rng.random_range(invoked..=free[client]), number));
+            steps.push(step);
+        } else {
+            effects.extend(rng.random_bool(0.6).then(|| (invoked + rng.random_range(0..200), number)));
+            steps.push(unknown(step));
         }
-        records.push(record);
     }
     effects.sort_unstable();
-    let revision = "1:1".parse().unwrap();
     let mut version = 0;
     for (_, number) in effects {
-        let record: &mut Record = &mut records[number];
-        let (created, existed) = (version == 0, version > 0);
-        let outcome = match record.request {
-            Request::Set { .. } => {
-                version += 1;
-                Outcome::Set { revision, created, version }
+        match &mut steps[number].does {
+            Does::Set(_, told) => {
+                (*told, version) = (Told { created: version == 0, version: version + 1 }, version + 1)
             }
-            _ if existed => Outcome::Deleted { revision },
-            _ => Outcome::Absent { revision },
-        };
-        if matches!(record.request, Request::Delete { .. }) {
-            version = 0;
-        }
-        if !matches!(record.outcome, Outcome::Unknown(_)) {
-            record.outcome = outcome;
+            does => (*does, version) = (Does::Delete { existed: version > 0 }, 0),
         }
     }
-    records
+    steps
 }
 
 #[test]
-fn histories_of_hundreds_of_operations_are_judged_soon() {
-    let began = Instant::now();
-    for seed in 0..20 {
-        let records = history(&mut stream(seed, "long"), 200, 8);
-        assert_eq!(check(&records, &[]), Ok(vec![Searched::Holds]), "seed {seed}");
-    }
-    let thousands = history(&mut stream(1, "long"), 4_000, 8);
-    assert_eq!(check(&thousands, &[]), Ok(vec![Searched::Holds]));
-    assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
-}
-
-#[test]
-fn one_wrong_answer_among_hundreds_is_seen() {
-    for seed in 0..20 {
-        let mut rng = stream(seed, "wrong");
-        let mut records = history(&mut rng, 200, 8);
-        let last = records.len() - 1;
-        let wrong = records[..last].iter_mut().rev().find(|record| matches!(record.outcome, Outcome::Set { .. }));
-        if let Some(Record { outcome: Outcome::Set { created, version, .. }, .. }) = wrong {
-            (*created, *version) = (false, *version + 400);
-        }
-        assert!(check(&records, &[]).is_err(), "seed {seed}: {:?}", check(&records, &[]));
+fn long_histories_are_judged_within_the_budget_and_one_wrong_answer_is_seen() {
+    for (seed, operations) in (0..20).map(|seed| (seed, 200)).chain([(1, 4_000)]) {
+        let mut steps = history(&mut stream(seed, "long"), operations);
+        assert_eq!(judge_entry(&Name::default(), &steps, BUDGET), Ok(Searched::Holds), "seed {seed}");
+        let mut answered = steps[..199].iter_mut().filter(|step| step.returned.is_some());
+        let wrong = answered.rfind(|step| matches!(step.does, Does::Set(..))).unwrap();
+        wrong.does = Does::Set(Some(0), Told { created: false, version: 5_000 });
+        assert!(judge_entry(&Name::default(), &steps[..200], BUDGET).is_err(), "seed {seed}");
     }
 }
 

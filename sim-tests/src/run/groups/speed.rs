@@ -9,7 +9,6 @@ use confman::model::Namespace;
 
 use super::{spawn, steps};
 use crate::clients::Plain;
-use crate::clients::groups::Users;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{SCALES, SETTLES};
@@ -22,14 +21,20 @@ const WARM_UP: Duration = Duration::from_millis(100);
 const MEASURED: Duration = Duration::from_millis(300);
 
 impl Course {
-    pub(in crate::run) async fn scales(&self, users: &Users, plan: &GroupPlan, speedup: f64) -> Result<(), Stopped> {
-        let before = self.highest_rate(&users.cluster).await;
-        self.in_time(SETTLES, "the operator", steps::perform(users.clone(), plan.steps.clone())).await?;
-        self.settles(users).await?;
-        let after = self.highest_rate(&users.cluster).await;
+    pub(in crate::run) async fn scales(
+        &self,
+        cluster: &Cluster,
+        plan: &GroupPlan,
+        speedup: f64,
+    ) -> Result<(), Stopped> {
+        let before = self.highest_rate(cluster).await;
+        self.in_time(SETTLES, "the operator", steps::perform(cluster.clone(), self.laws.clone(), plan.steps.clone()))
+            .await?;
+        self.settles(cluster).await?;
+        let after = self.highest_rate(cluster).await;
         if before == 0.0 || after < before * speedup {
-            users
-                .violate(SCALES, format!("{before:.0} writes per second before the splits, and {after:.0} after them"));
+            let what = format!("{before:.0} writes per second before the splits, and {after:.0} after them");
+            self.laws.judge(elapsed(), SCALES, Err(what));
         }
         self.stop_if_violated()
     }

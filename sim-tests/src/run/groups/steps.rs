@@ -3,13 +3,16 @@
 use std::time::Duration;
 
 use confman::base::NodeId;
-use confman::client::{Client, Consistency, Error};
+use confman::client::{Client, Error};
 use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::spawn;
-use crate::clients::groups::Users;
+use crate::clients::admin_client;
+use crate::cluster::Cluster;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::Laws;
 use crate::laws::groups::SETTLES;
 use crate::laws::members::Asked;
 use crate::run::leaders::newest_registry;
@@ -17,15 +20,14 @@ use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{GroupChange, GroupStep};
 use crate::seed::stream;
 
-const OPERATOR: u64 = 970;
+const OPERATOR: Place = FIRST_CLIENT + 970;
 const PAUSE: Duration = Duration::from_millis(100);
 
-pub(super) async fn add_learners(users: &Users, learners: &[u64]) {
-    let (cluster, mut rng) = (&users.cluster, stream(users.cluster.world().seed, "groups/learners"));
-    let client = users.client(OPERATOR, Consistency::Eventual, &mut rng);
+pub(super) async fn add_learners(cluster: &Cluster, laws: &Laws, learners: &[u64]) {
+    let client = admin_client(cluster, OPERATOR, &mut stream(cluster.world().seed, "groups/learners"));
     learners.iter().for_each(|node| cluster.take_into_service(*node));
     for &id in learners {
-        users.laws.change_asked(Asked::Add { node: id });
+        laws.change_asked(Asked::Add { node: id });
         let request = AddMemberRequest { id, peer: cluster.peer_address(id), url: cluster.url(id), promote: false };
         while client.add_member(&request, false).await.is_err() {
             sleep(PAUSE).await;
@@ -37,15 +39,15 @@ pub(super) async fn add_learners(users: &Users, learners: &[u64]) {
 }
 
 /// Repeats each step until the cluster has accepted it, or can never do so.
-pub(super) async fn perform(users: Users, steps: Vec<GroupStep>) {
-    let (began, mut rng) = (elapsed(), stream(users.cluster.world().seed, "groups/operator"));
+pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>) {
+    let (began, mut rng) = (elapsed(), stream(cluster.world().seed, "groups/operator"));
     for GroupStep { at_ms, change } in steps {
         sleep_until(began + Duration::from_millis(at_ms)).await;
-        users.laws.split_asked();
+        laws.split_asked();
         loop {
-            let client = users.client(OPERATOR, Consistency::Eventual, &mut rng);
-            let told = attempt(&users, client, &change, &mut rng).await;
-            users.cluster.world().trace.of_run(
+            let client = admin_client(&cluster, OPERATOR, &mut rng);
+            let told = attempt(&cluster, &client, &change, &mut rng).await;
+            cluster.world().trace.of_run(
                 "operator",
                 &[("told", crate::trace::Member::Text(&format!("{told:?}")))],
                 format_args!("{change:?}"),
@@ -53,17 +55,23 @@ pub(super) async fn perform(users: Users, steps: Vec<GroupStep>) {
             match told {
                 Ok(()) => break,
                 Err(error) if error.to_string().contains("only group 0 can be split") => break,
+                Err(error) if let Some(path) = quota_in_the_way(&error) => drop(client.delete_quota(&path).await),
                 Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }) => {}
                 Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
-                Err(error) => return users.violate(SETTLES, format!("{change:?} fails: {error:?}")),
+                Err(error) => return laws.judge(elapsed(), SETTLES, Err(format!("{change:?} fails: {error:?}"))),
             }
             sleep(PAUSE).await;
         }
     }
 }
 
-async fn attempt(users: &Users, client: Client, change: &GroupChange, rng: &mut StdRng) -> Result<(), Error> {
-    let registry = newest_registry(&users.cluster);
+/// The namespace of the quota that would cover two groups.
+fn quota_in_the_way(error: &Error) -> Option<String> {
+    Some(error.to_string().split_once("the quota of ")?.1.split_once(" would cover")?.0.to_owned())
+}
+
+async fn attempt(cluster: &Cluster, client: &Client, change: &GroupChange, rng: &mut StdRng) -> Result<(), Error> {
+    let registry = newest_registry(cluster);
     match change {
         GroupChange::Split(prefix) => client.split(&[prefix], None).await.map(drop),
         GroupChange::SplitSlots(slots) => client.split(&[], Some(slots)).await.map(drop),
@@ -72,7 +80,7 @@ async fn attempt(users: &Users, client: Client, change: &GroupChange, rng: &mut 
             let splitting = spawn(async move { other.split(&[&prefix], None).await.is_ok() });
             sleep(Duration::from_millis(rng.random_range(5..80))).await;
             if client.cancel_split(registry.last_group.0 + 1).await.is_ok() {
-                users.count("splits cancelled");
+                cluster.world().trace.count("splits cancelled");
             }
             splitting.await.ok();
             Ok(())
@@ -82,9 +90,9 @@ async fn attempt(users: &Users, client: Client, change: &GroupChange, rng: &mut 
                 return Err(Error::Unavailable { why: "no node has a group yet".to_owned() });
             };
             let mut voters = to.clone();
-            voters.retain(|node| registry.main.nodes.contains(&NodeId(*node)) && !users.cluster.is_lost(*node));
+            voters.retain(|node| registry.main.nodes.contains(&NodeId(*node)) && !cluster.is_lost(*node));
             let Some(voters) = voters.get(..*size).or(voters.get(..3)) else { return Ok(()) };
-            client.move_group(group.0, voters).await.map(|_| users.count("groups moved"))
+            client.move_group(group.0, voters).await.map(|_| cluster.world().trace.count("groups moved"))
         }
     }
 }

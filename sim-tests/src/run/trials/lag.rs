@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use super::{CAUSE, PATIENCE, Trial};
-use crate::clients::User;
+use serde_json::json;
+
+use super::{CAUSE, PATIENCE, PLACE, Trial};
+use crate::clients::{Plain, Scan};
+use crate::cluster::ADMIN_KEY;
 use crate::host::files::DiskFault;
 use crate::laws::handover;
 use crate::laws::members::Asked;
@@ -16,21 +19,31 @@ const READS_LATE_BY: Duration = Duration::from_millis(1_500);
 
 impl Trial<'_> {
     /// The follower applies changes that depend on each other in one batch, while it loads its state into memory.
-    pub(super) async fn missed_changes(&self, user: &mut User) {
+    pub(super) async fn missed_changes(&self) {
         self.begin("trial: missed changes");
-        let name = user.fills_a_namespace().await;
+        let send = async |write: Plain| write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
+        send(Plain::put("/api/v1/quotas/missed", json!({ "maxEntries": 100 }))).await;
+        let first = send(Plain::set("missed/k", "first")).await.and_then(|told| told.version).unwrap_or_default();
         self.cluster.begin_outage(self.follower, CAUSE);
         self.cluster.end(self.follower).await;
-        user.asks = self.cluster.members().into_iter().filter(|node| *node != self.follower).collect();
-        user.recreates_the_namespace_of(name).await;
-        user.asks.clear();
+        let set = |key| json!({ "set": { "namespace": "missed", "key": key, "value": "third" } });
+        for write in [
+            Plain::set("missed/k", "second"),
+            Plain::post("/api/v1/config/missed/k/rollback", Some(json!({ "revision": first.to_string() }))),
+            Plain::delete("/api/v1/quotas/missed"),
+            Plain::delete("/api/v1/config/missed/k"),
+            Plain::delete("/api/v1/namespaces/missed"),
+            Plain::post("/api/v1/txn", Some(json!({ "ops": [set("k"), set("other")] }))),
+        ] {
+            send(write).await;
+        }
         let disk = self.cluster.world().disk(self.follower);
         disk.disturb(CAUSE, DiskFault::LateReads(READS_LATE_BY));
         self.cluster.end_outage(self.follower, CAUSE);
         sleep(READS_LATE_BY).await;
         disk.mend(CAUSE);
         sleep(READS_LATE_BY).await;
-        user.finds_all(self.follower).await;
+        let _ = self.course.served(Scan { cluster: self.cluster, node: self.follower }.state().await);
     }
 
     /// An operator asks for a leader that is connected, but cannot store entries. The old one must remain.

@@ -7,7 +7,6 @@ use confman::base::limits::SNAPSHOT_ENTRIES;
 use rand::RngExt;
 
 use super::{LOOK_EVERY, Trial};
-use crate::clients::Outcome;
 use crate::host::net::{Disturbance, Effect};
 use crate::run::power::try_loss;
 use crate::runtime::sleep;
@@ -24,7 +23,7 @@ impl Trial<'_> {
     pub(super) async fn overload(&self) {
         self.begin("trial: overload");
         let outcomes = self.write_at_once("many", &[self.leader, self.follower].repeat(TOO_MANY), 0).await;
-        let refused = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Refused(_)));
+        let refused = outcomes.iter().flatten().filter(|told| told.is_unavailable());
         refused.for_each(|_| self.course.trace.count("writes refused under overload"));
     }
 

@@ -13,7 +13,7 @@ use tower::ServiceExt;
 use super::{LOOK_EVERY, PLACE, Trial};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
-use crate::laws::lists;
+use crate::model;
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep};
 
@@ -44,7 +44,7 @@ impl Trial<'_> {
             && (body.contains(r#""after""#)
                 || (body.matches(r#""before""#).count() != KEYS && !body.contains("nextCursor")))
         {
-            self.course.laws.judge(elapsed(), lists::NAME, Err(format!("a slow client of {path} has got {body}")));
+            self.course.laws.judge(elapsed(), model::NAME, Err(format!("a slow client of {path} has got {body}")));
         }
         RESPONSE_PART_BYTES.set(usual);
     }

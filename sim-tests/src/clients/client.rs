@@ -1,0 +1,227 @@
+//! A client of the workload. It executes operations one after the other.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use axum::http::Method;
+use rand::RngExt;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use serde_json::{Value, json};
+
+use super::Plain;
+use super::library::Library;
+use super::plain::Silence;
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::history::Answered;
+use crate::host::net::FIRST_CLIENT;
+use crate::laws::{Laws, clients};
+use crate::runtime::{elapsed, sleep, sleep_until};
+use crate::schedule::{NAMESPACES, Operation, Share, Workload};
+use crate::seed::stream;
+use crate::workload::{Draw, Drawn, Memory, Session, WATCH, key_name};
+
+/// A write with an idempotency key is sent at most this often, each time after a pause up to `AGAIN_WITHIN_MS`.
+const ATTEMPTS_MAX: usize = 4;
+const AGAIN_WITHIN_MS: u64 = 500;
+/// The maximum number of pages that a client reads, and its maximum pause between two.
+const PAGES_MAX: usize = 8;
+const TURNS_PAGE_WITHIN_MS: u64 = 100;
+/// Fast clients sometimes pause this long, because the next request often wakes up a stuck task.
+const LONG_PAUSE_MS: u64 = 2_000;
+
+/// What the clients of a run share.
+pub struct Team {
+    pub(super) cluster: Cluster,
+    pub(super) laws: Laws,
+    pub(super) workload: Workload,
+    memory: Mutex<Memory>,
+    /// The operations that have begun, which makes drawn ones available as data.
+    issued: Arc<Mutex<Vec<Operation>>>,
+    is_over: AtomicBool,
+}
+
+/// See the module.
+pub struct Client {
+    number: u64,
+    team: Arc<Team>,
+    /// The times of operations are relative to this.
+    began: Duration,
+    library: Option<Library>,
+    session: Session,
+    last: Option<Operation>,
+}
+
+impl Team {
+    pub fn new(cluster: Cluster, laws: Laws, workload: Workload, issued: Arc<Mutex<Vec<Operation>>>) -> Arc<Team> {
+        Arc::new(Team { cluster, laws, workload, memory: Mutex::default(), issued, is_over: AtomicBool::new(false) })
+    }
+
+    /// The clients finish their operations, and draw no more.
+    pub fn end(&self) {
+        self.is_over.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_over(&self) -> bool {
+        self.is_over.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
+        self.memory.lock().expect("no panic under this lock")
+    }
+
+    pub(super) fn rng(&self, of: &str) -> StdRng {
+        stream(self.cluster.world().seed, &format!("client/{of}"))
+    }
+
+    /// Writes the entries that exist before the clients begin. Their keys need no new format.
+    pub async fn creates_first_entries(&self, node: u64) {
+        let Workload { namespaces, keys, first_entries, .. } = self.workload;
+        let names =
+            (0..keys).map(key_name).flat_map(|key| NAMESPACES[..namespaces].iter().map(move |of| (of, key.clone())));
+        let set = |(namespace, key)| json!({ "set": { "namespace": namespace, "key": key, "value": "first" } });
+        let ops = Vec::from_iter(names.filter(|(_, key)| !key.contains('[')).take(first_entries as usize).map(set));
+        for ops in ops.chunks(100) {
+            let txn = Plain::post("/api/v1/txn", Some(json!({ "ops": Value::from(ops) })));
+            txn.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
+        }
+    }
+}
+
+impl Client {
+    pub fn new(number: u64, team: Arc<Team>) -> Client {
+        let patience = Duration::from_millis(team.workload.patience_ms);
+        let library = (number <= team.workload.with_library).then(|| Library::new(&team, number, patience));
+        Client { number, team, began: elapsed(), library, session: Session::default(), last: None }
+    }
+
+    /// Works until the team ends, or until it has done all of its listed operations that have a time.
+    pub async fn works(mut self) -> Client {
+        if let Some(listed) = self.listed(true) {
+            for operation in listed {
+                sleep_until(self.began + Duration::from_millis(operation.at_ms.unwrap_or(0))).await;
+                self.carry_out(operation).await;
+            }
+            return self;
+        }
+        for count in 1.. {
+            let (mut operation, pause) =
+                self.draw(format!("c{}-{count}", self.number), &self.team.cluster.in_service());
+            sleep(pause).await;
+            if self.team.is_over() {
+                break;
+            }
+            operation.at_ms = Some((elapsed() - self.began).as_millis() as u64);
+            self.carry_out(operation).await;
+        }
+        self
+    }
+
+    /// Works without faults and pauses.
+    pub async fn works_calmly(mut self) {
+        let listed = self.listed(false);
+        for count in 1..=if listed.is_none() { self.team.workload.calm_operations } else { 0 } {
+            let operation = self.draw(format!("c{}-calm{count}", self.number), &self.team.cluster.members()).0;
+            self.carry_out(operation).await;
+        }
+        for operation in listed.into_iter().flatten() {
+            self.carry_out(operation).await;
+        }
+    }
+
+    fn listed(&self, has_time: bool) -> Option<Vec<Operation>> {
+        let mut own = self.team.workload.operations.clone()?;
+        own.retain(|operation| operation.client == self.number && operation.at_ms.is_some() == has_time);
+        own.sort_by_key(|operation| operation.at_ms);
+        Some(own)
+    }
+
+    /// An operation, and the pause before it. They do not depend on any response.
+    fn draw(&self, id: String, nodes: &[u64]) -> (Operation, Duration) {
+        let (workload, rng) = (&self.team.workload, &mut self.team.rng(&format!("{id}/turn")));
+        let kinds = Vec::from_iter(&workload.mix);
+        let kind =
+            kinds.choose_weighted(rng, |(_, weight)| **weight).expect("a schedule has a kind with a weight").0.clone();
+        let (namespace, key) =
+            (NAMESPACES[rng.random_range(0..workload.namespaces)], key_name(rng.random_range(0..workload.keys)));
+        let (hurries, is_together) = (workload.has(Share::Hurry, rng), workload.has(Share::Together, rng));
+        let (keeps_name, keeps_node) =
+            (rng.random_bool(if hurries { 0.6 } else { 0.2 }), !hurries && rng.random_bool(0.8));
+        let most_ms =
+            if workload.pause_ms <= 100 && rng.random_ratio(1, 16) { LONG_PAUSE_MS } else { workload.pause_ms };
+        let most_us = (most_ms * 1_000).max(200);
+        let pause_us = match rng.random_range(200..=most_us) {
+            _ if hurries => 200,
+            _ if is_together => most_us / 2 - elapsed().as_micros() as u64 % (most_us / 2),
+            pause_us => pause_us,
+        };
+        let (client, node) = (self.number, *nodes.choose(rng).expect("a cluster has nodes"));
+        let mut operation = Operation { id, client, at_ms: None, node, kind, namespace: namespace.to_owned(), key };
+        if let Some(last) = self.last.clone() {
+            operation.node = if keeps_node && nodes.contains(&last.node) { last.node } else { node };
+            if keeps_name {
+                (operation.namespace, operation.key) = (last.namespace, last.key);
+            }
+        }
+        (operation, Duration::from_micros(pause_us))
+    }
+
+    async fn carry_out(&mut self, operation: Operation) {
+        let (team, Operation { id, node, kind, .. }) = (self.team.clone(), &operation);
+        team.issued.lock().expect("no panic under this lock").push(operation.clone());
+        let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
+        let (drawn, plain) = {
+            let mut draw = Draw { rng, workload: &team.workload, memory: &team.memory(), id, name };
+            let drawn = draw.request(kind);
+            let plain = draw.complete(&drawn, &self.session).with("x-request-id", id);
+            (drawn, if kind == WATCH { plain } else { plain.within(Duration::from_millis(team.workload.patience_ms)) })
+        };
+        let by_library = match &mut self.library {
+            Some(library) => library.perform(*node, id, &drawn.plain).await,
+            None => None,
+        };
+        match by_library {
+            Some(told) => told.iter().for_each(|told| team.memory().learn(&drawn.name, told)),
+            None => self.sends(*node, drawn, plain, rng).await,
+        }
+        self.last = Some(operation);
+    }
+
+    /// Repeats a write until it has an outcome, if that is safe. Reads the pages of a list, also from other nodes.
+    async fn sends(&mut self, mut node: u64, drawn: Drawn, plain: Plain, rng: &mut StdRng) {
+        let (team, mut next) = (self.team.clone(), plain.clone());
+        if drawn.idempotency_key.is_some() {
+            team.memory().repeatable.push(drawn.clone());
+        }
+        for count in 1..=PAGES_MAX {
+            let told = next.try_send(&team.cluster, FIRST_CLIENT + self.number, node, "").await;
+            if told.as_ref().is_err_and(|silence| *silence == Silence::Misdirected) {
+                team.laws.judge(
+                    elapsed(),
+                    clients::REDIRECTS,
+                    Err(format!("{} {} at node {node}", next.method, next.path)),
+                );
+            }
+            let told = told.ok().filter(|told| !told.status.is_server_error());
+            if let Some(told) = &told {
+                self.session.learn(told);
+                team.memory().learn(&drawn.name, told);
+                let is_cached = count == 1 && plain.method == Method::GET && told.status == 200;
+                team.memory().cached.extend(told.etag.clone().filter(|_| is_cached).map(|etag| (drawn.clone(), etag)));
+            }
+            let pause_ms = match told.as_ref().map(Answered::next_cursor) {
+                None if drawn.idempotency_key.is_some() && count < ATTEMPTS_MAX => AGAIN_WITHIN_MS,
+                Some(Some(cursor)) => {
+                    next = plain.clone().asking("cursor", [cursor]);
+                    TURNS_PAGE_WITHIN_MS
+                }
+                _ => return,
+            };
+            sleep(Duration::from_millis(rng.random_range(0..=pause_ms) * rng.random_range(0..=1))).await;
+            if told.is_none() || rng.random_bool(0.5) {
+                node = *team.cluster.in_service().choose(rng).expect("a cluster has nodes");
+            }
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! All requests that reach a node, with their responses. The transport records them, whichever client sends them.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use axum::http::{Response, StatusCode};
+use bytes::Bytes;
+use confman::base::{GroupId, LogId};
+use serde_json::{Value, json};
+
+use crate::laws::Laws;
+use crate::model::Request;
+use crate::runtime::elapsed;
+
+/// One request to one node.
+#[derive(Clone, Debug)]
+pub struct Exchange {
+    /// Its `X-Request-ID`, which no other one has.
+    pub id: String,
+    /// What the client calls it. All attempts of an operation have the same name.
+    pub operation: String,
+    /// `None` for what the client library has told its user.
+    pub node: Option<u64>,
+    pub request: Request,
+    /// Method, path and headers, for messages.
+    pub text: String,
+    /// When the node received it.
+    pub began: Duration,
+    /// What the node sent, and when. The client may not have received it.
+    pub response: Option<(Duration, Response<Bytes>)>,
+    /// Its events in the trace.
+    pub events: Vec<u64>,
+}
+
+impl Exchange {
+    /// The time of its response, or else its beginning.
+    pub fn ended(&self) -> Duration {
+        self.response.as_ref().map_or(self.began, |(at, _)| *at)
+    }
+}
+
+/// The exchanges with one cluster. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct History {
+    inner: Arc<Mutex<Inner>>,
+    laws: Laws,
+}
+
+#[derive(Default)]
+struct Inner {
+    exchanges: Vec<Exchange>,
+    acknowledged: Vec<LogId>,
+    not_executed: Vec<String>,
+}
+
+impl History {
+    /// These laws check each acknowledged write against the disks.
+    pub fn judged_by(laws: Laws) -> History {
+        History { inner: Arc::default(), laws }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Inner> {
+        self.inner.lock().expect("no panic under this lock")
+    }
+
+    /// Returns the number of the exchange.
+    pub fn add(&self, exchange: Exchange) -> usize {
+        let exchanges = &mut self.lock().exchanges;
+        exchanges.push(exchange);
+        exchanges.len() - 1
+    }
+
+    pub fn respond(&self, number: usize, response: &Response<Bytes>) {
+        let mut inner = self.lock();
+        let exchange = &mut inner.exchanges[number];
+        exchange.response = Some((elapsed(), response.clone()));
+        let is_acknowledged = exchange.request.op.is_write() && response.status().is_success();
+        if let Some(revision) = version_of(response).filter(|_| is_acknowledged) {
+            inner.acknowledged.push(revision);
+            self.laws.acknowledged(revision);
+        }
+    }
+
+    pub fn add_event(&self, number: usize, event: u64) {
+        self.lock().exchanges[number].events.push(event);
+    }
+
+    /// The client library has told its user that no attempt of an operation has had an effect.
+    pub fn not_executed(&self, operation: &str) {
+        self.lock().not_executed.push(operation.to_owned());
+    }
+
+    /// The revisions of all acknowledged writes.
+    pub fn acknowledged(&self) -> Vec<LogId> {
+        self.lock().acknowledged.clone()
+    }
+
+    /// The newest of them in a group.
+    pub fn newest_acknowledged(&self, group: GroupId) -> Option<LogId> {
+        self.lock().acknowledged.iter().copied().filter(|revision| revision.group() == group).max()
+    }
+
+    /// Ends the history. Returns its exchanges, and the operations that were [not executed](Self::not_executed).
+    pub fn end(&self) -> (Vec<Exchange>, Vec<String>) {
+        let inner = self.lock();
+        (inner.exchanges.clone(), inner.not_executed.clone())
+    }
+}
+
+/// The header `X-Confman-Version`.
+pub fn version_of(response: &Response<Bytes>) -> Option<LogId> {
+    response.headers().get("x-confman-version")?.to_str().ok()?.parse().ok()
+}
+
+/// The versions in a text with commas.
+pub fn versions(text: &str) -> Vec<LogId> {
+    text.split(',').filter_map(|version| version.parse().ok()).collect()
+}
+
+/// A response, parsed.
+#[derive(Clone, Debug)]
+pub struct Answered {
+    /// The node that responded.
+    pub node: u64,
+    pub status: StatusCode,
+    /// The header `X-Confman-Version`.
+    pub version: Option<LogId>,
+    /// The header `X-Confman-Session`.
+    pub session: Option<String>,
+    pub etag: Option<String>,
+    /// JSON, or plain text as a string. A stream is like the response to a long poll, with the further members `start`,
+    /// `reset` and `invalid`. Any other body is `Null`.
+    pub body: Value,
+}
+
+impl Answered {
+    pub fn of(node: u64, response: &Response<Bytes>) -> Answered {
+        let header = |name: &str| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
+        let text = || String::from_utf8_lossy(response.body());
+        let body = match header("content-type").unwrap_or_default().split(';').next() {
+            Some("text/plain") => text().into(),
+            Some("text/event-stream") => of_stream(&text()),
+            _ => serde_json::from_slice(response.body()).unwrap_or_default(),
+        };
+        let (status, version) = (response.status(), version_of(response));
+        Answered { node, status, version, session: header("x-confman-session"), etag: header("etag"), body }
+    }
+
+    /// The last segment of the type of a problem. Empty for a success.
+    pub fn slug(&self) -> &str {
+        // An entry also has a type.
+        let kind = self.body["type"].as_str().filter(|_| !self.status.is_success());
+        kind.and_then(|kind| kind.rsplit('/').next()).unwrap_or_default()
+    }
+
+    /// Whether the node could not serve the request now, and has not executed it.
+    pub fn is_unavailable(&self) -> bool {
+        [307, 503, 507].contains(&self.status.as_u16())
+    }
+
+    /// Whether it leaves open if a write takes effect.
+    pub fn is_in_doubt(&self) -> bool {
+        self.status.is_server_error() && !self.is_unavailable()
+    }
+
+    pub fn items(&self) -> &[Value] {
+        self.body["items"].as_array().map_or(&[], Vec::as_slice)
+    }
+
+    pub fn next_cursor(&self) -> Option<&str> {
+        self.body["pagination"]["nextCursor"].as_str()
+    }
+}
+
+/// Combines server-sent events (HTML standard, section 9.2). Ignores an incomplete message at the end.
+fn of_stream(text: &str) -> Value {
+    let (mut body, mut events) = (json!({}), Vec::new());
+    for message in text.rfind("\n\n").map_or("", |end| &text[..end]).split("\n\n") {
+        let field = |name| message.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+        let mut data: Value = field("data").and_then(|data| serde_json::from_str(data).ok()).unwrap_or_default();
+        if field("event") == Some("reset") {
+            body["reset"] = data;
+            break;
+        }
+        let Some(id) = field("id") else { continue };
+        if body["start"].is_null() {
+            body["start"] = id.into();
+        }
+        body["next"] = id.into();
+        if field("data").is_some() {
+            let told = if let Value::Array(told) = data["events"].take() { told } else { Vec::new() };
+            let is_own = |event: &Value| event["revision"] == data["revision"];
+            if told.is_empty() || !told.iter().all(is_own) || events.last().is_some_and(is_own) {
+                body["invalid"] = format!("message {id} must have all events of one revision").into();
+            }
+            events.extend(told);
+        }
+    }
+    body["events"] = events.into();
+    body
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stream_has_one_message_for_each_revision() {
+        let message = |id| format!("id: {id}\ndata: {}\n\n", json!({ "revision": id, "events": [{ "revision": id }] }));
+        let body = of_stream(&format!("retry: 1000\nid: 1:4\n\n{}id: 1:6\n\nid: 1:7\ndata: {{", message("1:5")));
+        assert_eq!(body, json!({ "start": "1:4", "next": "1:6", "events": [{ "revision": "1:5" }] }));
+        assert!(of_stream(&message("1:5").repeat(2))["invalid"].is_string());
+        assert_eq!(of_stream("event: reset\ndata: {\"status\":410}\n\n")["reset"]["status"], 410);
+    }
+}

@@ -1,0 +1,54 @@
+//! The order of the committed writes, for the model.
+
+use std::collections::BTreeMap;
+
+use confman::base::{GroupId, LogId};
+use confman::model::{Command, GroupOp, Op};
+
+use super::log::Event;
+use crate::model::{Does, Logged};
+
+/// The kind of an entry with a command, in the second byte of an encoded payload.
+const COMMAND: u8 = 1;
+
+/// Every entry that was durable on any node, with the ID of the entry before it.
+#[derive(Default)]
+pub struct Order(BTreeMap<LogId, (Option<LogId>, Logged)>);
+
+impl Order {
+    pub fn observe(&mut self, event: &Event) {
+        if let Event::Appended { id, before, logged, .. } = event {
+            self.0.entry(*id).or_insert_with(|| (*before, logged.clone()));
+        }
+    }
+
+    /// The own entries of a group up to a committed one. By log matching, all of them are committed.
+    pub fn up_to(&self, group: GroupId, last: LogId) -> Result<Vec<(LogId, Logged)>, String> {
+        let (mut entries, mut next) = (Vec::new(), Some(last));
+        while let Some(id) = next.filter(|id| id.group() == group) {
+            let (before, logged) = self.0.get(&id).ok_or_else(|| format!("{id} is committed, and was on no disk"))?;
+            entries.push((id, logged.clone()));
+            next = *before;
+        }
+        entries.reverse();
+        Ok(entries)
+    }
+}
+
+/// Decodes the payload of an entry.
+pub fn logged(payload: &[u8]) -> Logged {
+    let [_version, COMMAND, command @ ..] = payload else { return Logged::default() };
+    let Ok(Command { stamp, request_id, write, .. }) = postcard::from_bytes(command) else { return Logged::default() };
+    let does = match write.op {
+        Op::Trim { floor } => Does::Trim(floor.index.0),
+        Op::RaiseLevel { .. } => Does::RaiseLevel,
+        Op::Group(op) => match *op {
+            GroupOp::Prepare(take) => Does::Prepare(take.prefixes.iter().map(ToString::to_string).collect()),
+            GroupOp::Born { group } => Does::Born(group),
+            _ => Does::Nothing,
+        },
+        Op::Bootstrap { .. } | Op::Tick | Op::Inherit { .. } => Does::Nothing,
+        _ => Does::Request(request_id.to_string()),
+    };
+    Logged { stamp, does }
+}

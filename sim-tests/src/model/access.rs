@@ -1,0 +1,185 @@
+//! Secrets and grants, and the requests that are refused before they are executed.
+
+use std::time::Duration;
+
+use confman::base::{GroupId, LogId, WallTime};
+use serde_json::Value;
+
+use super::Model;
+use super::real_time::Bound;
+use super::request::{Credential, Grant, Op, Request, Role, Write, is_within};
+use super::state::{Stamp, text};
+use crate::history::{Answered, Exchange};
+
+/// The principal of [`Credential::Admin`].
+const ADMIN: &str = "simulated@client";
+/// The number of old secrets that an API key can have.
+const SECRETS_KEPT: usize = 31;
+
+#[derive(Clone)]
+pub struct Caller {
+    pub principal: String,
+    grants: Vec<Grant>,
+}
+
+/// All secrets that there were, in the order of their creation.
+pub struct Secrets {
+    admin: Caller,
+    all: Vec<Secret>,
+}
+
+struct Secret {
+    /// `None` if no response has it.
+    text: Option<String>,
+    key: String,
+    caller: Caller,
+    /// The log time from which on it is invalid.
+    until: Option<WallTime>,
+    /// The first entry of group 0 at which it is invalid.
+    ended: Option<LogId>,
+    /// No node may refuse it before this time of the run.
+    is_valid_for: Duration,
+}
+
+/// A status with its problem type.
+type Refusal = (u16, &'static str);
+
+impl Caller {
+    /// Whether it has the role on a namespace, or on any.
+    pub fn has(&self, needed: Role, namespace: Option<&str>) -> bool {
+        let covers = |prefix| namespace.is_none_or(|namespace| is_within(namespace, prefix));
+        self.grants.iter().any(|(role, prefix)| *role >= needed && covers(prefix))
+    }
+
+    pub fn reads(&self, namespace: &str) -> bool {
+        self.has(Role::Reader, Some(namespace))
+    }
+
+    pub fn manages(&self, key: &Value) -> bool {
+        key["grants"].as_array().into_iter().flatten().all(|grant| self.has(Role::Admin, Some(text(&grant["prefix"]))))
+    }
+}
+
+impl Default for Secrets {
+    fn default() -> Secrets {
+        let admin = Caller { principal: ADMIN.to_owned(), grants: vec![(Role::Admin, String::new())] };
+        Secrets { admin, all: Vec::new() }
+    }
+}
+
+impl Secrets {
+    fn find(&self, credential: &Credential) -> Option<&Secret> {
+        let Credential::Secret(text) = credential else { return None };
+        self.all.iter().rfind(|secret| secret.text.as_ref() == Some(text))
+    }
+
+    /// Whose secret it is or was.
+    pub fn caller(&self, credential: &Credential) -> Option<&Caller> {
+        if *credential == Credential::Admin { Some(&self.admin) } else { Some(&self.find(credential)?.caller) }
+    }
+
+    pub fn ended(&self, credential: &Credential) -> Option<LogId> {
+        self.find(credential)?.ended
+    }
+
+    /// Ends the secrets whose time has come at an entry of group 0.
+    pub fn expire(&mut self, at: LogId, time: WallTime) {
+        for secret in self.all.iter_mut().filter(|secret| secret.until.is_some_and(|until| until <= time)) {
+            secret.ended.get_or_insert(at);
+        }
+    }
+
+    /// Follows a write that has succeeded. `row` is its API key afterwards.
+    pub fn change(&mut self, exchange: &Exchange, write: &Write, stamp: &Stamp, row: &Value) {
+        let (key, kept_for, grants) = match write {
+            Write::CreateKey { name, grants, .. } => (name, Duration::ZERO, Some(grants.clone())),
+            Write::RotateKey { name, keep_old } => (name, *keep_old, None),
+            Write::RevokeKey(name) => (name, Duration::ZERO, None),
+            _ => return,
+        };
+        let grants = grants.or_else(|| Some(self.all.iter().rfind(|it| it.key == *key)?.caller.grants.clone()));
+        let valid = self.all.iter_mut().rev().filter(|secret| secret.key == *key && secret.ended.is_none());
+        for (newer, secret) in valid.enumerate() {
+            let until = if newer < SECRETS_KEPT { stamp.time.after(kept_for) } else { stamp.time };
+            secret.until = Some(secret.until.map_or(until, |earlier| earlier.min(until)));
+            // A node without a leader goes by its clock, which no fault puts ahead by a thousand days.
+            if kept_for < Duration::from_secs(1_000 * 86_400) || newer >= SECRETS_KEPT {
+                secret.is_valid_for = secret.is_valid_for.min(exchange.began);
+            }
+        }
+        self.expire(stamp.at, stamp.time);
+        if !row.is_null() {
+            let told = exchange.response.as_ref().map(|(_, response)| Answered::of(0, response));
+            let until = WallTime::parse(text(&row["expiresAt"]));
+            self.all.push(Secret {
+                text: told.and_then(|told| Some(told.body["secret"].as_str()?.to_owned())),
+                key: key.clone(),
+                caller: Caller { principal: text(&row["principal"]).to_owned(), grants: grants.unwrap_or_default() },
+                until,
+                ended: None,
+                is_valid_for: if until.is_some() { Duration::ZERO } else { Duration::MAX },
+            });
+        }
+    }
+
+    /// The refusals of which a request must get one, in any state.
+    pub fn refusals(&self, request: &Request) -> Vec<Refusal> {
+        let (op, caller) = (&request.op, self.caller(&request.credential));
+        let is_forbidden = caller.is_some_and(|caller| op.needs().iter().any(|(role, on)| !caller.has(*role, *on)));
+        let all = [
+            (caller.is_none(), (401, "unauthorized")),
+            (is_forbidden, (403, "forbidden")),
+            (!request.is_valid(), (400, "invalid-request")),
+            (op.is_too_large(), (413, "payload-too-large")),
+            (!op.has_valid_values(), (422, "invalid-value")),
+        ];
+        all.into_iter().filter_map(|(applies, refusal)| applies.then_some(refusal)).collect()
+    }
+}
+
+impl Model {
+    /// Whether the response is such a refusal. Fails if it must be one, and is not.
+    pub(super) fn is_refused(&self, exchange: &Exchange, told: &Answered, bounds: &[Bound]) -> Result<bool, String> {
+        let (request, mut required) = (&exchange.request, self.secrets.refusals(&exchange.request));
+        let secret = self.secrets.find(&request.credential);
+        // A node accepts a secret for reads until it has applied its end. The log of group 0 decides about its writes.
+        let shown = told.version.filter(|_| !request.op.is_write()).into_iter().chain(super::watch::changed(told));
+        let mut known = shown.chain(bounds.iter().map(|bound| bound.version));
+        let ended = secret.and_then(|secret| secret.ended);
+        if ended.is_some_and(|end| known.any(|version| version.group() == GroupId::MAIN && version >= end)) {
+            required.push((401, "unauthorized"));
+        }
+
+        let is_txn = matches!(request.op, Op::Write(Write::Txn { .. }));
+        let needs_upgrade = request.op.level() > 1 || (secret.is_some() && request.op.is_write());
+        let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
+        // A read can wait for its state, and fail there, before all its parameters are checked.
+        let waits_first = !request.op.is_write() && required == [(400, "invalid-request")];
+        let allowed = [
+            (waits_first, (409, "version-unknown")),
+            (waits_first, (410, "compacted")),
+            (waits_first, (422, "different-groups")),
+            // The clock of the node decides whether that time is over.
+            (expires, (400, "invalid-request")),
+            // Another law checks that only damage is reported as damage.
+            (text(&told.body["detail"]).contains("is damaged") || request.is_head, (500, "internal")),
+            (secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended()), (401, "unauthorized")),
+            // A key that may write nowhere is refused before its transaction is read.
+            (is_txn && !request.is_valid() && secret.is_some(), (403, "forbidden")),
+            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress")),
+        ];
+        let allowed = allowed.iter().filter_map(|(applies, refusal)| applies.then_some(refusal));
+        let is = |(status, slug): &Refusal| *status == told.status && (request.is_head || *slug == told.slug());
+        match required.iter().chain(allowed).any(is) {
+            false if !required.is_empty() => Err(format!("it must be refused: {required:?}")),
+            is_refused => Ok(is_refused),
+        }
+    }
+
+    /// Whether every node that can have led during a request knew the newest format level.
+    fn is_upgraded(&self, exchange: &Exchange) -> bool {
+        let Some(raised) = self.executions.level_raised else { return false };
+        let knows = |node| self.shown.before(Some(node), exchange.began).any(|version| version >= raised);
+        self.shown.nodes().all(knows) && exchange.node.is_some_and(knows)
+    }
+}

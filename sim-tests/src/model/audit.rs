@@ -1,0 +1,141 @@
+//! The audit log: one event for each change, in one chain for each group.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use confman::base::{GroupId, LogId, WallTime};
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::logs::Logs;
+use super::pages::{Item, Position};
+use super::pattern::{any, optional, variable};
+use super::reads::Reading;
+use super::request::Read;
+use super::state::{Change, Cut, Id, State, text};
+
+/// The members of an event that its hash covers.
+const HASHED: [&str; 10] =
+    ["action", "actor", "id", "key", "namespace", "newDigest", "oldDigest", "requestId", "revision", "timestamp"];
+
+/// The events, as a node shows them.
+#[derive(Clone, Copy)]
+pub struct Audit<'a> {
+    pub state: &'a State,
+    pub logs: &'a Logs,
+    /// The state that the values are from, if that is known.
+    pub version: Option<LogId>,
+}
+
+impl Audit<'_> {
+    /// The place in the log and the number of each change, from a place on.
+    pub fn newest_first(&self, from: usize) -> impl Iterator<Item = (usize, usize)> {
+        self.state.by_time.iter().copied().rev().enumerate().skip(from)
+    }
+
+    pub fn event(&self, number: usize) -> Value {
+        let change = &self.state.changes[number];
+        let Change { stamp, action, namespace, id, before, after } = change;
+        let key = match id {
+            Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) => Some(key),
+            Id::Namespace(_) | Id::Quota(_) => None,
+        };
+        let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == stamp.at).count();
+        let hash = |number| variable(format_args!("hash {number}"));
+        let group = stamp.at.group();
+        let previous = match number.checked_sub(1) {
+            Some(previous) if self.state.changes[previous].stamp.at.group() == group => hash(previous),
+            Some(_) => hash(self.state.between(GroupId::MAIN, 0, self.logs.birth(group)).len() - 1),
+            None => any(),
+        };
+        let replaced_at = self.state.changes(id).map(|it| it.stamp.at).find(|at| *at > stamp.at);
+        let mut event = json!({
+            "id": format!("{}:{earlier}", stamp.at), "timestamp": stamp.time(), "action": action, "actor": stamp.actor,
+            "namespace": namespace, "key": key, "revision": stamp.at.to_string(), "requestId": stamp.request,
+            "oldDigest": digest(id, before), "newDigest": digest(id, after), "previousHash": previous, "hash": hash(number),
+        });
+        event["oldValue"] = self.value(change, before, Some(stamp.at));
+        event["newValue"] = self.value(change, after, replaced_at);
+        if let Id::Group(_) = id {
+            (event["actor"], event["requestId"], event["newDigest"]) = (any(), any(), any());
+        }
+        event
+    }
+
+    /// The value of a row is shown as long as it is kept.
+    fn value(&self, change: &Change, row: &Option<Arc<Value>>, replaced_at: Option<LogId>) -> Value {
+        let floor = self.logs.floor(self.logs.owner(&change.namespace), self.version.map_or(u64::MAX, |it| it.index.0));
+        match (&change.id, row) {
+            (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most) => {
+                entry["value"].clone()
+            }
+            (Id::Entry(_), Some(entry)) => optional(text(&entry["value"])),
+            (Id::Key(_), Some(key)) => optional(&describe(key)),
+            _ => Value::Null,
+        }
+    }
+}
+
+/// Equal contents have equal digests.
+fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
+    let row = row.as_ref()?;
+    let content = match id {
+        Id::Entry(_) => format!("{} {} {}", xxh3_64(text(&row["value"]).as_bytes()), row["type"], row["labels"]),
+        Id::Namespace(_) => format!("{} {}", row["description"], row["owner"]),
+        Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
+        Id::Key(_) | Id::Group(_) => describe(row),
+    };
+    Some(variable(format_args!("digest {content}")))
+}
+
+/// What an API key may do.
+fn describe(key: &Value) -> String {
+    let grant = |it: &Value| format!("{} on {}", text(&it["role"]), it["prefix"].as_str().unwrap_or("everything"));
+    let grants = Vec::from_iter(key["grants"].as_array().into_iter().flatten().map(grant));
+    let expiry = key["expiresAt"].as_str().map(|time| format!(r#""expiresAt":"{time}","#)).unwrap_or_default();
+    format!(r#"{{{expiry}"grants":{},"principal":{}}}"#, json!(grants), key["principal"])
+}
+
+/// Checks that the hash of an event covers the hash before it, and the event without its values.
+fn check_hash(event: &Value) -> Result<(), String> {
+    let members =
+        BTreeMap::from_iter(HASHED.into_iter().filter_map(|member| Some((member, event.get(member)?.as_str()?))));
+    let digits = text(&event["previousHash"]);
+    let previous = (0..digits.len() / 2).filter_map(|n| u8::from_str_radix(digits.get(2 * n..2 * n + 2)?, 16).ok());
+    let hash = Sha256::new_with_prefix(Vec::from_iter(previous)).chain_update(json!(members).to_string()).finalize();
+    if event["hash"] == format!("{hash:x}") { Ok(()) } else { Err(format!("the hash of {event} must be {hash:x}")) }
+}
+
+impl Reading<'_> {
+    pub(super) fn check_audit(&mut self, read: &Read, namespace: Option<&str>, version: LogId) -> Result<(), String> {
+        let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
+        self.check_status(200)?;
+        let is_shown = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);
+        let position = match self.continued() {
+            Some(position) => position,
+            None if self.request.is_head => return Ok(()),
+            None => {
+                let cut = match WallTime::parse(text(&told.body["completeUntil"])) {
+                    Some(time) => Cut(logs.groups().map(|group| (group, state.index_at(logs, group, time))).collect()),
+                    None => Cut::from_iter([version]),
+                };
+                self.check_fresh(&cut, is_shown)?;
+                Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
+            }
+        };
+        let (audit, cut) =
+            (Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()) }, position.cut.clone());
+        let is_listed = |(_, number): &(usize, usize)| {
+            cut.has(state.changes[*number].stamp.at) && is_shown(&state.changes[*number])
+        };
+        let (next, events) = (position.next, |next| audit.newest_first(next).filter(is_listed));
+        self.check_page(
+            position,
+            events(next).map(|(place, number)| Item::new(place, Cow::Owned(audit.event(number)))),
+        )?;
+        let mut new = events(next).zip(told.items()).filter(|((_, number), _)| self.learned.hashed.insert(*number));
+        new.try_for_each(|(_, event)| check_hash(event))
+    }
+}

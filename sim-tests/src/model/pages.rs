@@ -1,0 +1,123 @@
+//! The pages of lists, and the ETags of lists.
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+
+use super::reads::Reading;
+use super::request::{Op, Read};
+use super::state::Cut;
+use crate::lookup::Lookup;
+
+/// What each cursor of a response stands for, by its text and principal.
+pub type Cursors = Lookup<(String, String), Position>;
+/// The last complete list of each request, with its ETag.
+pub type Copies = Lookup<String, (String, Value)>;
+
+/// Where a list continues.
+#[derive(Clone)]
+pub struct Position {
+    pub read: Read,
+    /// The state that all pages show.
+    pub cut: Cut,
+    /// The first state of a diff.
+    pub from: Cut,
+    /// The number of the next candidate.
+    pub next: usize,
+}
+
+/// An item that a list may have.
+pub struct Item<'a> {
+    /// Its number among the candidates.
+    pub number: usize,
+    pub json: Cow<'a, Value>,
+    /// Otherwise, the list may end before it.
+    pub is_required: bool,
+}
+
+impl<'a> Item<'a> {
+    pub fn new(number: usize, json: Cow<'a, Value>) -> Item<'a> {
+        Item { number, json, is_required: true }
+    }
+}
+
+/// A page ends early, even without items, after it has skipped many rows. A run has that many only if the limit is low.
+pub fn pages_may_end_early() -> bool {
+    confman::base::limits::ROWS_PASSED.get() < 1_000
+}
+
+impl Reading<'_> {
+    /// Where the cursor of the request continues, if it is one of this query.
+    pub(super) fn continued(&self) -> Option<Position> {
+        let position = self.learned.cursors.get(&self.cursor_key(self.request.cursor.as_ref()?))?;
+        matches!(&self.request.op, Op::Read(read) if *read == position.read).then(|| position.clone())
+    }
+
+    fn cursor_key(&self, cursor: &str) -> (String, String) {
+        (cursor.to_owned(), format!("{:?}", self.request.credential))
+    }
+
+    /// Checks that a page has the next items, and says correctly whether more follow.
+    pub(super) fn check_page<'i>(
+        &mut self,
+        mut position: Position,
+        mut items: impl Iterator<Item = Item<'i>>,
+    ) -> Result<(), String> {
+        let (told, limit) = (self.told, self.request.limit);
+        let copy = match told.status.as_u16() {
+            200 if !self.request.is_head => None,
+            304 if let Some(copy) = self.copy() => Some(copy),
+            _ => return Ok(()),
+        };
+        let (found, more) = match &copy {
+            Some(copy) => (copy.as_array().map_or(&[][..], Vec::as_slice), false),
+            None => (told.items(), told.next_cursor().is_some()),
+        };
+        let pagination = &told.body["pagination"];
+        if copy.is_none() && (found.len() > limit || pagination["limit"] != limit || pagination["hasMore"] != more) {
+            return Err(format!("a page with {} items cannot have {pagination}", found.len()));
+        }
+        for (n, found) in found.iter().enumerate() {
+            let item = items.next().ok_or_else(|| format!("the list must end before item {n}, {found}"))?;
+            self.learned.variables.check(format_args!("item {n}"), &item.json, found)?;
+            position.next = item.number + 1;
+        }
+        // Other lists also skip what their caller may not read, and what other groups have.
+        let is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
+        match items.next() {
+            Some(item) if !more && item.is_required => return Err(format!("it lacks {}", super::brief(&item.json))),
+            next if more && (next.is_none() || found.is_empty()) && is_exact && !pages_may_end_early() => {
+                return Err("the page says that more items follow, but it is empty or the last one".to_owned());
+            }
+            _ => {}
+        }
+        match told.next_cursor() {
+            Some(cursor) => drop(self.learned.cursors.insert(self.cursor_key(cursor), position)),
+            None if copy.is_none() => self.keep_copy(&told.body["items"])?,
+            None => {}
+        }
+        Ok(())
+    }
+
+    fn copy_key(&self) -> String {
+        let request = self.request;
+        format!("{:?}", (&request.op, &request.credential, &request.cursor, request.limit))
+    }
+
+    /// What the response "not modified" stands for.
+    pub(super) fn copy(&self) -> Option<Value> {
+        let (etag, copy) = self.learned.copies.get(&self.copy_key())?;
+        (self.told.etag.as_ref() == Some(etag)).then(|| copy.clone())
+    }
+
+    /// Fails if another content has had the same ETag.
+    pub(super) fn keep_copy(&mut self, content: &Value) -> Result<(), String> {
+        let Some(etag) = &self.told.etag else { return Ok(()) };
+        match self.learned.copies.insert(self.copy_key(), (etag.clone(), content.clone())) {
+            Some((same, other)) if same == *etag && other != *content => {
+                Err(format!("its ETag {etag} is also that of {}", super::brief(&other)))
+            }
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! Reads a request of the REST API from its form in HTTP.
+
+use axum::http::Request as HttpRequest;
+use bytes::Bytes;
+use confman::base::{LogId, WallTime};
+use serde_json::{Value, json};
+
+use super::real_time::session;
+use super::request::{Condition, Content, Credential, Filter, Moment, Name, Op, Read, Request, Role, Write};
+use super::state::text;
+use crate::cluster::ADMIN_KEY;
+use crate::history::versions;
+
+const DEFAULT_LIMIT: usize = 50;
+
+struct Http<'a> {
+    request: &'a HttpRequest<Bytes>,
+    query: Vec<(&'a str, String)>,
+    body: Value,
+}
+
+/// `None` for a request that the model does not know.
+pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
+    let path = request.uri().path().strip_prefix("/api/v1/")?;
+    let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
+    let parts = match (rest.split_once("/-/"), rest.strip_suffix("/-")) {
+        (Some((namespace, key)), _) => vec![namespace, key],
+        (_, Some(namespace)) => vec![namespace],
+        _ => rest.split('/').filter(|part| !part.is_empty()).collect(),
+    };
+    let pairs = request.uri().query().unwrap_or_default().split('&').filter_map(|pair| pair.split_once('='));
+    let query = pairs.map(|(name, value)| (name, decoded(value))).collect();
+    let is_text = request.headers().get("content-type").is_some_and(|it| it == "text/plain");
+    let body = match request.body() {
+        body if is_text => json!({ "value": String::from_utf8_lossy(body) }),
+        body => serde_json::from_slice(body).unwrap_or_default(),
+    };
+    let http = Http { request, query, body };
+    let parts = Vec::from_iter(parts.into_iter().map(decoded));
+    let parts = Vec::from_iter(parts.iter().map(String::as_str));
+    let op = match request.method().as_str() {
+        "GET" | "HEAD" => Op::Read(http.read(resource, &parts)?),
+        method => Op::Write(http.write(method, resource, &parts)?),
+    };
+    let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")))?;
+    let session = http.header("x-confman-session").map(|text| session(text).0).unwrap_or_default();
+    let least = versions(http.header("x-confman-min-version").or(http.parameter("minVersion")).unwrap_or_default());
+    Some(Request {
+        op,
+        credential: if secret == ADMIN_KEY { Credential::Admin } else { Credential::Secret(secret.to_owned()) },
+        idempotency_key: http.header("idempotency-key").map(|key| key.trim_matches('"').to_owned()),
+        versions: [least, session.clone()].concat(),
+        session,
+        seen: Vec::new(),
+        is_linearizable: http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
+        tags: http.condition(|tag| Some(opaque(tag).to_owned())),
+        limit: http.parameter("limit").map_or(DEFAULT_LIMIT, |limit| limit.parse().unwrap_or(0)),
+        cursor: http.parameter("cursor").map(str::to_owned),
+        is_misspelt: http.parameter("typo").is_some() || http.body.get("typo").is_some(),
+        is_head: request.method() == "HEAD",
+    })
+}
+
+impl Http<'_> {
+    fn write(&self, method: &str, resource: &str, parts: &[&str]) -> Option<Write> {
+        let (body, condition) = (&self.body, self.condition(revision_in));
+        let string = |member: &str| body[member].as_str().map(str::to_owned);
+        let all = |member: &str| body[member].as_array().into_iter().flatten();
+        let name = |of: &Value| (text(&of["namespace"]).to_owned(), text(&of["key"]).to_owned());
+        Some(match (method, resource, parts) {
+            ("PUT", "config", [namespace, key]) => Write::Set(named(namespace, key), content(body), condition),
+            ("DELETE", "config", [namespace, key]) => Write::Delete(named(namespace, key), condition),
+            ("POST", "config", [namespace, key, "rollback"]) => {
+                Write::RollBack(named(namespace, key), string("revision")?.parse().ok()?, condition)
+            }
+            ("POST", "txn", []) => Write::Txn {
+                compare: all("compare").map(|it| (name(it), text(&it["revision"]).parse().ok())).collect(),
+                ops: all("ops")
+                    .map(|op| {
+                        op.get("set").map_or_else(|| (name(&op["delete"]), None), |it| (name(it), Some(content(it))))
+                    })
+                    .collect(),
+            },
+            ("PUT", "namespaces", [path]) => {
+                let (description, owner) = (string("description")?, string("owner")?);
+                Write::SetNamespace { path: (*path).to_owned(), description, owner, condition }
+            }
+            ("DELETE", "namespaces", [path]) => Write::DeleteNamespace((*path).to_owned(), condition),
+            ("PUT", "quotas", [path]) => {
+                let (entries, bytes) = (body["maxEntries"].as_u64(), body["maxBytes"].as_u64());
+                Write::SetQuota { path: (*path).to_owned(), entries, bytes }
+            }
+            ("DELETE", "quotas", [path]) => Write::DeleteQuota((*path).to_owned()),
+            ("POST", "keys", []) => Write::CreateKey {
+                name: string("name")?,
+                principal: string("principal"),
+                grants: all("grants")
+                    .map(|it| Some((Role::parse(text(&it["role"]))?, text(&it["prefix"]).to_owned())))
+                    .collect::<Option<_>>()?,
+                expires_at: string("expiresAt"),
+            },
+            ("POST", "keys", [name, "rotate"]) => {
+                let keep_old = string("keepOld").and_then(|it| humantime::parse_duration(&it).ok()).unwrap_or_default();
+                Write::RotateKey { name: (*name).to_owned(), keep_old }
+            }
+            ("DELETE", "keys", [name]) => Write::RevokeKey((*name).to_owned()),
+            _ => return None,
+        })
+    }
+
+    fn read(&self, resource: &str, parts: &[&str]) -> Option<Read> {
+        let string = |name| self.parameter(name).map(str::to_owned);
+        let (prefix, format, at) = (string("prefix").unwrap_or_default(), self.parameter("format"), self.moment("at"));
+        let labels = self.query.iter().filter(|(name, _)| *name == "label").map(|(_, label)| label.clone());
+        Some(match (resource, parts) {
+            ("config", [namespace, key]) => {
+                let is_raw = format == Some("raw") || self.header("accept") == Some("text/plain");
+                Read::Entry { name: named(namespace, key), at, is_raw }
+            }
+            ("config", [namespace]) => {
+                let (namespace, value_type, labels) = ((*namespace).to_owned(), string("type"), labels.collect());
+                let filter = Filter { namespace, prefix, value_type, labels, at };
+                match format {
+                    None => Read::List { filter, fields: string("fields") },
+                    Some("json") => Read::File(filter),
+                    Some(_) => return None,
+                }
+            }
+            ("config", [namespace, key, "history"]) => Read::History(named(namespace, key)),
+            ("diff", [namespace]) => {
+                Read::Diff { namespace: (*namespace).to_owned(), from: self.moment("from")?, to: self.moment("to") }
+            }
+            ("watch", []) => {
+                let from = versions(self.header("last-event-id").or(self.parameter("from")).unwrap_or_default());
+                Read::Watch { namespace: string("namespace"), prefix, from }
+            }
+            ("audit", ["verify"]) => return None,
+            ("audit", [] | [_]) => Read::Audit(parts.first().map(|namespace| (*namespace).to_owned())),
+            ("namespaces", [path]) => Read::Namespace((*path).to_owned()),
+            ("namespaces", []) => Read::Namespaces { prefix },
+            ("quotas", [path]) => Read::Quota((*path).to_owned()),
+            ("quotas", []) => Read::Quotas,
+            ("keys", [name]) => Read::Key((*name).to_owned()),
+            ("keys", []) => Read::Keys,
+            _ => return None,
+        })
+    }
+
+    fn header(&self, name: &str) -> Option<&str> {
+        self.request.headers().get(name)?.to_str().ok()
+    }
+
+    fn parameter(&self, name: &str) -> Option<&str> {
+        self.query.iter().find(|(other, _)| *other == name).map(|(_, value)| value.as_str())
+    }
+
+    fn moment(&self, name: &str) -> Option<Moment> {
+        let text = self.parameter(name)?;
+        Some(WallTime::parse(text).map_or_else(|| Moment::Revisions(versions(text)), Moment::Time))
+    }
+
+    fn condition<T>(&self, tag: impl Fn(&str) -> Option<T>) -> Condition<T> {
+        let tags =
+            |name| self.header(name).map(|all| all.split(", ").filter(|it| *it != "*").filter_map(&tag).collect());
+        Condition { one_of: tags("if-match"), none_of: tags("if-none-match") }
+    }
+}
+
+fn named(namespace: &str, key: &str) -> Name {
+    (namespace.to_owned(), key.to_owned())
+}
+
+fn content(of: &Value) -> Content {
+    Content {
+        value: text(&of["value"]).to_owned(),
+        value_type: of["type"].as_str().unwrap_or("string").to_owned(),
+        labels: serde_json::from_value(of["labels"].clone()).ok(),
+    }
+}
+
+/// The text between the quotes of an ETag.
+pub fn opaque(etag: &str) -> &str {
+    etag.trim_start_matches("W/").trim_matches('"')
+}
+
+/// The revision with which an ETag begins.
+pub fn revision_in(etag: &str) -> Option<LogId> {
+    opaque(etag).split(|c: char| !c.is_ascii_digit() && c != ':').next()?.parse().ok()
+}
+
+/// Clients encode only ASCII.
+fn decoded(text: &str) -> String {
+    let mut parts = text.split('%');
+    let mut decoded = parts.next().unwrap_or_default().to_owned();
+    for (digits, rest) in parts.filter_map(|part| part.split_at_checked(2)) {
+        decoded.extend(u8::from_str_radix(digits, 16).map(char::from));
+        decoded += rest;
+    }
+    decoded
+}

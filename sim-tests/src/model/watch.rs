@@ -1,0 +1,101 @@
+//! The responses to watches.
+//!
+//! A response has exactly the matching changes between its start and its end. From this follow the checks of etcd's
+//! robustness tests for any sequence of responses: ordered, unique, atomic, reliable, resumable, and with the right
+//! previous values.
+
+use std::collections::BTreeMap;
+
+use confman::base::{GroupId, LogId};
+use serde_json::{Value, json};
+
+use super::pattern::brief;
+use super::reads::Reading;
+use super::state::{Change, Id, revision, text};
+use crate::history::{Answered, versions};
+
+fn events(told: &Answered) -> &[Value] {
+    told.body["events"].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The revisions of the events in a response.
+pub fn changed(told: &Answered) -> impl Iterator<Item = LogId> {
+    events(told).iter().filter_map(revision)
+}
+
+impl Reading<'_> {
+    /// The oldest index that a watch may need. One that begins now can fall behind too.
+    pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
+        let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
+        from.iter().map(|position| position.index.0).min().filter(|_| is_complete).unwrap_or(0)
+    }
+
+    /// The index of a position in the lineage of a group. `None` if the position says nothing about it.
+    fn index_of_position(&self, position: &[LogId], group: GroupId) -> Option<u64> {
+        position.iter().filter_map(|version| self.logs.index_in(group, *version)).max()
+    }
+
+    pub(super) fn check_watch(&mut self, namespace: Option<&str>, prefix: &str, from: &[LogId]) -> Result<(), String> {
+        let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
+        self.check_status(200)?;
+        if let Some(invalid) = told.body["invalid"].as_str() {
+            return Err(invalid.to_owned());
+        }
+        let [start, next] = ["start", "next"].map(|member| versions(text(&told.body[member])));
+        if self.request.is_head {
+            return Ok(());
+        } else if next.is_empty() || !next.iter().all(|version| logs.has(*version)) {
+            return Err("its position must consist of committed entries".to_owned());
+        } else if !told.body["reset"].is_null() {
+            self.check_compacted(&told.body["reset"], Some(self.oldest_watched(&next)))?;
+        }
+        if !logs.has_groups() && self.exchange.node.is_some() {
+            let applied = self.fresh_index(GroupId::MAIN, told.version.ok_or("it must have a version")?)?;
+            if start.is_empty() && applied < next[0].index.0 {
+                return Err("its version must include its position".to_owned());
+            }
+        }
+        let mut newest = BTreeMap::new();
+        if let Some(late) = changed(told).find(|at| newest.insert(at.group(), *at) > Some(*at)) {
+            return Err(format!("{late} must come before the later revisions of its group"));
+        }
+        for group in logs.groups() {
+            let mut found =
+                events(told).iter().filter(|event| logs.owner(text(&event["namespace"])) == group).peekable();
+            let is_watched = |change: &&Change| match &change.id {
+                Id::Entry((of, key)) => {
+                    let matches = namespace.is_none_or(|only| only == of) && key.starts_with(prefix);
+                    matches && caller.reads(of) && logs.owner(of) == group
+                }
+                _ => false,
+            };
+            if namespace.is_some_and(|namespace| logs.owner(namespace) != group) && found.peek().is_none() {
+                continue;
+            }
+            let end = self.index_of_position(&next, group).unwrap_or(logs.birth(group));
+            // A watch without a position in this group begins at any revision before its first event.
+            let first = found.peek().and_then(|event| Some(revision(event)?.index.0.saturating_sub(1)));
+            let begin = self.index_of_position(from, group).or(self.index_of_position(&start, group));
+            let begin = begin.or(first).unwrap_or(end);
+            let is_named = self.index_of_position(&next, group).is_some();
+            if end < begin && is_named {
+                return Err(format!("its position goes back in group {group}"));
+            }
+            for Change { stamp, id, before, after, .. } in
+                state.lineage(logs, group, begin, end).into_iter().flatten().filter(is_watched)
+            {
+                let Id::Entry((namespace, key)) = id else { continue };
+                let expected = json!({
+                    "action": if after.is_some() { "set" } else { "delete" }, "namespace": namespace, "key": key,
+                    "revision": stamp.at.to_string(), "entry": after.as_deref(), "previous": before.as_deref(),
+                });
+                let event = found.next().ok_or_else(|| format!("it lacks {}", brief(&expected)))?;
+                self.learned.variables.check(format_args!("the event of {id} at {}", stamp.at), &expected, event)?;
+            }
+            if let Some(event) = found.next() {
+                return Err(format!("it must not have {}", brief(event)));
+            }
+        }
+        Ok(())
+    }
+}

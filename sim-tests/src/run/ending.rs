@@ -1,0 +1,109 @@
+//! The end of a run: a power loss of all nodes, their whole state before and after it, and the check of all responses.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use confman::base::LogId;
+use futures_util::future::try_join_all;
+use serde_json::Value;
+
+use super::leaders::{head, newest_registry};
+use super::operator::Backup;
+use super::{Course, Stopped};
+use crate::clients::{Plain, Scan};
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::{Ending, audit, damage, served};
+use crate::runtime::{elapsed, sleep};
+use crate::world::Stop;
+
+/// The outage that keeps all nodes down in the power loss. Faults are numbered from 1.
+const BLACKOUT: u64 = 0;
+const PLACE: Place = FIRST_CLIENT + 971;
+
+impl Course {
+    /// `restored` is the cluster that an operator has restored during the faults.
+    pub(super) async fn ends(&self, cluster: &Cluster, restored: Option<(&Cluster, Backup)>) -> Result<(), Stopped> {
+        self.phase("scan");
+        self.scans_all(cluster).await?;
+        let restored = self.looks_at_restored(cluster, restored).await?;
+
+        self.phase("blackout");
+        for node in cluster.world().nodes() {
+            cluster.begin_outage(node, BLACKOUT);
+            cluster.stop(node, Stop::PowerLoss);
+        }
+        sleep(Duration::from_millis(100)).await;
+        for node in cluster.world().nodes() {
+            cluster.end_outage(node, BLACKOUT);
+        }
+        self.serves(cluster, &BTreeSet::new()).await?;
+        if self.schedule.groups.is_some() {
+            self.settles(cluster).await?;
+        }
+        self.converges(cluster, &BTreeSet::new()).await?;
+        self.scans_all(cluster).await?;
+        let members = cluster.members();
+        let events =
+            self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
+        self.judge_rows(cluster)?;
+        for (process, _) in cluster.observe() {
+            self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
+        }
+
+        let registry = newest_registry(cluster);
+        let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
+        let audited = events.iter().filter_map(revision).collect();
+        self.laws.judge_history(&self.trace, &self.history, Ending { registry, heads, audited, restored });
+        Ok(())
+    }
+
+    /// What a node must serve.
+    pub(super) fn served<T>(&self, read: Result<T, String>) -> Result<T, Stopped> {
+        read.map_err(|what| {
+            self.laws.judge(elapsed(), served::NAME, Err(what));
+            Stopped::Violation
+        })
+    }
+
+    async fn scans_all(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        self.served(try_join_all(cluster.members().into_iter().map(|node| Scan { cluster, node }.state())).await)
+            .map(drop)
+    }
+
+    /// Reads the whole audit log, and lets the node verify it.
+    pub(super) async fn scans_audit(&self, scan: Scan<'_>) -> Result<Vec<Value>, Stopped> {
+        let events = self.served(scan.audit().await)?;
+        let get = async |path: String| Plain::get(path).send(scan.cluster, PLACE, scan.node, ADMIN_KEY).await;
+        // A page seldom ends between two events of different groups with the same time.
+        let group = |event| revision(event).map(|revision| revision.group());
+        let is_tie = |pair: &[Value]| pair[0]["timestamp"] == pair[1]["timestamp"];
+        if let Some(tie) =
+            (1..events.len().min(300)).find(|n| is_tie(&events[n - 1..]) && group(&events[n - 1]) != group(&events[*n]))
+        {
+            self.trace.count("audit pages that end at a tie");
+            for limit in [tie, tie + 1] {
+                let first = get(format!("/api/v1/audit?limit={limit}")).await;
+                if let Some(cursor) = first.as_ref().and_then(|first| first.next_cursor()) {
+                    get(format!("/api/v1/audit?limit=3&cursor={cursor}")).await;
+                }
+            }
+        }
+        let give_up_at = elapsed() + served::WITHIN;
+        let verified = loop {
+            match get("/api/v1/audit/verify?consistency=linearizable".to_owned()).await {
+                Some(told) if told.status.is_success() => break told.body,
+                told if elapsed() > give_up_at => {
+                    self.served(Err(format!("no verification of the audit log: {told:?}")))?
+                }
+                _ => sleep(Duration::from_millis(50)).await,
+            }
+        };
+        self.laws.judge(elapsed(), audit::NAME, audit::check_all(scan.node, &verified, events.len()));
+        Ok(events)
+    }
+}
+
+fn revision(event: &Value) -> Option<LogId> {
+    event["revision"].as_str()?.parse().ok()
+}

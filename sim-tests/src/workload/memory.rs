@@ -1,0 +1,85 @@
+//! What clients know from responses. Their next requests depend on it.
+
+use std::collections::BTreeMap;
+
+use confman::base::{LogId, WallTime};
+use serde_json::Value;
+
+use super::Drawn;
+use crate::history::Answered;
+use crate::model::Name;
+
+/// What all clients know, like a team that shares it.
+#[derive(Default)]
+pub struct Memory {
+    /// The revisions of entries, and with an empty key of namespaces. The newest is the last.
+    pub revisions: BTreeMap<Name, Vec<LogId>>,
+    /// The versions of responses, by the namespace of their requests.
+    pub versions: BTreeMap<String, Vec<LogId>>,
+    /// The revisions of lists over all groups, and the positions of watches.
+    pub positions: Vec<String>,
+    /// Of changes.
+    pub times: Vec<WallTime>,
+    /// Each with the prefix of its first grant.
+    pub secrets: Vec<(String, String)>,
+    /// Writes with an idempotency key.
+    pub repeatable: Vec<Drawn>,
+    /// Reads, each with the ETag of its response.
+    pub cached: Vec<(Drawn, String)>,
+}
+
+/// What one client has seen.
+#[derive(Default)]
+pub struct Session {
+    /// The last version of any group, as a client of version 0.1.0 keeps it.
+    pub version: Option<LogId>,
+    /// The last `X-Confman-Session`.
+    pub token: Option<String>,
+}
+
+impl Memory {
+    /// Learns from the response to a request that was drawn for this entry.
+    pub fn learn(&mut self, name: &Name, told: &Answered) {
+        let (body, text) = (&told.body, |value: &Value| value.as_str().unwrap_or_default().to_owned());
+        if let Some(version) = told.version {
+            self.versions.entry(name.0.clone()).or_default().push(version);
+        }
+        if told.status == 204
+            && let Some(version) = told.version
+        {
+            self.add_revision(name.clone(), version);
+        }
+        let results = body["results"].as_array().into_iter().flatten();
+        for row in [body].into_iter().chain(results).chain(told.items().iter().take(3)) {
+            let namespace = row.get("namespace").or(row.get("path")).map(text);
+            let revision = text(row.get("revision").unwrap_or(&body["revision"])).parse();
+            if let (Some(namespace), Ok(revision), None) = (namespace, revision, row.get("entries")) {
+                self.add_revision((namespace, text(&row["key"])), revision);
+            }
+            self.times.extend(WallTime::parse(&text(&row["updatedAt"])));
+        }
+        let vectors = [&body["next"], &body["revision"]].into_iter().filter_map(Value::as_str);
+        self.positions.extend(vectors.filter(|vector| vector.contains(',')).map(str::to_owned));
+        if let Some(secret) = body["secret"].as_str() {
+            self.secrets.push((secret.to_owned(), text(&body["apiKey"]["grants"][0]["prefix"])));
+        }
+    }
+
+    fn add_revision(&mut self, name: Name, revision: LogId) {
+        let revisions = self.revisions.entry(name).or_default();
+        if let Err(place) = revisions.binary_search(&revision) {
+            revisions.insert(place, revision);
+        }
+    }
+}
+
+impl Session {
+    pub fn learn(&mut self, told: &Answered) {
+        if let Some(version) = told.version {
+            self.version = self.version.filter(|known| known.group() == version.group()).max(Some(version));
+        }
+        if told.session.is_some() {
+            self.token.clone_from(&told.session);
+        }
+    }
+}

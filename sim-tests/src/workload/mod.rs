@@ -1,0 +1,14 @@
+//! The one workload: every kind of request and every option is drawn independently.
+//!
+//! Each seed leaves out a random part of them, and has others very often. This is swarm testing (Groce and others,
+//! 2012): some bugs need many requests of one kind, and others need that one kind is absent.
+
+mod draw;
+mod kinds;
+mod memory;
+#[cfg(test)]
+mod tests;
+
+pub use draw::{Draw, Drawn, key_name};
+pub use kinds::{KINDS, WATCH};
+pub use memory::{Memory, Session};

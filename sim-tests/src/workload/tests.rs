@@ -1,0 +1,109 @@
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::Method;
+use confman::base::LogId;
+use madsim::runtime::Runtime;
+
+use serde_json::Value;
+
+use super::*;
+use crate::clients::Plain;
+use crate::cluster::Cluster;
+use crate::host::net::FIRST_CLIENT;
+use crate::nodes::RealNodes;
+use crate::runtime::sleep;
+use crate::schedule::generate;
+use crate::seed::stream;
+use crate::trace::Trace;
+use crate::world::World;
+
+/// The operations that no client draws, with the reason.
+const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
+    (
+        "they are of the whole cluster, and the operator sends them",
+        &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
+    ),
+    ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
+    ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
+    ("they have no replicated state", &["/health", "/metrics", "/openapi.json", "/swagger"]),
+];
+/// The parameters that no client draws, with the reason.
+const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
+    ("cursor", "it comes from the page before"),
+    ("hop", "it comes from a redirect"),
+    ("ticket", "a check after the faults uses tickets"),
+    ("duplicates", "only imports use it"),
+];
+
+fn openapi_document() -> Value {
+    let schedule = generate(1);
+    Runtime::new().block_on(async move {
+        let nodes = Vec::from_iter(1..=schedule.machines());
+        let world = World::new(1, Trace::default(), &nodes, schedule.disk.clone(), schedule.network.clone());
+        let cluster = Cluster::new(world, Arc::new(RealNodes), schedule, Default::default());
+        cluster.start(1);
+        sleep(Duration::from_secs(1)).await;
+        Plain::get("/openapi.json").send(&cluster, FIRST_CLIENT + 1, 1, "").await.expect("the node serves").body
+    })
+}
+
+/// The requests of many workloads, by a client that knows a version.
+fn drawn() -> Vec<Plain> {
+    let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &Memory::default(), Vec::new());
+    let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
+    for workload in &Vec::from_iter((0..100).map(|seed| generate(seed).workload)) {
+        for kind in workload.mix.keys().flat_map(|kind| [kind; 8]) {
+            let mut draw = Draw { rng, workload, memory, id: "id", name: ("a".to_owned(), "k".to_owned()) };
+            let request = draw.request(kind);
+            drawn.push(draw.complete(&request, &session).with("x-request-id", "id"));
+        }
+    }
+    drawn
+}
+
+#[test]
+fn the_model_knows_every_request_that_is_drawn() {
+    for plain in drawn() {
+        assert!(crate::model::parse(&plain.to_http(&plain.path, "")).is_some(), "{plain:?}");
+    }
+}
+
+#[test]
+fn every_operation_and_parameter_of_the_rest_api_is_drawn_or_exempt() {
+    let (document, drawn, mut missing) = (openapi_document(), drawn(), BTreeSet::new());
+    let is_exempt = |path: &str| {
+        let mut prefixes = OPERATIONS_EXEMPT.iter().flat_map(|(_, prefixes)| *prefixes);
+        path == "/" || prefixes.any(|prefix| path.starts_with(prefix))
+    };
+    let paths = Vec::from_iter(document["paths"].as_object().unwrap().iter().filter(|(path, _)| !is_exempt(path)));
+    assert!(paths.len() > 10, "{document}");
+    for (template, operations) in paths {
+        let matches = |plain: &&Plain| {
+            let path = plain.path.split('?').next().unwrap();
+            let parts = |path: &str| path.split('/').count();
+            parts(path) == parts(template)
+                && template.split('/').zip(path.split('/')).all(|(a, b)| a == b || a.starts_with('{'))
+        };
+        for (method, operation) in operations.as_object().unwrap() {
+            let method = Method::from_bytes(method.to_uppercase().as_bytes()).unwrap();
+            let sent = Vec::from_iter(drawn.iter().filter(matches).filter(|plain| plain.method == method));
+            missing.extend(sent.is_empty().then(|| format!("{method} {template}")));
+            // The options are drawn independently of the method.
+            for parameter in operation["parameters"].as_array().unwrap().iter().filter(|_| method != Method::HEAD) {
+                let parameter = parameter["$ref"].as_str().map_or(parameter, |to| document.pointer(&to[1..]).unwrap());
+                let name = parameter["name"].as_str().unwrap();
+                let has = |plain: &&Plain| {
+                    plain.path.split(['?', '&']).any(|part| part.starts_with(&format!("{name}=")))
+                        || plain.headers.iter().any(|(header, _)| header.eq_ignore_ascii_case(name))
+                };
+                let is_exempt = PARAMETERS_EXEMPT.iter().any(|(exempt, _)| *exempt == name);
+                if parameter["in"] != "path" && !is_exempt && !sent.iter().any(has) {
+                    missing.insert(format!("{name} of {method} {template}"));
+                }
+            }
+        }
+    }
+    assert!(missing.is_empty(), "draw these in kinds.rs, or say why they are exempt: {missing:#?}");
+}
