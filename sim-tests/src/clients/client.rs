@@ -75,8 +75,8 @@ impl Team {
         stream(self.cluster.world().seed, &format!("client/{of}"))
     }
 
-    /// Writes the entries that exist before the clients begin. Their keys need no new format.
-    pub async fn creates_first_entries(&self, node: u64) {
+    /// Creates the entries and API keys that exist before the clients begin. The entries need no new format.
+    pub async fn creates_first_state(&self, node: u64) {
         let Workload { namespaces, keys, first_entries, .. } = self.workload;
         let names =
             (0..keys).map(key_name).flat_map(|key| NAMESPACES[..namespaces].iter().map(move |of| (of, key.clone())));
@@ -85,6 +85,14 @@ impl Team {
         for ops in ops.chunks(100) {
             let txn = Plain::post("/api/v1/txn", Some(json!({ "ops": Value::from(ops) })));
             txn.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
+        }
+        let (workload, rng) = (&self.workload, &mut self.rng("first"));
+        for namespace in NAMESPACES[..namespaces.min(3)].iter().filter(|_| workload.shares.contains_key(&Share::Secret))
+        {
+            let name = ((*namespace).to_owned(), String::new());
+            let drawn = Draw { rng, workload, memory: &self.memory(), id: "first", name }.request("createKey");
+            let told = drawn.plain.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
+            told.iter().for_each(|told| self.memory().learn(&drawn.name, told));
         }
     }
 }

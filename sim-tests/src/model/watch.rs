@@ -77,6 +77,11 @@ impl Reading<'_> {
             let first = found.peek().and_then(|event| Some(revision(event)?.index.0.saturating_sub(1)));
             let begin = self.index_of_position(from, group).or(self.index_of_position(&start, group));
             let begin = begin.or(first).unwrap_or(end);
+            // A client may resume from the first position of a stream.
+            let skipped = state.lineage(logs, group, begin, self.index_of_position(&start, group).unwrap_or(0));
+            if let Some(change) = skipped.into_iter().flatten().find(is_watched) {
+                return Err(format!("its first position must be before {}", change.stamp.at));
+            }
             let is_named = self.index_of_position(&next, group).is_some();
             if end < begin && is_named {
                 return Err(format!("its position goes back in group {group}"));

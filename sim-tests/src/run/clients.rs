@@ -26,7 +26,7 @@ pub(super) struct Working {
 impl Course {
     pub(super) async fn gathers_clients(&self, cluster: &Cluster) -> Arc<Team> {
         let team = Team::new(cluster.clone(), self.laws.clone(), self.schedule.workload.clone(), self.issued.clone());
-        team.creates_first_entries(cluster.leader().unwrap_or(1)).await;
+        team.creates_first_state(cluster.leader().unwrap_or(1)).await;
         team
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use confman::base::LogId;
 use futures_util::future::try_join_all;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::leaders::{head, newest_registry};
 use super::operator::Backup;
@@ -25,6 +25,10 @@ impl Course {
     /// `restored` is the cluster that an operator has restored during the faults.
     pub(super) async fn ends(&self, cluster: &Cluster, restored: Option<(&Cluster, Backup)>) -> Result<(), Stopped> {
         self.phase("scan");
+        // The pages of a list whose last item is as new as the list itself.
+        let (scan, body) = (Scan { cluster, node: cluster.members()[0] }, json!({ "description": "", "owner": "o" }));
+        Plain::put("/api/v1/namespaces/zoo", body).send(cluster, PLACE, scan.node, ADMIN_KEY).await;
+        self.served(scan.items("/api/v1/namespaces?limit=2").await)?;
         self.scans_all(cluster).await?;
         let restored = self.looks_at_restored(cluster, restored).await?;
 

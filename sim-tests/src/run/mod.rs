@@ -268,7 +268,9 @@ impl Course {
         self.sometimes(self.needs_its_disks_only_sometimes(&cluster)).await?;
         self.limits_its_history(&cluster).await?;
         self.converges(&cluster, &nobody).await?;
-        self.sometimes(self.passes_a_trial(&cluster)).await?;
+        if schedule.groups.is_none() || stream(schedule.seed, "trial/due").random_bool(0.4) {
+            self.passes_a_trial(&cluster).await?;
+        }
 
         self.ends(&cluster, faults.restored()).await
     }

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use confman::base::WallTime;
 use confman::host::Clock;
+use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use super::leaders::who_leads;
-use super::{Course, Stopped};
+use super::{Course, Stopped, spawn};
 use crate::clients::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::clock::SimClock;
@@ -17,6 +18,8 @@ use crate::laws::secrets;
 use crate::runtime::{elapsed, sleep};
 
 const PLACE: Place = FIRST_CLIENT + 984;
+/// One that the key may read, and one that it may not.
+const ENTRIES: [&str; 2] = ["secrets/k", "vault/k"];
 const KEY: &str = "/api/v1/keys/rotated";
 /// How long the first rotation keeps the old secret.
 const KEPT: Duration = Duration::from_secs(1);
@@ -40,13 +43,18 @@ impl Course {
         ];
         let mut all: Vec<String> = Vec::new();
         for (number, step) in steps.iter().enumerate() {
+            // A stream that was opened before a step must not report the write after it, if its secret has ended.
+            if let Some(secret) = all.last().cloned() {
+                let (cluster, watch) = (cluster.clone(), Plain::get("/api/v1/watch").listening(LOOK_EVERY * 3));
+                spawn(async move { watch.send(&cluster, PLACE, leads.1, &secret).await });
+                sleep(LOOK_EVERY / 4).await;
+            }
             let told = step.send(cluster, PLACE, leads.1, ADMIN_KEY).await;
             let Some(told) = told.filter(|told| told.status.is_success()) else { break };
             all.extend(told.body["secret"].as_str().map(str::to_owned));
             let read = Plain::get("/api/v1/config/secrets").asking("minVersion", told.version);
-            for secret in &all {
-                accepting(cluster, &read, secret).await;
-            }
+            join_all(all.iter().map(|secret| accepting(cluster, &read, secret))).await;
+            Plain::set(ENTRIES[usize::from(number == 1)], "").send(cluster, PLACE, leads.1, ADMIN_KEY).await;
             Plain::get("/api/v1/audit/secrets").send(cluster, PLACE, leads.1, ADMIN_KEY).await;
             if number == 1 && has_log_time(cluster, leads.1, &told.body) {
                 let ended = ends(cluster, &read, &all[0]).await;
@@ -71,13 +79,9 @@ fn has_log_time(cluster: &Cluster, leader: u64, rotated: &Value) -> bool {
 
 /// The members that accept a secret.
 async fn accepting(cluster: &Cluster, read: &Plain, secret: &str) -> Vec<u64> {
-    let mut accepting = Vec::new();
-    for node in cluster.members() {
-        accepting.extend(
-            read.send(cluster, PLACE, node, secret).await.filter(|told| told.status.is_success()).map(|_| node),
-        );
-    }
-    accepting
+    let accepts =
+        async |node| read.send(cluster, PLACE, node, secret).await.filter(|it| it.status.is_success()).map(|_| node);
+    join_all(cluster.members().into_iter().map(accepts)).await.into_iter().flatten().collect()
 }
 
 /// Nobody writes meanwhile, so the cluster itself must let the secret end.

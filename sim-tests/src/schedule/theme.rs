@@ -10,7 +10,7 @@ use super::generate::pick;
 use super::{At, Expect, Fault, FollowerWrites, Point, Schedule, Share, What, When, Where, Who, Whose, Workload};
 use crate::seed::stream;
 
-/// One in this many seeds has a theme.
+/// One in this many seeds has a theme of faults or settings.
 const ONE_IN: u32 = 2;
 
 /// The theme of a run, in addition to everything else that is drawn.
@@ -42,7 +42,8 @@ pub enum Theme {
 }
 
 impl Theme {
-    const ALL: [Theme; 10] = [
+    /// Those that are about faults or settings.
+    const OF_FAULTS: [Theme; 9] = [
         Theme::LostAnswers,
         Theme::LeftBehind,
         Theme::FullPages,
@@ -52,7 +53,6 @@ impl Theme {
         Theme::Sessions,
         Theme::SlowReads,
         Theme::LargeValues,
-        Theme::Secrets,
     ];
 
     /// The name in the summary.
@@ -75,10 +75,13 @@ impl Theme {
 /// Adds a theme to some schedules.
 pub(super) fn add(schedule: &mut Schedule) {
     let mut rng = stream(schedule.seed, "schedule/theme");
-    if !rng.random_ratio(1, ONE_IN) {
+    let theme = if rng.random_ratio(1, ONE_IN) {
+        *pick(&mut rng, &Theme::OF_FAULTS)
+    } else if rng.random_ratio(1, 6) {
+        Theme::Secrets
+    } else {
         return;
-    }
-    let theme = *pick(&mut rng, &Theme::ALL);
+    };
     schedule.theme = Some(theme);
     let work = &mut schedule.workload;
     match theme {
@@ -119,7 +122,9 @@ pub(super) fn add(schedule: &mut Schedule) {
         }
         Theme::Resets => {
             conditional(work);
-            work.shares.extend([(Share::IdempotencyKey, 60), (Share::Condition, 60)]);
+            // A write that is executed twice shows only without a condition and an idempotency key.
+            work.shares.extend([(Share::IdempotencyKey, 30), (Share::Condition, 20)]);
+            work.with_library = work.with_library.min(1);
             schedule.knobs.follower_writes = FollowerWrites::Forward;
             for _ in 0..rng.random_range(5..15) {
                 let points =
@@ -129,9 +134,9 @@ pub(super) fn add(schedule: &mut Schedule) {
         }
         Theme::Sessions => {
             conditional(work);
-            work.favor(&[("set", 2), ("get", 6), ("txn", 4)]);
+            work.favor(&[("set", 2), ("get", 6), ("txn", 4), ("list", 2)]);
             work.shares.extend([(Share::Session, 100), (Share::Past, 0), (Share::Condition, 60)]);
-            work.with_library = work.clients;
+            work.with_library = work.clients - 1;
             for node in 1..=schedule.nodes {
                 let what = What::LinkDelay { to: node, ms: *pick(&mut rng, &[50, 300]) };
                 let from_ms = rng.random_range(1_000..schedule.disturbed_ms);

@@ -227,7 +227,7 @@ impl Draw<'_> {
 
     /// Of the items on a page.
     pub(super) fn limit(&mut self) -> Option<usize> {
-        self.extreme(1_000).or(self.pick(&[None, None, Some(1), Some(3), Some(10), Some(1_000)]))
+        self.extreme(1_000).or(self.pick(&[None, Some(1), Some(1), Some(3), Some(10), Some(1_000)]))
     }
 
     /// A time some seconds after the last change.
