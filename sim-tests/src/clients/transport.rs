@@ -170,10 +170,15 @@ fn is_at_hand(node: &dyn SimNode, request: &Request<()>, needed: LogId) -> bool 
         return false;
     }
     let query = request.uri().query().unwrap_or_default();
+    let names_more = |text: &str| ["linearizable", "minVersion", "x-confman-"].iter().any(|it| text.contains(it));
+    let is_watch = request.uri().path() == "/api/v1/watch";
+    if is_watch && (names_more(query) || request.headers().keys().any(|name| names_more(name.as_str()))) {
+        return false;
+    }
     let from = query.split('&').find_map(|it| it.strip_prefix("from=")?.replace("%3A", ":").parse::<LogId>().ok());
     let is_in_new_group = from.is_some_and(|from| from.group() == needed.group() && from.group() != GroupId::MAIN);
     let has_splits = node.groups().is_some_and(|groups| groups.splits() > 0);
-    request.uri().path() != "/api/v1/watch"
+    !is_watch
         || !has_splits
         || (query.contains("namespace=") && is_in_new_group && request.extensions().get::<Listens>().is_none())
 }

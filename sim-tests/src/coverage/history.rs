@@ -5,9 +5,16 @@ use crate::history::{Answered, Exchange};
 use crate::model::{Moment, Op, Read, Write};
 use crate::trace::Trace;
 
-/// Reports the coverage points that a request and its response show.
+/// Counts a request by its response, and reports the coverage points that they show.
 pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, took_effect: bool) {
     let request = &exchange.request;
+    trace.count(match (request.op.is_write(), told) {
+        (true, Some(told)) if told.status.is_success() => "writes acknowledged",
+        (true, Some(told)) if !told.is_in_doubt() => "writes refused",
+        (true, _) => "writes unknown",
+        (false, Some(told)) if !told.is_unavailable() => "reads answered",
+        (false, _) => "reads refused",
+    });
     let Some(told) = told.filter(|told| !told.is_in_doubt()) else {
         if request.op.is_write() {
             trace.sometimes(if took_effect { Point::UnknownTookEffect } else { Point::UnknownDidNot });

@@ -163,7 +163,12 @@ impl Model {
 
     /// Checks that a restored cluster has a state of this one.
     pub fn judge_restored(&mut self, restored: &Restored) -> Result<(), String> {
-        let revisions = restored.events.iter().filter_map(|event| event["revision"].as_str()?.parse::<LogId>().ok());
+        // It completes a split that was in progress.
+        let is_new = |event: &&Value| {
+            event["action"] == "group.split" && !state::revision(event).is_some_and(|it| self.logs.has(it))
+        };
+        let shown = Vec::from_iter(restored.events.iter().skip_while(is_new).cloned());
+        let revisions = shown.iter().filter_map(state::revision);
         let of_groups = revisions.filter(|revision| revision.group() != restored.revision.group());
         let cut = Cut::from_iter(of_groups.chain([restored.revision]));
         if restored.is_one_moment {
@@ -172,7 +177,7 @@ impl Model {
         let audit = audit::Audit { state: &self.state, logs: &self.logs, version: None };
         let events = audit.newest_first(0).filter(|(_, number)| cut.has(self.state.changes[*number].stamp.at));
         let events = Value::from_iter(events.map(|(_, number)| audit.event(number)));
-        self.learned.variables.check("its audit log", &events, &restored.events.clone().into())?;
+        self.learned.variables.check("its audit log", &events, &shown.into())?;
         let entries = Value::from_iter(self.state.entries("", &cut).map(|(_, row)| row.clone()));
         self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())
     }

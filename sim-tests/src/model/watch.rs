@@ -83,7 +83,9 @@ impl Reading<'_> {
                 return Err(format!("its first position must be before {}", change.stamp.at));
             }
             let is_named = self.index_of_position(&next, group).is_some();
-            if end < begin && is_named {
+            if !is_named && (namespace.is_some() || caller.reads("")) {
+                return Err(format!("its position is after the split of group {group}, and must name that group"));
+            } else if end < begin && is_named {
                 return Err(format!("its position goes back in group {group}"));
             }
             for Change { stamp, id, before, after, .. } in

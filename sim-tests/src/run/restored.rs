@@ -49,7 +49,17 @@ impl Course {
         };
         self.phase("look at what was restored");
         let scan = Scan { cluster: &onto, node: RESTORED };
-        let (entries, events) = (self.served(scan.state().await)?, self.scans_audit(scan).await?);
+        let (entries, give_up_at) = (self.served(scan.state().await)?, elapsed() + served::WITHIN);
+        // It completes a split that was in progress.
+        while newest_registry(&onto).split.is_some() {
+            self.served(if elapsed() < give_up_at {
+                Ok(())
+            } else {
+                Err("the split of the restored cluster does not end".to_owned())
+            })?;
+            sleep(Duration::from_millis(50)).await;
+        }
+        let events = self.scans_audit(scan).await?;
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
         if !has_groups && rng.random_bool(DAY_SHARE) {

@@ -271,8 +271,9 @@ fn what_goes_on_for_good_goes_on_until_the_others_have_served_without() {
     let heal_all = events.of("phase").find(|phase| phase["detail"] == "heal all").map_or(0.0, seconds);
     let (down, up) = events.outage(1);
     assert!(up >= heal_all, "node 1 started at {up}, before {heal_all}");
+    let probes = Vec::from_iter(events.of("ask").filter(|ask| ask["detail"].to_string().contains("/config/probe/")));
     let served = events.of("told").filter(|told| {
-        let probe = told["op"].as_str().is_some_and(|op| op.starts_with('p'));
+        let probe = probes.iter().any(|ask| ask["op"] == told["op"]);
         probe && told["outcome"] == "set" && seconds(told) > down && seconds(told) <= heal_all
     });
     assert!(served.count() >= 2);

@@ -7,7 +7,7 @@ use sim_tests::coverage::sites::Site;
 use crate::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 
 /// The prefixes of the counts of client operations.
-const OPERATIONS: [&str; 3] = ["writes ", "reads ", "answers "];
+const OPERATIONS: [&str; 2] = ["writes ", "reads "];
 
 /// The combined results of many seeds.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -47,6 +47,7 @@ mod tests {
             before: Some(LogId::new(before.0, before.1)),
             hash,
             voters: None,
+            logged: Default::default(),
         };
         let mut law = LogMatching::default();
         law.observe(1, &entry((2, 6), 5)).unwrap();

@@ -142,7 +142,7 @@ mod tests {
 
     fn append(term: u64, index: u64, voters: &[&[u64]]) -> Event {
         let voters = Some(voters.iter().map(|set| set.to_vec()).collect());
-        Event::Appended { id: LogId::new(term, index), before: None, hash: 0, voters }
+        Event::Appended { id: LogId::new(term, index), before: None, hash: 0, voters, logged: Default::default() }
     }
 
     #[test]

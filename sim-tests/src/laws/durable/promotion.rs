@@ -73,7 +73,10 @@ mod tests {
         let mut law = CaughtUp { election_timeout: S, ..CaughtUp::default() };
         law.committed(S, LogId::new(1, 1));
         let voters = Some(vec![vec![1, 2, 3], vec![1, 2, 3, 4]]);
-        disks.members.observe(1, &Event::Appended { id, before: None, hash: 0, voters }).unwrap();
+        disks
+            .members
+            .observe(1, &Event::Appended { id, before: None, hash: 0, voters, logged: Default::default() })
+            .unwrap();
         (disks, law)
     }
 

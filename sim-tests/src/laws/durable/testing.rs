@@ -69,7 +69,18 @@ impl Disks {
         let mut members = Members::default();
         for node in [1, 2, 3] {
             let voters = Some(vec![vec![1, 2, 3]]);
-            members.observe(node, &Event::Appended { id: LogId::new(0, 0), before: None, hash: 0, voters }).unwrap();
+            members
+                .observe(
+                    node,
+                    &Event::Appended {
+                        id: LogId::new(0, 0),
+                        before: None,
+                        hash: 0,
+                        voters,
+                        logged: Default::default(),
+                    },
+                )
+                .unwrap();
         }
         let mut disks = Disks { machines: BTreeMap::new(), members, disks: BTreeMap::new() };
         for node in [1, 2, 3] {
