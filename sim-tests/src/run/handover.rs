@@ -9,13 +9,18 @@ use rand::seq::IndexedRandom;
 use super::leaders::who_leads_main;
 use super::operator::Operator;
 use super::{Course, Stopped};
+use crate::clients::probe;
 use crate::cluster::Cluster;
+use crate::host::files::DiskFault;
 use crate::laws::handover::{self, HandedOver};
 use crate::laws::members::Asked;
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep, within};
+use crate::schedule::Expect;
 use crate::seed::stream;
 
+/// The cause of the fault of a follower. Those of the schedule have smaller numbers.
+const CAUSE: u64 = u64::MAX - 20;
 const PATIENCE: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 /// The new leader must first get the entries that are not committed yet. With more of them, such as the steps that trim
@@ -42,8 +47,13 @@ impl Course {
         if !ends {
             // The leader would wait for that too, and accept writes in the meantime.
             within(PATIENCE, has_the_log_of(cluster, next, leader)).await;
+        } else if others.len() >= 2 && schedule.groups.is_none() && schedule.expect == Expect::Holds {
+            // One of the followers is a bad choice.
+            cluster.world().disk(next).disturb(CAUSE, DiskFault::Stall(elapsed() + PATIENCE));
+            let _unjudged = probe(cluster, leader).await;
         }
         if who_leads_main(cluster) != Some((term, leader)) {
+            cluster.world().disk(next).mend(CAUSE);
             return Ok(());
         }
         let began = elapsed();
@@ -74,6 +84,7 @@ impl Course {
             }
         };
         asking.await.map_err(|error| Stopped::Harness(format!("the operator: {error}")))?;
+        cluster.world().disk(next).mend(CAUSE);
         self.trace.count("leaderships handed over");
         if !is_excused {
             self.laws.judge(elapsed(), handover::NAME, HandedOver { took, election_timeout }.judge());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rand::RngExt;
 use serde_json::json;
 
 use super::{CAUSE, PATIENCE, PLACE, Trial};
@@ -19,7 +20,8 @@ const READS_LATE_BY: Duration = Duration::from_millis(1_500);
 
 impl Trial<'_> {
     /// The follower applies changes that depend on each other in one batch, while it loads its state into memory.
-    pub(super) async fn missed_changes(&self) {
+    pub(super) async fn missed_changes(&mut self) {
+        let gets_snapshot = self.rng.random_bool(0.7);
         self.begin("trial: missed changes");
         let send = async |write: Plain| write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
         send(Plain::put("/api/v1/quotas/missed", json!({ "maxEntries": 100 }))).await;
@@ -36,6 +38,13 @@ impl Trial<'_> {
             Plain::post("/api/v1/txn", Some(json!({ "ops": [set("k"), set("other")] }))),
         ] {
             send(write).await;
+        }
+        // With short logs, it gets a snapshot instead.
+        let knobs = &self.course.schedule.knobs;
+        for n in (0..3).filter(|_| knobs.log_entries_kept <= 1 && knobs.snapshot_log_bytes <= 32 << 10 && gets_snapshot)
+        {
+            self.write_at_once(&format!("missed{n}"), &[self.leader], 40_000).await;
+            sleep(READS_LATE_BY / 5).await;
         }
         let disk = self.cluster.world().disk(self.follower);
         disk.disturb(CAUSE, DiskFault::LateReads(READS_LATE_BY));
