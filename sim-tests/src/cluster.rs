@@ -43,26 +43,14 @@ pub trait SimNode: Send + Sync {
     fn read_index(&self, patience: Duration) -> BoxFuture<'static, Result<LogId, String>>;
     /// Stops the node gracefully.
     fn stop(&self) -> BoxFuture<'static, ()>;
-
     /// The members of the cluster with their addresses, as the node knows them.
-    fn members(&self) -> Arc<BTreeMap<NodeId, Member>> {
-        Arc::default()
-    }
-
+    fn members(&self) -> Arc<BTreeMap<NodeId, Member>>;
     /// The history of a group, with the changes from the log index `from` on. `None` while it cannot be read.
-    fn history(&self, _group: GroupId, _from: u64) -> Option<KeptHistory> {
-        None
-    }
-
+    fn history(&self, group: GroupId, _from: u64) -> Option<KeptHistory>;
     /// The Raft groups, as the node sees them.
-    fn groups(&self) -> Option<Groups> {
-        None
-    }
-
+    fn groups(&self) -> Option<Groups>;
     /// All rows of a group. Rows that are in memory are read from there. `None` while they cannot be read.
-    fn rows(&self, _group: GroupId) -> Option<Vec<Row>> {
-        None
-    }
+    fn rows(&self, group: GroupId) -> Option<Vec<Row>>;
 }
 
 /// The history of entries that a node keeps.

@@ -178,7 +178,7 @@ impl Library {
         told
     }
 
-    /// Waits for the next message of a watch. The model checks it as the response to a `request` from the position before.
+    /// Waits for a message of a watch. The model checks it as a response to `request` from the position before.
     pub async fn hear(&self, watch: &mut Watch, request: Plain, patience: Duration) -> Result<(), Error> {
         let (plain, began) = (request.asking("from", [watch.position()]), elapsed());
         let heard = within(patience, watch.next()).await.transpose();

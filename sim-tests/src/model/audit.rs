@@ -54,7 +54,8 @@ impl Audit<'_> {
         let mut event = json!({
             "id": format!("{}:{earlier}", stamp.at), "timestamp": stamp.time(), "action": action, "actor": stamp.actor,
             "namespace": namespace, "key": key, "revision": stamp.at.to_string(), "requestId": stamp.request,
-            "oldDigest": digest(id, before), "newDigest": digest(id, after), "previousHash": previous, "hash": hash(number),
+            "oldDigest": digest(id, before), "newDigest": digest(id, after),
+            "previousHash": previous, "hash": hash(number),
         });
         event["oldValue"] = self.value(change, before, Some(stamp.at));
         event["newValue"] = self.value(change, after, replaced_at);

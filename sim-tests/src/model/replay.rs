@@ -65,8 +65,8 @@ impl Executions {
 }
 
 impl Model {
-    /// Where the contract leaves a choice, `audited` tells whether a write has changed anything: it has the revisions of
-    /// the audit log. The error has the request that shows a violation.
+    /// Where the contract leaves a choice, `audited` tells whether a write has changed anything: it has the revisions
+    /// of the audit log. The error has the request that shows a violation.
     pub fn replay<'a>(
         logs: Logs,
         exchanges: &'a [Exchange],

@@ -299,7 +299,8 @@ impl Op {
     }
 
     pub fn is_too_large(&self) -> bool {
-        matches!(self, Op::Write(Write::SetNamespace { description, owner, .. }) if description.len() > 4_096 || owner.len() > 256)
+        let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
+        description.len() > 4_096 || owner.len() > 256
     }
 
     /// Whether each value has its type. Clients draw YAML that is also JSON.

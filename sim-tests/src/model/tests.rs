@@ -113,7 +113,8 @@ fn set(value: &str) -> Plain {
 fn entry(value: &str, version: u64, revision: LogId) -> Value {
     json!({
         "namespace": "n", "key": "k", "value": value, "type": "string", "version": version,
-        "revision": revision.to_string(), "createdAt": time(at(5)), "updatedAt": time(revision), "updatedBy": "simulated@client",
+        "revision": revision.to_string(), "createdAt": time(at(5)), "updatedAt": time(revision),
+        "updatedBy": "simulated@client",
     })
 }
 
@@ -165,8 +166,8 @@ fn a_revocation_ends_the_secret_that_a_rotation_has_kept() {
     let grants = json!([{ "role": "reader", "prefix": "n" }]);
     let key = |index: u64, secret: &str| {
         let key = json!({
-            "name": "ci", "principal": "ci", "grants": grants, "createdAt": time(at(8)), "createdBy": "simulated@client",
-            "revision": at(index).to_string(),
+            "name": "ci", "principal": "ci", "grants": grants, "createdAt": time(at(8)),
+            "createdBy": "simulated@client", "revision": at(index).to_string(),
         });
         json!({ "apiKey": key, "secret": secret })
     };
@@ -196,7 +197,8 @@ fn a_quota_refuses_only_growth_and_a_refused_write_leaves_nothing() {
 #[test]
 fn the_past_is_gone_exactly_below_the_floor() {
     let trimmed = || Run::new().logs(at(8), Does::Trim(6));
-    let gone = |oldest: &str| json!({ "type": "https://confman/errors/compacted", "status": 410, "oldest": oldest, "current": "1:8" });
+    let compacted = "https://confman/errors/compacted";
+    let gone = |oldest: &str| json!({ "type": compacted, "status": 410, "oldest": oldest, "current": "1:8" });
     let past = |index| format!("{ENTRY}?at=1:{index}");
     trimmed().reads(&past(5), at(8), gone("1:6")).reads(&past(6), at(8), entry("a", 1, at(5))).holds();
     trimmed().reads(&past(6), at(8), gone("1:6")).fails("still has");

@@ -139,7 +139,10 @@ impl Writing<'_> {
                 let mut needed =
                     Vec::from_iter(grants.iter().filter(|it| !grants.iter().any(|other| includes(other, it))));
                 needed.sort_by_key(|(_, path)| path);
-                let grant = |(role, path): &Grant| json!({ "role": role.name(), "prefix": Some(path).filter(|it| !it.is_empty()) });
+                let grant = |(role, path): &Grant| {
+                    let prefix = Some(path).filter(|it| !it.is_empty());
+                    json!({ "role": role.name(), "prefix": prefix })
+                };
                 let grants = Vec::from_iter(needed.into_iter().map(grant));
                 let row = json!({
                     "name": name, "principal": principal.as_ref().unwrap_or(name), "grants": grants,

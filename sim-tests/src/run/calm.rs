@@ -113,7 +113,7 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Whether the run has the longer checks. They need a schedule with watchers: others are for a few things at a time.
+    /// Whether the run has the longer checks. A schedule without watchers is for a few things at a time.
     pub(super) fn checks_all(&self) -> bool {
         self.schedule.workload.watchers > 0
     }

@@ -28,8 +28,8 @@ const LEAP_MS: i64 = 14 * 60_000;
 const LEAPS: u64 = 110;
 
 impl Course {
-    /// Checks a cluster that was restored during the faults, or with groups sometimes a new one. Returns its first state,
-    /// for the model.
+    /// Checks a cluster that was restored during the faults, or with groups sometimes a new one. Returns its first
+    /// state, for the model.
     pub(super) async fn looks_at_restored(
         &self,
         cluster: &Cluster,
@@ -72,7 +72,7 @@ impl Course {
                 self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, group, &all));
             }
         }
-        self.trace.count("backups restored");
+        self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
         self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries }))
     }

@@ -17,7 +17,7 @@ const BIG_BYTES: u64 = 4_000;
 /// The maximum remaining time between two events, in milliseconds.
 const GAP_MS: u64 = 200;
 
-/// The schedule without what starts after `until_ms` and without the faults that have not fired; then without the first.
+/// The schedule without what starts after `until_ms` and the faults that have not fired; then without the first.
 pub fn what_happened(schedule: &Schedule, until_ms: u64, fired: &BTreeSet<u64>) -> Vec<Schedule> {
     let mut earlier = if until_ms < schedule.disturbed_ms { cut(schedule, until_ms) } else { schedule.clone() };
     if let Some(plan) = &mut earlier.groups {
