@@ -61,7 +61,7 @@ impl Transport for SimTransport {
                 process: self.cluster.node(node).map(|(process, _)| process),
                 wire: self.wire.clone(),
             }) as Box<dyn Connection>),
-            None => Err(format!("{base} is none of the simulated nodes")),
+            None => Err(format!("{base} is not a simulated node")),
         };
         Box::pin(std::future::ready(connected))
     }

@@ -24,7 +24,7 @@ pub fn changed(told: &Answered) -> impl Iterator<Item = LogId> {
 }
 
 impl Reading<'_> {
-    /// The oldest index that a watch may need. One that begins now can fall behind too.
+    /// The oldest index that a watch may need. One that begins now can also lag.
     pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
         let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
         from.iter().map(|position| position.index.0).min().filter(|_| is_complete).unwrap_or(0)
