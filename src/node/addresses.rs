@@ -31,7 +31,7 @@ limits! {
     /// After this pause, a caller that was a copy or was not reachable is probed again.
     PROBE_PAUSE: Duration = Duration::from_secs(5);
     UPDATE_TIMEOUT: Duration = Duration::from_secs(10);
-    /// How often a leader searches for members that do not respond.
+    /// How often a node searches for members that do not respond, if it leads or disagrees with the membership.
     SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 }
 
@@ -217,6 +217,12 @@ impl AddressBook {
         *recorded = members.iter().map(|(node, member)| (*node, addresses(member))).collect();
     }
 
+    /// Whether a member is called elsewhere than the membership says. Either address can be the older one.
+    fn disagrees(&self) -> bool {
+        let known = self.lock();
+        known.reached.iter().any(|(node, reached)| known.recorded.get(node) != Some(reached))
+    }
+
     fn reached(&self, node: NodeId) -> Option<Addresses> {
         self.lock().reached.get(&node).cloned()
     }
@@ -254,7 +260,8 @@ impl AddressUpdater {
                 return self.end_as_copy().await;
             }
             let leads = status.leader == Some(self.node);
-            if status.leader.is_none() || (leads && self.host.clock.now().since(searched) >= SEARCH_INTERVAL.get()) {
+            let is_due = self.host.clock.now().since(searched) >= SEARCH_INTERVAL.get();
+            if status.leader.is_none() || (is_due && (leads || self.address_book.disagrees())) {
                 self.search(&status).await;
                 searched = self.host.clock.now();
             }
@@ -432,10 +439,12 @@ mod tests {
         for now in [at("a:1", "u:1"), at("a:1", "u:2"), at("a:1", "u:3"), at("b:1", "u:3"), at("c:1", "u:4")] {
             record(&now);
             assert_eq!(book.members(), BTreeMap::from([(node, now)]));
+            assert!(!book.disagrees());
         }
         book.set_result(node, &at("d:1", "u:5"), Some(ProbeResult::Moved));
         record(&at("d:1", "u:4"));
         assert_eq!(book.members(), BTreeMap::from([(node, at("d:1", "u:5"))]), "the URL was found since then");
+        assert!(book.disagrees());
     }
 
     /// An operator starts a copy too early, and later moves the original node to the address of the copy.
