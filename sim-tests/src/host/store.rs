@@ -249,8 +249,8 @@ impl Shelf {
 
     /// Whether a store still has the result of [`damage_row`](Self::damage_row).
     pub fn has_damaged_row(&self, range: &KeyRange) -> bool {
-        let first = |contents: &Contents| scan(&contents.rows, range, 1, Direction::Forward).pop();
-        self.lock().stores.values().filter_map(first).any(|(_, value)| value == DAMAGED)
+        let rows = |contents: &Contents| scan(&contents.rows, range, usize::MAX, Direction::Forward);
+        self.lock().stores.values().flat_map(rows).any(|(_, value)| value == DAMAGED)
     }
 
     /// Sets the effect of the next power loss.
