@@ -90,6 +90,11 @@ impl StoreSet {
             None => None,
         };
         let current = match current {
+            // A process may have crashed before it synced this name. Its store is then empty, or the old one is left.
+            Some(current) if current.machine.summary().applied.is_none() || names.len() > 1 => {
+                self.pointer.sync().await?;
+                current
+            }
             Some(current) => current,
             None => {
                 let fresh = self.open_fresh().await?;

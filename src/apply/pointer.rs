@@ -84,7 +84,12 @@ impl Pointer {
         file.sync().await.map_err(|e| self.sync_failed(e))?;
         drop(file);
         files.rename(&temp, &self.path).await.map_err(|e| self.failed("rename", e))?;
-        files.sync_dir(DIR).await.map_err(|e| self.sync_failed(e))
+        self.sync().await
+    }
+
+    /// Makes the name durable, or that there is none.
+    pub async fn sync(&self) -> Result<(), ApplyError> {
+        self.host.files.sync_dir(DIR).await.map_err(|e| self.sync_failed(e))
     }
 
     async fn begin(&self, temp: &str, store: &str) -> io::Result<Arc<dyn File>> {
@@ -97,7 +102,7 @@ impl Pointer {
     pub async fn clear(&self) -> Result<(), ApplyError> {
         self.make_dir().await?;
         self.remove(&self.path).await?;
-        self.host.files.sync_dir(DIR).await.map_err(|e| self.sync_failed(e))
+        self.sync().await
     }
 
     async fn make_dir(&self) -> Result<(), ApplyError> {
