@@ -157,5 +157,6 @@ fn closed(
     failed: bool,
 ) -> Span {
     let OpenSpan { context, parent, kind, begin } = *span;
-    Span { context, parent, name, kind, begin, end, attributes, failed }
+    // The times of steps are rounded down to microseconds.
+    Span { context, parent, name, kind, begin, end: end.max(begin), attributes, failed }
 }
