@@ -10,9 +10,9 @@ use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, NodeId};
 use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
-    RaftConfig, RequestConfig, Role, Secret, StorageConfig, UpgradeConfig,
+    RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
-use confman::host::{BoxFuture, Host, Row};
+use confman::host::{BoxFuture, Host, Row, Span};
 use confman::raft::Member;
 use sha2::{Digest, Sha256};
 
@@ -28,6 +28,9 @@ use crate::world::{COPIES, Incarnation, RESTORED, Stop, World};
 
 /// The API key of the simulated clients.
 pub const ADMIN_KEY: &str = "simulated-admin-key";
+
+/// The beginning of the reason why a node does not start, if that is a panic.
+pub const PANICKED: &str = "panicked at its start";
 
 /// How long a node may take to stop after a request, before its process is killed.
 const ENDS_WITHIN: Duration = Duration::from_secs(10);
@@ -51,6 +54,12 @@ pub trait SimNode: Send + Sync {
     fn groups(&self) -> Option<Groups>;
     /// All rows of a group. Rows that are in memory are read from there. `None` while they cannot be read.
     fn rows(&self, group: GroupId) -> Option<Vec<Row>>;
+    /// The metrics as text, without a request.
+    fn metrics(&self) -> String;
+    /// The spans that the node has exported.
+    fn spans(&self) -> Vec<Span>;
+    /// Replaces the API keys of its settings.
+    fn reload_keys(&self, keys: Vec<ApiKey>);
 }
 
 /// The history of entries that a node keeps.
@@ -80,6 +89,9 @@ pub struct Observation {
     /// The last entry in the newest snapshot. `purged` is the last entry that was removed from the log.
     pub snapshot: Option<LogId>,
     pub purged: Option<LogId>,
+    /// Whether this process got that snapshot as a follower. After a crash, or on a leader whose followers still need
+    /// the entries, the purge can be left to the next snapshot.
+    pub must_purge: bool,
     pub committed: Option<LogId>,
     /// The last applied entry. The next two fields are the state hash and the head of the audit chain at this entry.
     pub applied: Option<LogId>,
@@ -296,11 +308,11 @@ impl Cluster {
         self.0.outages.lock().expect("no panic under this lock")
     }
 
-    /// Checks how long the nodes let requests wait.
     pub fn history(&self) -> &History {
         &self.0.history
     }
 
+    /// Checks how long the nodes let requests wait.
     pub fn waits(&self) -> &Waits {
         &self.0.waits
     }
@@ -329,7 +341,7 @@ impl Cluster {
                 }
                 Ok(Ok(_)) => {}
                 Ok(Err(why)) => process.fatal(&format!("would not start: {why}")),
-                Err(Panicked(what)) => process.fatal(&format!("panicked at its start: {what}")),
+                Err(Panicked(what)) => process.fatal(&format!("{PANICKED}: {what}")),
             }
         }));
     }
@@ -348,7 +360,7 @@ impl Cluster {
         change(&mut config);
         let (process, host) = self.0.world.boot(COPIES);
         let starting = process.tasks().spawn(Caused::new(Guarded::new(self.0.factory.start(host, config))));
-        starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| what)?
+        starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| format!("{PANICKED}: {what}"))?
     }
 
     /// Stops the process of a node. Returns `false` if none runs.
@@ -455,6 +467,7 @@ impl Cluster {
         let knobs = &schedule.knobs;
         let peer = |id: u64| self.peer_address(id);
         let member = |id: u64| MemberConfig { id: NodeId(id), peer: peer(id), url: self.url(id) };
+        let traces = TracesConfig { endpoint: String::new(), sample_percent: 0 };
         NodeConfig {
             cluster: "simulated".to_owned(),
             node: NodeId(node),
@@ -509,14 +522,9 @@ impl Cluster {
                 },
                 per_second_max: 0,
             },
-            monitoring: MonitoringConfig::default(),
+            monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..Default::default() },
             oidc: None,
-            api_keys: vec![ApiKey {
-                name: "simulated".to_owned(),
-                principal: "simulated@client".to_owned(),
-                role: Role::Admin,
-                sha256: Sha256::digest(ADMIN_KEY).into(),
-            }],
+            api_keys: vec![admin_key("simulated", ADMIN_KEY)],
         }
     }
 
@@ -530,6 +538,12 @@ impl Cluster {
 /// The outages of a spare machine before its first start, and of a lost machine. Faults are numbered from 1.
 const NOT_IN_SERVICE: u64 = u64::MAX;
 const LOST: u64 = u64::MAX - 1;
+
+/// An API key in the settings of a node.
+pub fn admin_key(name: &str, secret: &str) -> ApiKey {
+    let (principal, sha256) = (format!("{name}@client"), Sha256::digest(secret).into());
+    ApiKey { name: name.to_owned(), principal, role: Role::Admin, sha256 }
+}
 
 /// The address of a node for other nodes, after this number of moves.
 fn peer_address(node: u64, moves: u64) -> String {

@@ -1,17 +1,18 @@
 //! Runs the production node in the simulator.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use axum::Router;
 use bytes::Bytes;
 use confman::api::Groups;
-use confman::base::{GroupId, Level, LogId, LogIndex, NodeId};
-use confman::config::NodeConfig;
-use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row};
+use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
+use confman::config::{ApiKey, NodeConfig};
+use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
 use confman::keys::{Space, StateView, changes, namespace_changes};
-use confman::node::Node;
+use confman::metrics::Metrics;
+use confman::node::{Node, Startup};
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote};
 use openraft::EntryPayload;
@@ -37,8 +38,13 @@ impl NodeFactory for RealNodes {
     fn start(&self, host: Host, config: NodeConfig) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
         Box::pin(async move {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
-            let node = Node::start::<MadRuntime>(host, config).await.map_err(|error| error.to_string())?;
-            Ok(Arc::new(RealNode { node: Arc::new(node), clock, reads }) as Arc<dyn SimNode>)
+            let collector = Arc::new(Collector::default());
+            let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
+            let node =
+                Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
+            let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());
+            let router = Router::new().fallback_service(startup.service());
+            Ok(Arc::new(RealNode { node, router, clock, reads, metrics, collector, last_report }) as Arc<dyn SimNode>)
         })
     }
 
@@ -50,14 +56,44 @@ impl NodeFactory for RealNodes {
 
 struct RealNode {
     node: Arc<Node>,
+    /// With the service that a real node gives to its listener.
+    router: Router,
     clock: Arc<dyn Clock>,
     /// The newest format level that its version reads.
     reads: Level,
+    metrics: Metrics,
+    collector: Arc<Collector>,
+    last_report: Mutex<LastReport>,
+}
+
+#[derive(Default)]
+struct LastReport {
+    snapshot: Option<LogId>,
+    follows: bool,
+    must_purge: bool,
+}
+
+impl LastReport {
+    fn must_purge(&mut self, raft: &RaftStatus) -> bool {
+        let follows = raft.role == RaftRole::Follower;
+        let must_purge = if raft.snapshot == self.snapshot { self.must_purge } else { follows && self.follows };
+        *self = LastReport { snapshot: raft.snapshot, follows, must_purge };
+        must_purge
+    }
+}
+
+#[derive(Default)]
+struct Collector(Mutex<Vec<Span>>);
+
+impl Traces for Collector {
+    fn export(&self, spans: Vec<Span>, _: Monotonic) {
+        self.0.lock().expect("no panic under this lock").extend(spans);
+    }
 }
 
 impl SimNode for RealNode {
     fn router(&self) -> Router {
-        self.node.router.clone()
+        self.router.clone()
     }
 
     fn observe(&self) -> Observation {
@@ -70,6 +106,7 @@ impl SimNode for RealNode {
             last_log: raft.last_log,
             snapshot: raft.snapshot,
             purged: raft.purged,
+            must_purge: self.last_report.lock().expect("no panic under this lock").must_purge(&raft),
             committed: raft.committed,
             applied: apply.applied,
             state_hash: apply.state_hash,
@@ -105,6 +142,18 @@ impl SimNode for RealNode {
         let view = self.node.apply_of(group)?.view();
         let scan = |space: Space| view.raw().scan(&space.range(group), usize::MAX, Direction::Forward).ok();
         Some(at_work(|| Space::ALL.into_iter().map(scan).collect::<Option<Vec<_>>>())?.concat())
+    }
+
+    fn metrics(&self) -> String {
+        self.metrics.text()
+    }
+
+    fn spans(&self) -> Vec<Span> {
+        self.collector.0.lock().expect("no panic under this lock").clone()
+    }
+
+    fn reload_keys(&self, keys: Vec<ApiKey>) {
+        self.node.reload_keys(keys);
     }
 
     fn history(&self, group: GroupId, from: u64) -> Option<KeptHistory> {

@@ -56,6 +56,8 @@ pub struct Incarnation {
     accepted: AtomicBool,
     heard: AtomicBool,
     rng: Mutex<StdRng>,
+    /// By the name of a task. Each task holds a copy until it ends.
+    tokens: Mutex<BTreeMap<&'static str, Arc<()>>>,
     mad: NodeHandle,
     world: Weak<World>,
 }
@@ -187,6 +189,7 @@ impl World {
                 accepted: AtomicBool::new(false),
                 heard: AtomicBool::new(false),
                 rng: Mutex::new(stream(self.seed, &format!("nodes/{node}/{number}/runtime"))),
+                tokens: Mutex::default(),
                 mad,
                 world: Arc::downgrade(self),
             });
@@ -382,6 +385,17 @@ impl Incarnation {
             }
             self.reach(point);
         }
+    }
+
+    /// A task with this name counts as running for as long as it holds the result.
+    pub fn task_token(&self, name: &'static str) -> Arc<()> {
+        self.tokens.lock().expect("no panic under this lock").entry(name).or_default().clone()
+    }
+
+    /// The number of running tasks with each name.
+    pub fn running_tasks(&self) -> Vec<(&'static str, usize)> {
+        let tokens = self.tokens.lock().expect("no panic under this lock");
+        tokens.iter().map(|(name, token)| (*name, Arc::strong_count(token) - 1)).collect()
     }
 
     /// The executor for tasks of this process.

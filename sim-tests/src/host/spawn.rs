@@ -22,9 +22,10 @@ impl Spawn for SimSpawn {
         if !self.0.is_alive() {
             return TaskHandle::new(|| {});
         }
-        let process = self.0.clone();
+        let (process, token) = (self.0.clone(), self.0.task_token(name));
         let guarded = Guarded::new(task);
         let running = self.0.tasks().spawn(Caused::new(async move {
+            let _token = token;
             if let Err(Panicked(what)) = guarded.await {
                 process.fatal(&format!("task {name} panicked: {what}"));
             }

@@ -226,6 +226,12 @@ impl Shelf {
         TakenStores(taken)
     }
 
+    /// The rows of all stores, after their process has ended.
+    pub fn copy_stores(&self) -> TakenStores {
+        let copy = |of: &Contents| Contents { rows: of.rows.clone(), row_bytes: of.row_bytes, ..Contents::default() };
+        TakenStores(self.lock().stores.iter().map(|(name, contents)| (name.clone(), copy(contents))).collect())
+    }
+
     /// Replaces all stores by those that were taken away.
     pub fn return_stores(&self, TakenStores(stores): TakenStores) {
         let mut inner = self.lock();

@@ -1,7 +1,7 @@
 use super::{
     audit, clients, clocks, cut_off, damage, deaths, durable, emptied, expiry, failover, handover, leaders, leftovers,
-    linearizable, links, members, progress, prompt, quorum, read_index, reports, restored, rows, secrets, served,
-    sessions, state, strangers, tickets, upgrade, votes, waiting,
+    linearizable, links, members, mistakes, progress, prompt, quorum, read_index, renames, reports, rest, restored,
+    rows, secrets, served, sessions, state, stopped, strangers, tickets, traces, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -19,10 +19,11 @@ pub fn expected(law: &'static str) -> &'static str {
         failover::NAME => "A client waits only once for a node that does not respond.",
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
         leaders::NAME => "A term has at most one leader.",
-        leftovers::NAME => "A node removes the snapshots and stores that it has replaced.",
+        leftovers::NAME => "A node removes the files, log entries, watches and tasks that it no longer needs.",
         linearizable::NAME => "The operations on an entry have an order that explains all responses, in real time.",
         links::NAME => "A node stops using a connection on which it gets no responses.",
         members::NAME => "The members of the cluster are those that operators have requested.",
+        mistakes::NAME => "A change of the members that cannot work is refused with its reason, and has no effect.",
         progress::NAME => "The term, the committed index and the applied index of a process never go back.",
         prompt::NAME => "Without faults, every node responds to every request promptly.",
         quorum::NAME => "A removal that would lose the majority is refused.",
@@ -30,16 +31,22 @@ pub fn expected(law: &'static str) -> &'static str {
         crate::model::NAME => {
             "Each response has exactly the content that the REST API defines for a state that is new enough."
         }
+        renames::NAME => "A file is synced before it is renamed, and its folder after that.",
         reports::NAME => "A node reports the hash of the state that it names, and raises no false alarm.",
         reports::CALM => "Without faults, there are no alarms, and the reports of the nodes are true.",
+        rest::NAME => "A cluster without requests does not write, and reads a small state from memory.",
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",
         rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
         served::NAME => "All members serve requests again within 30 s after the faults.",
         sessions::NAME => "A session continues after the version that it has seen is lost.",
         state::NAME => "Nodes that have applied the same log entry have the same state hash and audit chain.",
+        stopped::NAME => {
+            "A stopped node has all its data on disk. With damaged files, it loses nothing or refuses to start."
+        }
         strangers::NAME => "A node with a copy of the data of a running member is refused.",
         tickets::NAME => "A ticket admits one watch, at any node.",
+        traces::NAME => "The trace of a write has all its steps, and other requests have no spans.",
         upgrade::EARLY => {
             "The cluster uses new formats after all members have run the new version for the configured time."
         }

@@ -58,6 +58,17 @@ pub fn of_replica(seen: &Observation) -> Value {
     })
 }
 
+/// The samples of metrics in their text form, by their names with their labels. They are whole numbers, and
+/// ratios are in percent.
+pub fn samples(text: &str) -> Value {
+    let sample = |line: &str| {
+        let (name, value) = line.rsplit_once(' ').filter(|_| !line.starts_with('#'))?;
+        let scale = if name.ends_with("_ratio") { 100.0 } else { 1.0 };
+        Some((name.to_owned(), (value.parse::<f64>().ok()? * scale) as u64))
+    };
+    text.lines().filter_map(sample).collect()
+}
+
 /// Checks that a report has all that is expected. It may have more members.
 pub fn check_has(expected: &Value, report: &Value) -> Result<(), String> {
     match expected {

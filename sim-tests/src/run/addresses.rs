@@ -1,26 +1,15 @@
 //! After the faults: the members may have moved, and all nodes must know where they are.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use super::{Course, Stopped};
 use crate::cluster::Cluster;
-use crate::laws::{addresses, served};
-use crate::runtime::{elapsed, sleep};
+use crate::laws::addresses;
 
 impl Course {
     /// Waits until every member knows the addresses of all members.
     pub(super) async fn knows_all_addresses(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let give_up_at = elapsed() + served::WITHIN;
-        loop {
-            self.stop_if_violated()?;
-            let Err(what) = check(cluster) else { return Ok(()) };
-            if elapsed() > give_up_at {
-                self.laws.judge(elapsed(), addresses::NAME, Err(what));
-                return self.stop_if_violated();
-            }
-            sleep(Duration::from_millis(100)).await;
-        }
+        self.eventually(addresses::NAME, || check(cluster)).await
     }
 }
 

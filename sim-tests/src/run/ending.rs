@@ -22,8 +22,12 @@ const BLACKOUT: u64 = 0;
 const PLACE: Place = FIRST_CLIENT + 971;
 
 impl Course {
-    /// `restored` is the cluster that an operator has restored during the faults.
-    pub(super) async fn ends(&self, cluster: &Cluster, restored: Option<(&Cluster, Backup)>) -> Result<(), Stopped> {
+    /// `restored` is the cluster that an operator has restored during the faults. Returns the audit log.
+    pub(super) async fn ends(
+        &self,
+        cluster: &Cluster,
+        restored: Option<(&Cluster, Backup)>,
+    ) -> Result<Vec<Value>, Stopped> {
         self.phase("scan");
         // The pages of a list whose last item is as new as the list itself.
         let (scan, body) = (Scan { cluster, node: cluster.members()[0] }, json!({ "description": "", "owner": "o" }));
@@ -59,7 +63,7 @@ impl Course {
         let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
         let audited = events.iter().filter_map(revision).collect();
         self.laws.judge_history(&self.trace, &self.history, Ending { registry, heads, audited, restored });
-        Ok(())
+        self.stop_if_violated().map(|()| events)
     }
 
     /// What a node must serve.

@@ -9,6 +9,7 @@ mod ending;
 mod faults;
 mod groups;
 mod handover;
+mod later;
 mod leaders;
 mod notice;
 mod observer;
@@ -272,7 +273,9 @@ impl Course {
             self.passes_a_trial(&cluster).await?;
         }
 
-        self.ends(&cluster, faults.restored()).await
+        self.keeps_nothing_needless(&cluster).await?;
+        let events = self.ends(&cluster, faults.restored()).await?;
+        self.checks_one_more_thing(&cluster, &events).await
     }
 
     /// Restarts nodes with damaged disks. A start reads all files that it depends on, and so must detect the damage.
@@ -304,6 +307,20 @@ impl Course {
         while elapsed() < until {
             self.stop_if_violated()?;
             sleep(Duration::from_millis(50)).await;
+        }
+        self.stop_if_violated()
+    }
+
+    /// Repeats a check until it holds. The law is violated if that takes longer than the recovery from faults may.
+    async fn eventually(&self, law: &'static str, check: impl Fn() -> Result<(), String>) -> Result<(), Stopped> {
+        let give_up_at = elapsed() + served::WITHIN;
+        while let Err(what) = check() {
+            if elapsed() > give_up_at {
+                self.laws.judge(elapsed(), law, Err(what));
+                break;
+            }
+            self.stop_if_violated()?;
+            sleep(Duration::from_millis(100)).await;
         }
         self.stop_if_violated()
     }

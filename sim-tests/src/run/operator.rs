@@ -18,8 +18,8 @@ use serde_json::json;
 use crate::clients::{Reply, call};
 use crate::cluster::{ADMIN_KEY, Cluster, node_of_url};
 use crate::host::net::FIRST_CLIENT;
-use crate::laws::Laws;
 use crate::laws::members::Asked;
+use crate::laws::{Laws, renames};
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep, within};
 use crate::trace::{Member, Trace};
@@ -206,6 +206,7 @@ impl Operator {
             self.laws.judge(elapsed(), crate::laws::restored::NAME, Err(what));
             return None;
         }
+        self.laws.judge(elapsed(), renames::NAME, renames::check(RESTORED, &world.disk(RESTORED)));
         onto.stop(RESTORED, Stop::PowerLoss);
         for _ in 0..power_losses {
             onto.start(RESTORED);

@@ -10,7 +10,7 @@ use super::{Course, Stopped};
 use crate::clients::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::laws::{leftovers, reports};
+use crate::laws::{leftovers, renames, reports};
 use crate::nodes::role_name;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Expect;
@@ -30,10 +30,29 @@ impl Course {
                 }
                 sleep(Duration::from_millis(200)).await;
             }
-            let names = [cluster.world().disk(node).paths(), cluster.world().shelf(node).names()].concat();
-            self.laws.judge(elapsed(), leftovers::NAME, leftovers::check(node, &names));
         }
         self.stop_if_violated()
+    }
+
+    /// After all requests and trials.
+    pub(super) async fn keeps_nothing_needless(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        let world = cluster.world();
+        let check = |node: u64| {
+            let Some((process, serving)) = cluster.node(node) else { return Ok(()) };
+            leftovers::check_files(&[world.disk(node).paths(), world.shelf(node).names()].concat())?;
+            leftovers::check_log(&serving.observe(), self.schedule.knobs.log_entries_kept)?;
+            leftovers::check_memory(
+                &reports::samples(&serving.metrics()),
+                &process.running_tasks(),
+                world.nodes().len(),
+            )
+        };
+        let members = Vec::from_iter(cluster.members().into_iter().filter(|_| self.schedule.expect == Expect::Holds));
+        let check_all =
+            || members.iter().try_for_each(|node| check(*node).map_err(|what| format!("node {node}: {what}")));
+        self.eventually(leftovers::NAME, check_all).await?;
+        self.eventually(renames::NAME, || members.iter().try_for_each(|node| renames::check(*node, &world.disk(*node))))
+            .await
     }
 }
 

@@ -22,7 +22,7 @@ use crate::world::{RESTORED, Stop};
 
 const PLACE: u64 = FIRST_CLIENT + 981;
 /// The share of the restored clusters that run for a day, because that takes a hundred restarts.
-const DAY_SHARE: f64 = 0.25;
+const DAY_SHARE: f64 = 0.6;
 /// Less than the longest pause that counts in full for the age of an idempotency key.
 const LEAP_MS: i64 = 14 * 60_000;
 const LEAPS: u64 = 110;

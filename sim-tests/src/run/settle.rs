@@ -9,7 +9,7 @@ use super::operator::Operator;
 use super::{Course, Stopped};
 use crate::cluster::{Cluster, Membership};
 use crate::laws::members::Asked;
-use crate::laws::served;
+use crate::laws::{reports, served};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Schedule, What};
 use crate::seed::stream;
@@ -63,7 +63,8 @@ impl Course {
         let give_up_at = elapsed() + served::WITHIN;
         let outsiders = |node: &u64| !members.contains(node) && !cluster.is_lost(*node);
         for node in cluster.in_service().into_iter().filter(outsiders) {
-            let says_so = || cluster.node(node).is_some_and(|(_, sim_node)| sim_node.observe().outside);
+            let has_alarm = |metrics: String| reports::samples(&metrics)[r#"confman_alarms{kind="not-a-member"}"#] == 1;
+            let says_so = || cluster.node(node).is_some_and(|(_, it)| it.observe().outside && has_alarm(it.metrics()));
             while !says_so() {
                 self.stop_if_violated()?;
                 if elapsed() > give_up_at && !self.can_ask_a_member(cluster, node) {

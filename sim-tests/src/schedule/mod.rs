@@ -157,6 +157,11 @@ struct Version {
 }
 
 impl Schedule {
+    /// Whether the nodes export the traces that clients ask for.
+    pub fn has_traces(&self) -> bool {
+        !self.seed.is_multiple_of(3)
+    }
+
     /// Parses a schedule file. Fails if the schedule contains faults that no correct system tolerates.
     pub fn parse(text: &str) -> Result<Schedule, String> {
         let not_one = |error: serde_json::Error| format!("not a schedule: {error}");

@@ -59,6 +59,8 @@ struct Inner {
     tap: Option<Arc<dyn DiskTap>>,
     /// The end of the last call that a fault has delayed.
     slow_until: Duration,
+    /// The first file that got this name before its content was synced.
+    renamed_early: Option<String>,
 }
 
 #[derive(Clone, Default)]
@@ -180,6 +182,7 @@ impl Disk {
             store_bytes: 0,
             tap: None,
             slow_until: Duration::ZERO,
+            renamed_early: None,
         })))
     }
 
@@ -292,6 +295,16 @@ impl Disk {
         (inner.names, inner.durable, inner.unsynced, inner.tap) = (names, durable, unsynced, tap);
     }
 
+    /// The new name of a file whose content was not synced before the rename, or whose name is not synced yet.
+    pub fn unsafe_rename(&self) -> Option<String> {
+        let inner = self.lock();
+        let unsynced = inner.unsynced.iter().find_map(|change| match change {
+            NameChange::Rename { to, .. } => Some(to.clone()),
+            _ => None,
+        });
+        inner.renamed_early.clone().or(unsynced)
+    }
+
     /// The process on this machine has crashed.
     pub fn crash(&self) {
         let mut inner = self.lock();
@@ -329,17 +342,22 @@ impl Disk {
     }
 
     /// A copy of the disk, as it could be after a power loss now. Nothing happens to the disk itself.
-    pub fn after_power_loss(&self, mut rng: StdRng) -> Disk {
+    pub fn after_power_loss(&self, rng: StdRng) -> Disk {
+        self.copy(0.5, rng)
+    }
+
+    /// A copy of the disk with about this share of the changes that are not synced.
+    pub fn copy(&self, kept: f64, mut rng: StdRng) -> Disk {
         let inner = self.lock();
         let mut names = inner.durable.clone();
         for change in &inner.unsynced {
-            if rng.random_bool(0.5) {
+            if rng.random_bool(kept) {
                 names.make(change);
             }
         }
         names.drop_orphans();
         for file in names.files.values_mut() {
-            let copy = file.lock().expect("no panic under this lock").after_power_loss(elapsed(), &mut rng);
+            let copy = file.lock().expect("no panic under this lock").after_power_loss(elapsed(), kept, &mut rng);
             *file = Arc::new(Mutex::new(copy));
         }
         let copy = Disk::new(inner.settings.clone(), rng);
@@ -437,6 +455,9 @@ impl Disk {
         let file = inner.names.files.get(from).cloned().ok_or_else(|| not_found(from))?;
         if !inner.names.has_folder(parent(to)) {
             return Err(not_found(to));
+        }
+        if !file.lock().expect("no panic under this lock").is_synced() {
+            inner.renamed_early.get_or_insert(to.to_owned());
         }
         inner.change(NameChange::Rename { from: from.to_owned(), to: to.to_owned(), file });
         Ok(())

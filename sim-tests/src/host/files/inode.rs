@@ -250,7 +250,7 @@ impl Inode {
 
     /// A copy of the file, as it could be after a power loss now. About half of the unsynced sectors are lost, because
     /// torn records are the most interesting result.
-    pub fn after_power_loss(&self, now: Duration, rng: &mut StdRng) -> Inode {
+    pub fn after_power_loss(&self, now: Duration, kept: f64, rng: &mut StdRng) -> Inode {
         let pending = |pending: &Pending| Pending {
             at: pending.at,
             operation: pending.operation.clone(),
@@ -264,8 +264,12 @@ impl Inode {
             ..Inode::default()
         };
         copy.crash(now, rng);
-        copy.lose(0.5, rng);
+        copy.lose(kept, rng);
         copy
+    }
+
+    pub fn is_synced(&self) -> bool {
+        self.dirty.len() == 0
     }
 
     /// Loses the unsynced sectors, except for about this share.
