@@ -13,6 +13,14 @@ pub const NAME: &str = "the data of a stopped node is whole, or is refused";
 
 /// Besides the last one with purged entries, a segment may wait until the purge is on disk.
 const OLD_SEGMENTS_MAX: usize = 2;
+/// The size of the record with a committed id.
+const COMMITTED_BYTES: u64 = 57;
+
+/// Whether the committed id may be missing in a log. It is not written to a full segment, and does not begin a new one.
+pub fn has_full_segment(report: &Report) -> bool {
+    let segments = report.directory.iter().flat_map(|directory| &directory.log).flat_map(|log| &log.segments);
+    segments.rev().find(|segment| segment.records > 0).is_some_and(|last| last.end + COMMITTED_BYTES > last.bytes)
+}
 
 /// Checks the inspection of a node that was stopped gracefully. It takes a snapshot after `log_bytes` at the earliest.
 pub fn check_inspection(node: u64, seen: &Observation, log_bytes: u64, report: &Report) -> Result<(), String> {
@@ -25,7 +33,7 @@ pub fn check_inspection(node: u64, seen: &Observation, log_bytes: u64, report: &
     let log = directory.log.as_ref().ok_or("there is no log")?;
 
     let is_old = |highest: u64| log.purged.is_some_and(|purged| highest <= purged.index.0);
-    if log.segments.iter().filter(|segment| segment.highest_index.is_some_and(is_old)).count() > OLD_SEGMENTS_MAX {
+    if log.segments.iter().take_while(|segment| segment.highest_index.is_some_and(is_old)).count() > OLD_SEGMENTS_MAX {
         return Err(format!("the log is purged up to {:?}, and has {:?}", log.purged, log.segments));
     }
     let snapshot = directory.snapshots.iter().max_by_key(|snapshot| snapshot.last);

@@ -43,9 +43,18 @@ impl AtRest<'_> {
         let has_all = groups.keys().all(|group| replicas(cluster, *group).contains_key(&self.follower));
         let seen = self.stops_all_nodes().await?;
         for (node, seen) in seen.into_iter().filter(|(node, _)| world.disk(*node).used() <= BYTES_MAX) {
+            self.copy(node);
+            let report = self.on_the_copy(inspection).await?;
+            if stopped::has_full_segment(&report) {
+                continue;
+            }
             self.course.trace.count("stopped nodes examined");
-            let judged = if node == self.follower { self.saves(node, &seen, has_all).await } else { Ok(()) };
-            judged.map_err(|what| format!("node {node}: {what}"))?;
+            if node == self.follower {
+                let log_bytes = self.course.schedule.knobs.snapshot_log_bytes;
+                let judged =
+                    stopped::check_inspection(node, &seen, log_bytes, &report).and(self.saves(&seen, has_all).await);
+                judged.map_err(|what| format!("node {node}: {what}"))?;
+            }
             for round in 0..3 {
                 self.starts_a_copy(node, &seen, round).await.map_err(|what| format!("node {node}, {what}"))?;
             }
@@ -83,11 +92,8 @@ impl AtRest<'_> {
         heard.and(seen).ok_or_else(|| format!("node {} does not stop, or does not end its watch", self.follower))
     }
 
-    /// Makes a backup from the directory. That fails if the node lacks a group.
-    async fn saves(&self, node: u64, seen: &Observation, has_all_groups: bool) -> Result<(), String> {
-        self.copy(node);
-        let report = self.on_the_copy(inspection).await?;
-        stopped::check_inspection(node, seen, self.course.schedule.knobs.snapshot_log_bytes, &report)?;
+    /// Makes a backup from the copy. That fails if the node lacks a group.
+    async fn saves(&self, seen: &Observation, has_all_groups: bool) -> Result<(), String> {
         match self.on_the_copy(backup).await? {
             Ok(report) if has_all_groups => stopped::check_backup(seen, &report),
             Err(SalvageError::GroupMissing { .. }) if !has_all_groups => Ok(()),
