@@ -169,9 +169,14 @@ impl<R: AsyncRuntime> Server<R> {
     async fn install(&self, vote: Vote, file: SnapshotFile) -> Result<ChunkResponse, String> {
         let snapshot = as_raft_snapshot::<R>(file.clone()).map_err(text)?;
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
-        // openraft responds immediately if it has the entries in memory, durable or not, and if it is already
-        // installing the same snapshot. The leader then assumes that they are durable, and panics if they are lost.
-        self.snapshots.install(file).await.map_err(text)?;
+        if response.vote == vote {
+            // openraft responds immediately if it has the entries in memory, durable or not, and if it is already
+            // installing the same snapshot. The leader then assumes that they are durable, and panics if they are lost.
+            self.snapshots.install(file).await.map_err(text)?;
+        } else {
+            // The sender is no longer the leader, and the log of this node may lack the entries of its snapshot.
+            self.snapshots.discard(file).await;
+        }
         Ok(ChunkResponse::Done { vote: codec::encode(&response.vote) })
     }
 }

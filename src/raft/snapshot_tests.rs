@@ -256,7 +256,11 @@ async fn fresh_node(fake: &FakeHost, storage: &GroupStorage) -> (RaftHandle, Raf
 }
 
 async fn chunk(sent: &SnapshotFile, offset: u64, len: usize) -> Bytes {
-    let vote: Vote = openraft::Vote::new_committed(3, NodeId(2));
+    chunk_of_term(3, sent, offset, len).await
+}
+
+async fn chunk_of_term(term: u64, sent: &SnapshotFile, offset: u64, len: usize) -> Bytes {
+    let vote: Vote = openraft::Vote::new_committed(term, NodeId(2));
     codec::encode(&SnapshotChunk {
         vote: codec::encode(&vote),
         last: sent.meta().last,
@@ -270,6 +274,33 @@ async fn chunk(sent: &SnapshotFile, offset: u64, len: usize) -> Bytes {
 async fn send(server: &RaftServer, chunk: Bytes) -> Result<ChunkResponse, String> {
     let response = server.handle(FrameKind::SnapshotChunk, chunk).await?;
     Ok(codec::decode(&response).unwrap())
+}
+
+#[tokio::test]
+async fn the_snapshot_of_a_former_leader_is_not_kept() {
+    let ((_one, older), (_other, newer)) = (of_another_node(10).await, of_another_node(20).await);
+    let fake = fake::host();
+    let storage = storage(&fake).await;
+    let (_handle, server) = fresh_node(&fake, &storage).await;
+    for (term, sent) in [(3, &older), (2, &newer)] {
+        let response = send(&server, chunk_of_term(term, sent, 0, 1 << 20).await).await;
+        assert!(matches!(response, Ok(ChunkResponse::Done { .. })));
+    }
+    assert_eq!(storage.snapshots.current().unwrap().meta().last, LogId::new(1, 10));
+    assert_eq!(fake.files.names().iter().filter(|name| name.ends_with(".tmp")).count(), 0);
+}
+
+#[tokio::test]
+async fn a_build_reports_no_entry_that_is_not_applied() {
+    let (_other, sent) = of_another_node(20).await;
+    let fake = fake::host();
+    let storage = storage(&fake).await;
+    fill(&storage, 9).await;
+    let mut receiver = storage.snapshots.receive(sent.meta().clone()).await.unwrap();
+    receiver.write(0, sent.read_chunk(0, 1 << 20).await.unwrap()).await.unwrap();
+    storage.snapshots.install(receiver.finish().await.unwrap()).await.unwrap();
+    let built = machine(&fake, &storage).get_snapshot_builder().await.build_snapshot().await.unwrap();
+    assert_eq!(built.meta.last_log_id.map(|last| last.index), Some(9));
 }
 
 #[tokio::test]

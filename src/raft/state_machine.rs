@@ -292,13 +292,18 @@ impl<R: AsyncRuntime> RaftSnapshotBuilder<Types<R>> for SnapshotBuilder<R> {
     async fn build_snapshot(&mut self) -> io::Result<RaftSnapshot<R>> {
         let built = self.build().await;
         self.building.store(false, Ordering::Release);
-        as_raft_snapshot::<R>(built?)
+        let (applied, file) = built?;
+        // The file can be a newer one from the leader. openraft purges the log up to what it is told here, and the
+        // entries that are not applied yet are still needed.
+        let meta = if applied.last < file.meta().last { &applied } else { file.meta() };
+        Ok(openraft::Snapshot { meta: raft_meta::<R>(meta.last, &meta.membership)?, snapshot: file })
     }
 }
 
 impl<R> SnapshotBuilder<R> {
-    /// Waits while the disk is full, because an error would stop consensus on this node.
-    async fn build(&self) -> io::Result<SnapshotFile> {
+    /// Returns the applied state, and the current snapshot. Waits while the disk is full, because an error would stop
+    /// consensus on this node.
+    async fn build(&self) -> io::Result<(SnapshotMeta, SnapshotFile)> {
         loop {
             let last_bytes = self.snapshots.current().map_or(0, |file| file.bytes());
             self.disk_space.wait_for(last_bytes, "building a snapshot").await;
@@ -311,13 +316,13 @@ impl<R> SnapshotBuilder<R> {
                 Err(error) => return Err(io::Error::other(error)),
             };
             let meta = SnapshotMeta { last: parts.last, membership: parts.membership };
-            match self.snapshots.build(meta, view, range).await {
+            match self.snapshots.build(meta.clone(), view, range).await {
                 Ok(file) => {
                     // The log will be purged up to this snapshot.
                     if let Err(error) = self.apply.persist(&self.host).await {
                         tracing::warn!(%error, "cannot write the last state: the next start may install a snapshot");
                     }
-                    return Ok(file);
+                    return Ok((meta, file));
                 }
                 Err(error) if error.is_disk_full() => {
                     tracing::warn!(%error, "the disk is full: building a snapshot waits for space");
@@ -327,7 +332,7 @@ impl<R> SnapshotBuilder<R> {
                     let Some(what) = parts.damage.get() else { return Err(io::Error::other(error)) };
                     self.apply.report_damage(parts.store, what.clone()).await;
                     // With the alarm set, this node remains in the group and uses its existing snapshot.
-                    return self.snapshots.current().ok_or_else(|| io::Error::other(error));
+                    return Ok((meta, self.snapshots.current().ok_or_else(|| io::Error::other(error))?));
                 }
             }
         }

@@ -203,6 +203,12 @@ impl Snapshots {
         Ok(())
     }
 
+    /// Removes a received snapshot that was not installed.
+    pub async fn discard(&self, file: SnapshotFile) {
+        drop(file);
+        self.collect_garbage().await;
+    }
+
     /// Renames a damaged snapshot to `.bad`, if it is the current one.
     pub async fn set_aside(&self, file: &SnapshotFile, reason: &str) -> Result<(), LogError> {
         let _publishing = self.inner.publishing.lock().await;
