@@ -127,8 +127,14 @@ async fn keeps_labels(cluster: &Cluster, node: u64) -> Result<(), String> {
     if found["labels"] == labels { Ok(()) } else { Err(format!("labels {labels} read back as {found}")) }
 }
 
-/// The body of a successful response.
+/// The body of a successful response. A node that has just started gets time to catch up.
 async fn send(cluster: &Cluster, node: u64, request: Plain) -> Result<Value, String> {
-    let told = request.send(cluster, PLACE, node, ADMIN_KEY).await.ok_or("no response")?;
-    if told.status.is_success() { Ok(told.body) } else { Err(told.body.to_string()) }
+    let until = elapsed() + WITHIN;
+    loop {
+        let told = request.send(cluster, PLACE, node, ADMIN_KEY).await.ok_or("no response")?;
+        if told.slug() != "version-not-reached" || elapsed() >= until {
+            return if told.status.is_success() { Ok(told.body) } else { Err(told.body.to_string()) };
+        }
+        sleep(PAUSE).await;
+    }
 }

@@ -30,15 +30,16 @@ pub struct Damage {
     /// The newest process on the machine at that time.
     pub incarnation: u32,
     file: File,
-    /// The damaged bytes.
-    bytes: Vec<u8>,
+    /// The damaged bytes, and their offset. A flipped bit comes with the bytes before it, because a new record can have
+    /// the same byte at its place.
+    bytes: (usize, Vec<u8>),
 }
 
 impl Damage {
     /// Whether the damage still exists unchanged: the file was not removed, replaced or repaired at this offset.
     pub(super) fn is_there(&self, files: &BTreeMap<String, File>) -> bool {
         let same = files.get(&self.path).is_some_and(|file| std::sync::Arc::ptr_eq(file, &self.file));
-        same && self.file.lock().expect("no panic under this lock").holds(self.offset as usize, &self.bytes)
+        same && self.file.lock().expect("no panic under this lock").holds(self.bytes.0, &self.bytes.1)
     }
 }
 
@@ -81,7 +82,10 @@ pub(super) fn inflict(
             let mut inode = file.lock().expect("no panic under this lock");
             let within = inode.written_bytes(sector);
             let at = sector * SECTOR_BYTES + rng.random_range(0..within);
-            (at, inode.flip(at, rng.random_range(0..8)))
+            inode.flip(at, rng.random_range(0..8));
+            let start = sector * SECTOR_BYTES;
+            let from = start.max(at.saturating_sub(16));
+            (at, (from, inode.sector(sector)[from - start..=at - start].to_vec()))
         }
         How::MisdirectedWrite => {
             let others: Vec<Vec<u8>> = files
@@ -98,7 +102,7 @@ pub(super) fn inflict(
             if bytes == before {
                 return None;
             }
-            (sector * SECTOR_BYTES, bytes)
+            (sector * SECTOR_BYTES, (sector * SECTOR_BYTES, bytes))
         }
     };
     Some(Damage {

@@ -211,16 +211,13 @@ impl Inode {
         self.cached.get(start..end).expect("it lies within the file").into_owned()
     }
 
-    /// Flips a bit in the cache and on the disk. Returns the resulting byte.
-    pub fn flip(&mut self, at: usize, bit: u8) -> Vec<u8> {
-        let mut flipped = Vec::new();
+    /// Flips a bit in the cache and on the disk.
+    pub fn flip(&mut self, at: usize, bit: u8) {
         for content in [&mut self.durable, &mut self.cached] {
             if let Some(byte) = content.get(at..at + 1) {
-                flipped = vec![byte[0] ^ (1 << bit)];
-                content.write(at, &flipped);
+                content.write(at, &[byte[0] ^ (1 << bit)]);
             }
         }
-        flipped
     }
 
     /// Overwrites a sector in the cache and on the disk. Returns its resulting content.
