@@ -25,7 +25,7 @@ const OPERATIONS_MAX: u64 = 800;
 pub fn generate(seed: u64) -> Schedule {
     let mut rng = stream(seed, "schedule/cluster");
     let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let has_groups = GROUP_SEEDS.contains(&seed);
+    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
     let expect = expect(seed, nodes);

@@ -10,8 +10,9 @@ use super::generate::pick;
 use super::{At, Expect, Fault, NAMESPACES, Point, Schedule, Share, StoreLoss, What, When, Where, Who, Whose, draw};
 use crate::seed::stream;
 
-/// These seeds have several Raft groups: all with 16 digits and a leading 1.
+/// Every fourth seed has several Raft groups. Of those with 16 digits and a leading 1, all have.
 pub const GROUP_SEEDS: Range<u64> = 1_000_000_000_000_000..2_000_000_000_000_000;
+
 /// What an operator does with groups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]

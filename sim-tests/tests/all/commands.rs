@@ -22,7 +22,7 @@ fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
 /// A second of operations without faults.
 fn short() -> Schedule {
     let expect = Expect::Holds;
-    Schedule { nodes: 1, disturbed_ms: 1_000, faults: Vec::new(), expect, ..generate(3) }
+    Schedule { nodes: 1, disturbed_ms: 1_000, faults: Vec::new(), expect, ..generate(4) }
 }
 
 /// No node ever starts an election, so the cluster does not serve requests in time, which violates a law.
@@ -59,14 +59,14 @@ fn a_run_says_what_it_did_and_writes_what_it_is_asked_for() {
     expect(
         &["run", "--schedule", &schedule, "--trace", &text(&trace), "--save-schedule", &text(&saved)],
         0,
-        &["seed 3: 1 nodes", "holds"],
+        &["seed 4: 1 nodes", "holds"],
     );
     assert_eq!(kept(&saved), short());
     let all = lines(&trace);
     let run = ["run", "--schedule", &schedule, "--json", "--checkpoints", "--events", "10..30"];
     let json = expect(&[&run[..], &["--trace", &text(&window)]].concat(), 0, &[]);
     let json: Value = serde_json::from_str(&json).unwrap();
-    assert_eq!((&json["verdict"], &json["seed"]), (&"holds".into(), &3.into()));
+    assert_eq!((&json["verdict"], &json["seed"]), (&"holds".into(), &4.into()));
     assert_eq!(json["events"], all.len());
     assert_eq!(json["checkpoints"].as_array().unwrap().len(), all.len().div_ceil(4_096));
     assert_eq!(lines(&window), all[10..30]);

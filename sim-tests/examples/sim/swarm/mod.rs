@@ -51,7 +51,7 @@ pub struct Arguments {
     /// Use seeds that start with the current date (UTC), so that each day has new ones.
     #[arg(long)]
     fresh: bool,
-    /// Use seeds with splits and moves of Raft groups: add 10^15 to each seed
+    /// Use only seeds with splits and moves of Raft groups: add 10^15 to each seed
     #[arg(long)]
     groups: bool,
     /// Start no more seeds after this time: 90s, 10m, 8h
