@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Model;
 use super::real_time::Bound;
-use super::request::{Credential, Grant, Op, Request, Role, Write, is_within};
+use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
 use crate::history::{Answered, Exchange};
 
@@ -153,8 +153,11 @@ impl Model {
         let is_txn = matches!(request.op, Op::Write(Write::Txn { .. }));
         let needs_upgrade = request.op.level() > 1 || (secret.is_some() && request.op.is_write());
         let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
-        // A read can wait for its state, and fail there, before all its parameters are checked.
-        let waits_first = !request.op.is_write() && required == [(400, "invalid-request")];
+        // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
+        // watch is such a parameter.
+        let is_watch = matches!(request.op, Op::Read(Read::Watch { namespace: Some(_), .. }));
+        let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && is_watch);
+        let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
         let allowed = [
             (waits_first, (409, "version-unknown")),
             (waits_first, (410, "compacted")),
