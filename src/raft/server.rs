@@ -174,7 +174,7 @@ impl<R: AsyncRuntime> Server<R> {
             // installing the same snapshot. The leader then assumes that they are durable, and panics if they are lost.
             self.snapshots.install(file).await.map_err(text)?;
         } else {
-            // The sender is no longer the leader, and the log of this node may lack the entries of its snapshot.
+            // openraft has refused the snapshot, because this node has a newer vote than its sender.
             self.snapshots.discard(file).await;
         }
         Ok(ChunkResponse::Done { vote: codec::encode(&response.vote) })
