@@ -18,6 +18,8 @@
 //! | [`raft`] | openraft, its storage and network adapters, the Raft actor |
 //! | [`api`] | the API actor: admission, routing to the leader |
 //! | [`wire`] | public JSON shapes |
+//! | [`schema`] | checks values against JSON Schemas, within a budget |
+//! | [`hooks`] | the messages of webhooks |
 //! | [`oidc`] | tokens of an identity provider |
 //! | [`http`] | the axum router |
 //! | [`config`] | parses the configuration of a node |
@@ -42,6 +44,8 @@ pub mod cli;
 pub mod client;
 #[cfg(feature = "node")]
 pub mod config;
+#[cfg(feature = "node")]
+pub mod hooks;
 pub mod host;
 #[cfg(feature = "node")]
 pub mod http;
@@ -64,6 +68,8 @@ pub mod peer;
 pub mod raft;
 #[cfg(feature = "client")]
 pub mod real;
+#[cfg(feature = "node")]
+pub mod schema;
 #[cfg(feature = "node")]
 pub mod watch;
 pub mod wire;

@@ -15,6 +15,7 @@
 
 mod actor;
 mod api_keys;
+mod audit_event;
 mod backend;
 mod backup;
 mod clocks;
@@ -29,6 +30,7 @@ mod metrics;
 mod past;
 mod quotas;
 mod read;
+mod schemas;
 #[cfg(test)]
 pub(crate) mod testing;
 mod tickets;
@@ -44,7 +46,9 @@ pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use fresh::Freshness;
-pub use groups::{GroupView, GroupWatcher, Groups, OpenState, Readied, SentState, Wanted};
+pub use groups::{
+    Found, GroupView, GroupWatcher, Groups, OpenState, Pending, Readied, ResourcePage, ResourceQuery, SentState, Wanted,
+};
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
 pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};

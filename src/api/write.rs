@@ -10,12 +10,14 @@ use tokio::sync::Semaphore;
 use super::actor::Identity;
 use super::backend::Backend;
 use super::forward::{self, ForwardReply, ForwardRequest};
+use super::schemas::SchemaChecks;
 use super::trace::Tracer;
+use crate::apply::model_view;
 use crate::base::limits::limits;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES};
 use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
-use crate::host::Host;
-use crate::model::{Applied, Command, Outcome, Write};
+use crate::host::{Host, Work};
+use crate::model::{self, Applied, Checked, Command, Outcome, Write};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
 
@@ -153,11 +155,19 @@ pub(super) struct Routing {
     pub tracer: Arc<Tracer>,
     /// Limits the total size of the values of large writes, in KiB.
     large: Semaphore,
+    schemas: Arc<SchemaChecks>,
 }
 
 impl Routing {
     pub fn new(host: Host, identity: Identity, backend: Backend, tracer: Arc<Tracer>) -> Routing {
-        Routing { host, identity, backend, tracer, large: Semaphore::new(LARGE_WRITES_BYTES.get() >> 10) }
+        Routing {
+            host,
+            identity,
+            backend,
+            tracer,
+            large: Semaphore::new(LARGE_WRITES_BYTES.get() >> 10),
+            schemas: Arc::default(),
+        }
     }
 
     pub fn host(&self) -> &Host {
@@ -233,10 +243,53 @@ impl Routing {
         }
     }
 
+    /// Checks the values of a write against their schemas, and executes it. This is repeated if a policy has changed in
+    /// between.
     pub async fn propose(
+        &self,
+        request: &LeaderRequest<Operation>,
+        write: &Arc<Write>,
+        deadline: Monotonic,
+    ) -> Attempt {
+        if write.is_dry_run() && self.backend.consensus.read_index(deadline).await.is_err() {
+            return Attempt::TryAgain;
+        }
+        loop {
+            let mut checked = None;
+            if self.schemas.is_needed() {
+                let check = self.schemas.check(&self.host, self.backend.state.view(), write);
+                // If the store cannot be read, Apply reports that.
+                let Some(Ok(found)) = self.host.until(deadline, check).await else {
+                    return Attempt::Ended(Err(WriteError::Overloaded));
+                };
+                checked = found;
+            }
+            match self.execute(request, write, checked, deadline).await {
+                Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::Unchecked, .. }))) => {
+                    self.schemas.set_needed()
+                }
+                attempt => return attempt,
+            }
+            if self.host.clock.now() >= deadline {
+                return Attempt::Ended(Err(WriteError::Overloaded));
+            }
+        }
+    }
+
+    /// What a command would do in the current state.
+    async fn dry_run(&self, command: Command) -> Result<Done, WriteError> {
+        let (view, stamp) = (self.backend.state.view(), self.host.clock.wall());
+        let run =
+            move || model::apply(&model_view(&view), view.applied().unwrap_or_default(), &Command { stamp, ..command });
+        let effects = self.host.offload(Work::Read, run).await.map_err(|_| WriteError::Overloaded)?;
+        Ok(Done::Written(Applied { revision: effects.revision, outcome: effects.outcome }))
+    }
+
+    async fn execute(
         &self,
         LeaderRequest { actor, request_id, .. }: &LeaderRequest<Operation>,
         write: &Arc<Write>,
+        checked: Option<Checked>,
         deadline: Monotonic,
     ) -> Attempt {
         let bytes = write.op.value_bytes();
@@ -250,9 +303,17 @@ impl Routing {
             None
         };
         let write = write.clone();
-        let write = self.host.compute(bytes, move || Arc::unwrap_or_clone(write)).await;
+        let mut write = self.host.compute(bytes, move || Arc::unwrap_or_clone(write)).await;
+        if checked.is_some() {
+            write.clearance.get_or_insert_default().checked = checked;
+        }
         // The Raft actor sets the time.
         let command = Command { stamp: WallTime(0), actor: actor.clone(), request_id: request_id.clone(), write };
+        if command.write.is_dry_run() {
+            return Attempt::Ended(
+                self.host.until(deadline, self.dry_run(command)).await.unwrap_or(Err(WriteError::Overloaded)),
+            );
+        }
         let proposed = self.backend.consensus.propose(command, deadline);
         Attempt::Ended(match self.host.until(deadline, proposed).await {
             Some(Ok(applied)) => Ok(Done::Written(applied)),

@@ -56,8 +56,9 @@ impl Fork {
     ) -> Option<(Fork, Option<mpsc::Sender<Vec<ApplyEntry>>>)> {
         let split = state.registry().split.clone().filter(|split| split.group == group)?;
         let (sender, feed) = mpsc::channel(FEED_BATCHES_MAX.get());
-        let Summary { applied, log_time, steady_time, cursor_key, receipts_from, floor, trimmed, level, .. } =
-            *state.summary();
+        let Summary {
+            applied, log_time, steady_time, cursor_key, receipts_from, floor, trimmed, level, restored, ..
+        } = *state.summary();
         let summary = Summary {
             applied,
             log_time,
@@ -67,6 +68,7 @@ impl Fork {
             floor,
             trimmed,
             level,
+            restored,
             ..Summary::default()
         };
         let (summary, membership, sender) = match &split.phase {

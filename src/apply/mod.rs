@@ -40,6 +40,7 @@ pub use install::RowSource;
 pub use open::remove_stores;
 #[cfg(test)]
 pub(crate) use overlay::apply_one;
+pub use overlay::model_view;
 pub use pointer::current_store;
 pub use published::SnapshotView;
 pub use types::{ApplyEntry, ApplyPayload, ApplySettings, ApplyStatus, SnapshotMetaParts};

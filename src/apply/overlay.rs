@@ -12,12 +12,12 @@ use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
-    Space, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes, namespace_history,
-    namespaces, quotas, space_of, terms,
+    Space, StateView, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
+    namespace_history, namespaces, quotas, resources, space_of, terms,
 };
 use crate::model::{
     self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, CursorKey, Effects, IdempotencyKey, Key, KeyState,
-    Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Registry, Usage, View,
+    Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Usage, View,
 };
 
 limits! {
@@ -176,6 +176,9 @@ impl<'a> Overlay<'a> {
                 Change::Trim { floor } => self.trim(floor)?,
                 Change::Registry(registry) => self.summary.registry = registry,
                 Change::Sweep => self.sweep()?,
+                Change::Resource(record) => self
+                    .write(resources::key(group, record.id.kind, &record.id.name), Some(resources::encode(&record)))?,
+                Change::DeleteResource(id) => self.write(resources::key(group, id.kind, &id.name), None)?,
             }
         }
         for event in &effects.events {
@@ -254,6 +257,12 @@ impl<'a> Overlay<'a> {
     fn remove_receipt(&mut self, place: &ReceiptPlace) -> Result<(), StoreError> {
         self.write(dedup::key(self.group, &place.principal, &place.key), None)?;
         self.write(dedup::place_key(self.group, place.since, place.revision.index), None)
+    }
+
+    /// `None` for a resource that a split has moved to another group.
+    fn own_record(&self, row: &[u8]) -> Result<Option<Record>, StoreError> {
+        let record = resources::decode(row).map_err(|e| e.in_store(self.store_name))?;
+        Ok(Some(record).filter(|record| record.id.group(&self.summary.registry.routes) == self.group))
     }
 
     fn read(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError> {
@@ -469,6 +478,35 @@ impl View for Overlay<'_> {
         let places = rows.iter().map(|(key, value)| dedup::decode_place(self.group, key, value));
         places.map(|place| place.map_err(|e| e.in_store(self.store_name))).collect()
     }
+
+    fn resource(&self, kind: u8, name: &str) -> Result<Option<Record>, StoreError> {
+        if self.summary.level < Level::REVIEWS {
+            return Ok(None);
+        }
+        self.read(&resources::key(self.group, kind, name))?.map_or(Ok(None), |row| self.own_record(&row))
+    }
+
+    fn resources(&self, kind: u8, limit: usize) -> Result<Vec<Record>, StoreError> {
+        let (mut range, mut found) = (resources::range(self.group, kind), Vec::new());
+        while found.len() < limit {
+            let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE.get().min(limit - found.len()))?;
+            let Some((last, _)) = rows.last() else { break };
+            range.start = [&last[..], &[0]].concat().into();
+            for (_, row) in &rows {
+                found.extend(self.own_record(row)?);
+            }
+        }
+        Ok(found)
+    }
+
+    fn restored(&self) -> Option<LogIndex> {
+        self.summary.restored
+    }
+}
+
+/// A state as the model sees it.
+pub fn model_view(state: &StateView) -> impl View<Error = StoreError> + use<'_> {
+    Overlay::new(state.group(), state.store_name(), state.raw(), state.summary().clone())
 }
 
 /// Applies one entry to a store, for tests of code that reads the state.

@@ -194,7 +194,14 @@ impl AuditRecord {
         let namespace = self.event.namespace.as_ref().map_or(0, |namespace| namespace.as_str().len());
         let names = key + namespace + json_bytes(&self.event.actor);
         let request_id = json_bytes(self.event.request_id.as_str());
-        AUDIT_EVENT_JSON_BYTES + names + request_id + value(&self.old_value) + value(&self.new_value)
+        let notes =
+            self.event.notes.iter().map(|it| value(&it.change) + value(&it.override_reason) + value(&it.detail));
+        AUDIT_EVENT_JSON_BYTES
+            + notes.sum::<usize>()
+            + names
+            + request_id
+            + value(&self.old_value)
+            + value(&self.new_value)
     }
 }
 

@@ -96,6 +96,7 @@ pub(super) mod tests {
         });
         let event = |id: EventId| {
             let mut event = AuditEvent {
+                notes: None,
                 id,
                 timestamp: WallTime(id.revision.index.0),
                 action: Action::ConfigSet,

@@ -23,8 +23,10 @@ impl Level {
     pub const QUOTAS: Level = Level(2);
     /// Namespaces can be in several Raft groups.
     pub const GROUPS: Level = Level(2);
+    /// There can be policies, change requests and hooks.
+    pub const REVIEWS: Level = Level(3);
     /// The highest level that this version supports.
-    pub const NEWEST: Level = Level::LABELS;
+    pub const NEWEST: Level = Level::REVIEWS;
 
     /// The version byte of a format whose version byte was `first` at [`Level::FIRST`].
     pub const fn version(self, first: u8) -> u8 {

@@ -11,10 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use super::profile::Profile;
 use super::target::{ClusterChoice, Target};
-use super::{Failure, dev, input, output, problem_text};
+use super::{Failure, dev, input, output, policy, problem_text};
 use crate::client::{Client, ClientConfig, Consistency, Error};
 use crate::config::parse_duration;
 use crate::real::{self, ClientTls, TlsOptions};
+use crate::wire::{Slug, Violation};
 
 /// Environment variables for the options of client commands. An empty variable counts as unset.
 pub(super) const VARIABLES: &[&str] =
@@ -408,9 +409,25 @@ fn read_key(file: &Path) -> Result<String, Failure> {
     }
 }
 
+impl Failure {
+    /// Like `Failure::from`, but a 404 has exit code 1.
+    pub(super) fn of_resource(error: Error) -> Failure {
+        let is_missing = error.slug() == Some(Slug::NotFound);
+        let failure = Failure::from(error);
+        if is_missing { Failure::not_found(failure.what) } else { failure }
+    }
+}
+
+/// The values that a schema has refused.
+fn violations(error: &Error) -> Option<Vec<Violation>> {
+    let Error::Refused(refusal) = error else { return None };
+    serde_json::from_value(refusal.problem.as_ref()?.members.get("violations")?.clone()).ok()
+}
+
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
-        let what = problem_text::for_command_line(&error.to_string());
+        let mut what = problem_text::for_command_line(&error.to_string());
+        what.extend(violations(&error).iter().flatten().map(|it| format!("\n{}", policy::violation_line(it))));
         let failure = match &error {
             Error::Invalid(_) => Failure::invalid(what),
             Error::Refused(_) if error.oldest().is_some() => Failure { exit_code: 6, ..Failure::failed(what) },
@@ -426,6 +443,9 @@ impl From<Error> for Failure {
         match &error {
             Error::Refused(refusal) if refusal.status == 401 => {
                 failure.advise("Set the key with `confman login`, --key-file, CONFMAN_KEY or CONFMAN_KEY_FILE")
+            }
+            _ if error.slug() == Some(Slug::ChangeRequired) => {
+                failure.advise("Add --propose REASON to create a draft for review")
             }
             Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
                 failure.advise("Name the file with the authority of the cluster with --ca or CONFMAN_CA")

@@ -7,6 +7,7 @@ use clap::builder::PossibleValue;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::change::{self, ReviewOptions};
 use super::connection::{Format, ReadOptions, WriteOptions};
 use super::output::{self, Listing, Screen, plain};
 use super::{Failure, input, namespaces};
@@ -61,6 +62,8 @@ pub(super) struct Set {
     #[arg(long, conflicts_with = "labels")]
     no_labels: bool,
     #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
     options: WriteOptions,
 }
 
@@ -82,6 +85,8 @@ pub(super) struct Delete {
     namespace: String,
     /// The key.
     key: String,
+    #[command(flatten)]
+    review: ReviewOptions,
     #[command(flatten)]
     options: WriteOptions,
 }
@@ -209,7 +214,7 @@ pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
 }
 
 pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
-    let Set { namespace, key, value, value_type, labels, no_labels, options } = arguments;
+    let Set { namespace, key, value, value_type, labels, no_labels, review, options } = arguments;
     let format = options.format()?;
     let is_piped = value == "-";
     let value = if is_piped { input::stdin_of_request()? } else { value.clone() };
@@ -220,16 +225,33 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     };
     let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
-    let (written, lost_type) = options.run(async |client| {
+    // The content to set, and the type that the entry loses.
+    let prepare = async |client: &Client| -> Result<(SetRequest, Option<ValueType>), Failure> {
         let (value_type, lost_type) = match value_type {
             Some(given) => (*given, None),
-            None => match current_type(&client, namespace, key).await? {
+            None => match current_type(client, namespace, key).await? {
                 current if current.check_new(typed(current)).is_ok() => (current, None),
                 current => (ValueType::String, Some(current)),
             },
         };
-        let new = SetRequest { value: typed(value_type).to_owned(), value_type, labels };
-        Ok((client.set_entry(namespace, key, &new).await?, lost_type))
+        Ok((SetRequest { value: typed(value_type).to_owned(), value_type, labels: labels.clone() }, lost_type))
+    };
+    if let Some(reason) = &review.propose {
+        let (draft, lost_type) = options.run(async |client| {
+            let (SetRequest { value, value_type, labels }, lost_type) = prepare(&client).await?;
+            // A draft may have old values with duplicate keys, but this value is new.
+            value_type.check_new(&value).map_err(|error| Failure::refused(error.to_string()))?;
+            let op = TxnOp::SetLabelled { namespace: namespace.clone(), key: key.clone(), value, value_type, labels };
+            Ok((change::propose_op(&client, reason, op).await?, lost_type))
+        })?;
+        if let Some(lost) = lost_type.map(ValueType::as_str) {
+            output::note(&format!("the draft changes the type to string, because the value does not parse as {lost}"));
+        }
+        return change::print_created(format, &draft);
+    }
+    let (written, lost_type) = options.run(async |client| {
+        let (new, lost_type) = prepare(&client).await?;
+        Ok((review.writer(client).set_entry(namespace, key, &new).await?, lost_type))
     })?;
     if let Some(lost) = lost_type.map(ValueType::as_str) {
         output::note(&format!("the type changed from {lost} to string, because the value does not parse as {lost}"));
@@ -253,9 +275,16 @@ fn parse_label(text: &str) -> Result<(String, String), Failure> {
 }
 
 pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
-    let Delete { namespace, key, options } = arguments;
+    let Delete { namespace, key, review, options } = arguments;
     let format = options.format()?;
-    let deleted = options.run(async |client| Ok(client.delete(namespace, key).await?))?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async |client| {
+            client.get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
+            change::propose_op(&client, reason, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() }).await
+        })?;
+        return change::print_created(format, &draft);
+    }
+    let deleted = options.run(async |client| Ok(review.writer(client).delete(namespace, key).await?))?;
     print_deleted(format, namespace, key, &deleted.ok_or_else(|| not_found(namespace, key))?)
 }
 

@@ -1,11 +1,12 @@
 //! `confman history`, `diff` and `rollback`.
 
 use super::Failure;
+use super::change::{self, ReviewOptions};
 use super::connection::{ConnectionOptions, WriteOptions};
 use super::entries::{details, not_found, print_deleted};
 use super::output::{self, Listing, plain};
-use crate::client::{Error, RolledBack};
-use crate::wire::{DiffItem, Entry, HistoryItem, Slug, ValueType};
+use crate::client::{Client, Error, RolledBack};
+use crate::wire::{DiffItem, Entry, HistoryItem, Slug, TxnOp, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -67,6 +68,8 @@ pub(super) struct Rollback {
     /// A revision of the entry, like 5:42.
     revision: String,
     #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
     options: WriteOptions,
 }
 
@@ -121,10 +124,17 @@ pub(super) fn diff(arguments: &Diff) -> Result<(), Failure> {
 }
 
 pub(super) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
-    let Rollback { namespace, key, revision, options } = arguments;
+    let Rollback { namespace, key, revision, review, options } = arguments;
     let format = options.format()?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async |client| {
+            let op = restoring_op(&client, namespace, key, revision).await?;
+            change::propose_op(&client, reason, op).await
+        })?;
+        return change::print_created(format, &draft);
+    }
     let rolled = options.run(async |client| {
-        let rolled = client.rollback(namespace, key, revision).await;
+        let rolled = review.writer(client).rollback(namespace, key, revision).await;
         rolled.map_err(|error| {
             let what = error.to_string();
             or_not_found(error, || Failure::not_found(what))
@@ -138,6 +148,23 @@ pub(super) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
         }
         RolledBack::Deleted(deleted) => print_deleted(format, namespace, key, &deleted),
     }
+}
+
+/// The operation that restores a revision of an entry, with exactly its labels.
+async fn restoring_op(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<TxnOp, Failure> {
+    let refused = |error: Error| or_not_found(error, || not_found(namespace, key));
+    let mut pages = client.history(namespace, key)?;
+    while let Some(page) = pages.next_page().await.map_err(refused)? {
+        if let Some(item) = page.items.into_iter().find(|item| item.revision == revision) {
+            let HistoryItem { namespace, key, value, value_type, labels, .. } = item;
+            let (value_type, labels) = (value_type.unwrap_or_default(), Some(labels.unwrap_or_default()));
+            return Ok(match value {
+                Some(value) => TxnOp::SetLabelled { namespace, key, value, value_type, labels },
+                None => TxnOp::Delete { namespace, key },
+            });
+        }
+    }
+    Err(Failure::not_found(format!("the history of {namespace}/{key} has no revision {revision}")))
 }
 
 /// Reports a 404 as "not found" with exit code 1.

@@ -11,6 +11,7 @@ use std::pin::pin;
 use futures_util::future::{Either, select};
 use serde_json::json;
 
+use super::change::{self, ReviewOptions};
 use super::connection::{ConnectionOptions, Format};
 use super::entries::Line;
 use super::output::{self, Progress, ProgressLines, count};
@@ -53,6 +54,8 @@ pub(super) struct Import {
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
     connection: ConnectionOptions,
 }
 
@@ -64,7 +67,7 @@ Nested documents are flattened to keys like db.url. A list becomes one value of 
 The whole file is checked before anything is written. Entries that already have their value are skipped. The others
 are written in transactions of up to 512 entries, and each is printed as created, updated or deleted. --prune keeps
 entries that somebody else changes during the import. An interrupted import reports how many changes were made. Run it
-again to continue.
+again to continue. --propose creates one draft of up to 512 entries instead.
 
 Examples:
   confman import all.ndjson --dry-run
@@ -77,7 +80,7 @@ Exit codes: 0 success, 2 usage or an invalid entry, 3 refused, 4 unavailable, 5 
 unknown, 130 and 143 interrupted.";
 
 pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
-    let Import { file, prune, dry_run, prefix, connection, .. } = arguments;
+    let Import { file, prune, dry_run, prefix, review, connection, .. } = arguments;
     let format = connection.format()?;
     let destination =
         Destination { namespace: arguments.namespace.as_deref(), prefix, separator: &arguments.separator };
@@ -105,8 +108,13 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
             let line = |change: &Change| outcome_line(format, change.expected, change.op.name());
             changes.iter().for_each(|change| report.print(&line(change)));
             output::note(&format!("dry run: {}", summary(changes.len(), unchanged)));
+        } else if let Some(reason) = review.propose.as_ref().filter(|_| !changes.is_empty()) {
+            let compare = changes.iter().filter_map(|change| change.condition.clone()).collect();
+            let ops = changes.into_iter().map(|change| change.op).collect();
+            let draft = change::propose(&client, reason, TxnRequest { compare, ops }).await?;
+            change::print_created(format, &draft)?;
         } else {
-            let made = apply(&client, changes, format, &mut report).await?;
+            let made = apply(&review.writer(client), changes, format, &mut report).await?;
             output::note(&summary(made, unchanged));
         }
         report.finish()
@@ -179,7 +187,11 @@ async fn apply(
                 let in_doubt = if error.may_have_happened() { txn.ops.len() } else { 0 };
                 let Some(changed) = entries_changed_by_others(&error) else {
                     let has_no_room = error.slug() == Some(Slug::QuotaExceeded);
+                    let needs_review = error.slug() == Some(Slug::ChangeRequired);
                     let failure = incomplete(error.into(), done, in_doubt, total);
+                    if needs_review {
+                        return Err(failure.advise("Add --propose REASON to create a draft of the rest for review"));
+                    }
                     return Err(if has_no_room { failure.advise(NO_ROOM) } else { failure });
                 };
                 // The whole transaction was refused. It is repeated without these entries.

@@ -10,6 +10,8 @@
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
 //! | `entries.rs` | commands for entries; their options, columns and export lines |
 //! | `history.rs`, `txn.rs`, `audit.rs`, `namespaces.rs`, `status.rs`, `cluster.rs` | other client commands |
+//! | `change.rs`, `change/` | `confman change`, its editor, and the options `--propose` and `--override` |
+//! | `policy.rs`, `hook.rs` | `confman policy` and `hook` |
 //! | `watch.rs` | `confman watch` |
 //! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
 //! | `source/` | parsers for the files that `import` accepts |
@@ -33,6 +35,7 @@ mod audit;
 mod authority;
 mod backup;
 mod bench;
+mod change;
 mod cluster;
 mod completions;
 mod configuration;
@@ -42,6 +45,7 @@ mod entries;
 mod export;
 mod group;
 mod history;
+mod hook;
 mod import;
 mod input;
 mod inspect;
@@ -52,6 +56,7 @@ mod namespaces;
 mod offline;
 mod order;
 mod output;
+mod policy;
 mod problem_text;
 mod profile;
 mod quota;
@@ -140,6 +145,12 @@ enum Command {
     Namespaces(namespaces::Arguments),
     /// Limit the entries and bytes of namespaces.
     Quota(quota::Arguments),
+    /// Draft, review, publish and revert changes.
+    Change(change::Arguments),
+    /// Require approvals, and check values with schemas.
+    Policy(policy::Arguments),
+    /// Send audit events to webhooks.
+    Hook(hook::Arguments),
     /// Show the nodes of the cluster and their state.
     Status(status::Arguments),
     /// Add, promote, remove and replace nodes; transfer the leadership.
@@ -208,6 +219,9 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Namespaces(arguments) => namespaces::run(&arguments),
         Command::Quota(arguments) => quota::run(&arguments),
+        Command::Change(arguments) => change::run(&arguments),
+        Command::Policy(arguments) => policy::run(&arguments),
+        Command::Hook(arguments) => hook::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
         Command::Status(arguments) => status::run(&arguments),
         Command::Cluster(arguments) => cluster::run(arguments),

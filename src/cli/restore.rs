@@ -17,6 +17,11 @@ use crate::real;
 /// has the other.
 const IGNORED: [&str; 2] = ["LOCK", "lost+found"];
 
+const NOTHING_FIRES: &str = "\
+Scheduled changes become drafts, the deadlines of unconfirmed changes are suspended, and hooks are paused until they are
+set again: see `confman change list` and `confman hook list`.
+";
+
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct Arguments {
@@ -81,6 +86,7 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
          add ID --peer HOST:PORT --url URL`\n",
         data.display()
     );
+    let next_steps = next_steps + NOTHING_FIRES;
     missing.iter().for_each(|sentence| output::remark(sentence));
     let summary = offline::summary(&SnapshotReport { file: sources[0].display().to_string(), ..backup }, output);
     offline::print(&if output == Format::Text { summary + &next_steps } else { summary })

@@ -185,6 +185,8 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
         Some(transport) => startup.with_identity_provider(transport.clone()),
         None => startup,
     };
+    let targets = reloader.loaded.hooks.clone();
+    let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
     let mut outcome = Ok(None);
     real::serve_http(http, startup.service(), &http_config, client_tls, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to

@@ -1,5 +1,6 @@
 //! `confman txn`.
 
+use super::change::{self, ReviewOptions};
 use super::connection::{Format, WriteOptions};
 use super::{Failure, input, output};
 use crate::wire::{self, TxnOutcome, TxnRequest};
@@ -9,6 +10,8 @@ use crate::wire::{self, TxnOutcome, TxnRequest};
 pub(super) struct Arguments {
     /// A file with the transaction in JSON, or - for standard input.
     file: String,
+    #[command(flatten)]
+    review: ReviewOptions,
     #[command(flatten)]
     options: WriteOptions,
 }
@@ -26,17 +29,26 @@ Examples:
 Exit codes: 0 success, 2 usage, 3 refused (for example, a comparison failed), 4 unavailable
 (nothing was changed), 5 outcome unknown (read the entries before you try again).";
 
-pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { file, options } = arguments;
-    let format = options.format()?;
-    let text = match file.as_str() {
+/// Reads a transaction from a file, or from standard input if the name is `-`.
+pub(super) fn read(file: &str) -> Result<TxnRequest, Failure> {
+    let text = match file {
         "-" => input::stdin_of_request()?,
         file => input::file(file.as_ref()).map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?,
     };
-    let txn: TxnRequest = wire::from_json(&text).map_err(|error| {
+    wire::from_json(&text).map_err(|error| {
         Failure::invalid(format!("invalid transaction in {file}: {error}")).advise("See `confman txn --help`")
-    })?;
-    let response = options.run(async |client| Ok(client.txn(&txn).await?))?;
+    })
+}
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { file, review, options } = arguments;
+    let format = options.format()?;
+    let txn = read(file)?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async move |client| change::propose(&client, reason, txn).await)?;
+        return change::print_created(format, &draft);
+    }
+    let response = options.run(async |client| Ok(review.writer(client).txn(&txn).await?))?;
     if matches!(format, Format::Json) {
         return output::print_json(&response);
     }

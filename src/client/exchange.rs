@@ -282,10 +282,13 @@ impl Client {
     /// Path and query for the first node. Its timeout is shorter than that of the client, so that the client gets its
     /// explanation.
     fn path(&self, call: &Call) -> String {
+        let separator = if call.path.contains('?') { '&' } else { '?' };
+        if let Some(reason) = self.override_reason.as_ref().filter(|_| call.kind == Kind::Write) {
+            return format!("{}{separator}override={}", call.path, super::path::escaped(reason));
+        }
         if !call.reads_state {
             return call.path.clone();
         }
-        let separator = if call.path.contains('?') { '&' } else { '?' };
         let timeout = self.attempt_timeout().mul_f64(0.8);
         format!("{}{separator}timeout={}ms", call.path, timeout.as_millis().max(1))
     }

@@ -47,7 +47,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
-//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs` | the operations |
+//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `exchange.rs` | executes one operation: nodes, rounds, deadlines |
@@ -67,6 +67,7 @@ mod pages;
 mod path;
 mod pool;
 mod quotas;
+mod reviews;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -83,6 +84,7 @@ use crate::host::{ClientHost, Rng};
 pub use error::{Error, Refusal};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
+pub use reviews::{ChangeStep, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
 pub use watch::Watch;
 
@@ -94,6 +96,8 @@ pub struct Client {
     request_id: Option<RequestId>,
     /// The idempotency key of the next write. Without it, each write has its own.
     idempotency_key: Option<String>,
+    /// See [`Client::with_override`].
+    override_reason: Option<String>,
 }
 
 struct Inner {
@@ -126,7 +130,7 @@ impl Client {
         let rng = Mutex::new(host.entropy.fork("client"));
         let pool = Pool::new(host.clock.clone());
         let inner = Inner { config, host, pool, session: Mutex::default(), rng };
-        Client { inner: Arc::new(inner), request_id: None, idempotency_key: None }
+        Client { inner: Arc::new(inner), request_id: None, idempotency_key: None, override_reason: None }
     }
 
     /// The newest version that this client or its clones have seen. Pass it to [`Client::seen`] of another client to
@@ -153,6 +157,12 @@ impl Client {
     /// A client whose requests have this ID in the logs of the nodes and in the audit log.
     pub fn with_request_id(&self, id: RequestId) -> Client {
         Client { request_id: Some(id), ..self.clone() }
+    }
+
+    /// A client whose writes of entries need no approvals. It must be an admin of the policies that require them, and the
+    /// audit log shows the reason. Its other writes are refused.
+    pub fn with_override(&self, reason: impl Into<String>) -> Client {
+        Client { override_reason: Some(reason.into()), ..self.clone() }
     }
 
     /// A client for **one** write with this idempotency key: 1 to 255 visible ASCII characters. If the same write is

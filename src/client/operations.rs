@@ -102,14 +102,8 @@ impl Client {
     /// Like [`Client::txn`], for exported entries. Unlike new values, old ones may have duplicate keys in their JSON or
     /// YAML.
     pub async fn restore(&self, txn: &TxnRequest) -> Result<TxnAnswer, Error> {
-        let is_old = |op: &TxnOp| match op {
-            TxnOp::Set { value, value_type, .. } | TxnOp::SetLabelled { value, value_type, .. } => {
-                value_type.check_new(value).is_err()
-            }
-            TxnOp::Delete { .. } => false,
-        };
         // The parameter is sent only if necessary, because older nodes do not know it.
-        let path = if txn.ops.iter().any(is_old) { "/api/v1/txn?duplicates=true" } else { "/api/v1/txn" };
+        let path = if txn.ops.iter().any(has_old_value) { "/api/v1/txn?duplicates=true" } else { "/api/v1/txn" };
         self.txn_at(path, txn).await
     }
 
@@ -199,7 +193,7 @@ impl Client {
         self.must_read("/health/ready").await
     }
 
-    async fn read<T: DeserializeOwned>(&self, path: String) -> Result<Option<T>, Error> {
+    pub(super) async fn read<T: DeserializeOwned>(&self, path: String) -> Result<Option<T>, Error> {
         self.read_call(Call::read_state(path)).await
     }
 
@@ -233,6 +227,16 @@ impl Client {
     pub(super) async fn must_find(&self, call: &Call) -> Result<Response<Bytes>, Error> {
         let response = self.exchange(call).await?;
         if response.status() == StatusCode::NOT_FOUND { Err(refusal(&response)) } else { Ok(response) }
+    }
+}
+
+/// Whether the value is only valid as an old one.
+pub(super) fn has_old_value(op: &TxnOp) -> bool {
+    match op {
+        TxnOp::Set { value, value_type, .. } | TxnOp::SetLabelled { value, value_type, .. } => {
+            value_type.check_new(value).is_err()
+        }
+        TxnOp::Delete { .. } => false,
     }
 }
 

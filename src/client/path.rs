@@ -54,7 +54,13 @@ pub(super) fn audit(namespace: Option<&str>) -> Result<String, Error> {
     }
 }
 
-fn below(collection: &str, namespace: &str) -> Result<String, Error> {
+/// The path of something below a resource, like a step of a change request.
+pub(super) fn of_resource(collection: &str, name: &str, what: &str) -> Result<String, Error> {
+    not_empty(name, "the name")?;
+    Ok(format!("/api/v1/{collection}/{}/{what}", escaped(name)))
+}
+
+pub(super) fn below(collection: &str, namespace: &str) -> Result<String, Error> {
     not_empty(namespace, "the namespace")?;
     if namespace.contains('/') && is_plain(namespace) {
         return Ok(format!("/api/v1/{collection}/{namespace}/-"));
@@ -83,7 +89,7 @@ pub(super) fn with_query(path: &str, pairs: &[(&str, &str)]) -> String {
 }
 
 /// Percent-encodes all characters, also `/`, except the unreserved ones (RFC 3986, section 2.3).
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for byte in text.bytes() {
         match byte {

@@ -68,6 +68,11 @@ fn depends_on_state(error: &Error) -> bool {
         Slug::IdempotencyMismatch,
         Slug::QuotaExceeded,
         Slug::DifferentGroups,
+        Slug::ChangeRequired,
+        Slug::SchemaViolation,
+        Slug::ApprovalMissing,
+        Slug::ChangeStale,
+        Slug::ChangeConflict,
     ];
     error.slug().is_some_and(|slug| state_dependent.contains(&slug))
 }

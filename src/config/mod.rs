@@ -11,12 +11,14 @@
 //! | `reference.rs` | the reference page |
 //! | `units.rs` | durations, sizes, addresses and URLs as text |
 //! | `auth.rs` | API keys, and client certificates that stand for one |
+//! | `hooks.rs` | the receivers that hooks may call |
 //! | `oidc.rs` | the identity provider |
 //! | `tls.rs` | TLS |
 //!
 //! Nothing here opens a file: the caller reads `node.toml`, and passes a function that reads a `secretFile`.
 
 mod auth;
+mod hooks;
 mod oidc;
 mod parse;
 mod reference;
@@ -36,13 +38,14 @@ use serde::{Deserialize, Serialize};
 use crate::base::{Level, NodeId};
 
 pub use auth::certificate_digest;
+pub use hooks::HookTargets;
 pub use oidc::{ClaimGrant, OidcConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
 pub use reference::reference;
 pub use settings::{LOG_DEFAULT, SETTINGS, Setting};
 pub use sources::{Effective, Origin, Sources};
 pub use tls::TlsConfig;
-pub use units::{is_base_url, is_peer_address, parse_bytes, parse_duration};
+pub use units::{format_duration, is_base_url, is_peer_address, parse_bytes, parse_duration};
 
 /// The configuration of a node, complete and valid.
 #[derive(Clone, Debug)]

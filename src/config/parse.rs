@@ -30,6 +30,7 @@ pub struct ConfigError(pub Vec<String>);
 #[derive(Clone)]
 pub struct Loaded {
     pub node: NodeConfig,
+    pub hooks: super::HookTargets,
     /// The log level, or levels by module.
     pub log: String,
     /// The effective settings, in the order of the reference page. Secrets are hidden.
@@ -79,11 +80,12 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         top.record_with_origin("log", format!("{fallback:?}"), Origin::Default);
         Some(fallback.to_owned())
     });
+    let hooks = super::hooks::read(&top);
     let errors = context.errors();
     match (node, log) {
         (Some(node), Some(log)) if errors.is_empty() => {
             let (effective, ignored) = context.into_effective();
-            Ok(Loaded { node, log, effective, ignored })
+            Ok(Loaded { node, hooks, log, effective, ignored })
         }
         _ => Err(ConfigError(errors)),
     }

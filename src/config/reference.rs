@@ -38,6 +38,7 @@ const TABLES: &[(&str, &str)] = &[
     ("upgrade", "`[upgrade]`: new versions of Confman"),
     ("requests", "`[requests]`"),
     ("monitoring", "`[monitoring]`"),
+    ("hooks", "`[hooks]`: webhooks"),
     ("tracing", "`[tracing]`"),
     ("auth.apiKeys", "`[[auth.apiKeys]]`: access"),
     ("auth.clientCertificates", "`[[auth.clientCertificates]]`: access without an API key"),

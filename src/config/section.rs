@@ -274,6 +274,25 @@ impl<'p, 't> Section<'p, 't> {
         }
     }
 
+    /// A list of strings, or one string in which commas separate them. Empty if it is missing.
+    pub fn strings(&self, key: &str) -> Vec<String> {
+        let split =
+            |text: &str| text.split(',').map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned).collect();
+        let found: Option<Vec<String>> = match self.get(key) {
+            None => return Vec::new(),
+            Some(Raw::Override(text)) => Some(split(text)),
+            Some(Raw::File(value)) => match value.get_ref().as_array() {
+                Some(all) => all.iter().map(|one| one.get_ref().as_str().map(str::to_owned)).collect(),
+                None => value.get_ref().as_str().map(split),
+            },
+        };
+        match &found {
+            Some(all) => self.record_with_origin(key, format!("{all:?}"), self.origin(key)),
+            None => self.reject(key, "must be a list of strings in quotes"),
+        }
+        found.unwrap_or_default()
+    }
+
     /// A required string that must pass `check`. `rule` describes the check in error messages.
     pub fn required_string(&self, key: &str, rule: &str, check: impl Fn(&str) -> bool) -> Option<String> {
         if self.get(key).is_none() {

@@ -345,6 +345,14 @@ pub static SETTINGS: &[Setting] = &[
         "A request that takes at least this long is logged, with where its time went.",
     ),
     setting(
+        "hooks.allow",
+        Form::Text,
+        Other("none: hooks are off"),
+        "The receivers that [hooks](reviews.md) may call, the same on all nodes: a list like `[\"hooks.slack.com\", \
+         \"*.example.org\", \"10.0.0.0/8\", \"10.1.2.3:8443\"]`, or one string with commas. A name allows only its \
+         public addresses: also list the network of a private receiver.",
+    ),
+    setting(
         "tracing.endpoint",
         Form::Url,
         Other("none: no traces"),

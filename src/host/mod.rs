@@ -10,6 +10,7 @@ pub mod fake;
 
 mod files;
 mod net;
+mod receivers;
 mod store;
 mod traces;
 mod transport;
@@ -24,6 +25,7 @@ use std::time::Duration;
 pub use files::{File, Files};
 pub use net::{Link, LinkReceiver, LinkSender, PeerNet};
 use rand::rngs::StdRng;
+pub use receivers::Receivers;
 pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 pub use traces::{Span, SpanKind, Traces};
 pub use transport::{ClientHost, Connection, SendError, Transport};

@@ -241,7 +241,7 @@ fn refuse_what_has_no_meaning(endpoint: &Endpoint, headers: &HeaderMap) -> Resul
     let conditional =
         headers.contains_key(header::IF_MATCH) || (!is_read && headers.contains_key(header::IF_NONE_MATCH));
     if conditional && !endpoint.has_etag {
-        // The only such write is a transaction.
+        // Such a write is a transaction, or a step of a change request.
         let instead = match endpoint.effect {
             Effect::Write => "say in `compare` what must be so",
             _ => "leave out If-Match and If-None-Match",

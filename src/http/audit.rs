@@ -115,7 +115,7 @@ async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Res
     // Serializing a long page here would block other tasks.
     let list = state.host().offload(Work::Compute, move || {
         shape::to_json(&AuditList {
-            items: value.records.into_iter().map(shape::audit_event).collect(),
+            items: value.records.into_iter().map(Into::into).collect(),
             revision,
             complete_until: until.map(|until| until.to_string()),
             pagination: shape::pagination(limit, value.next_cursor),

@@ -17,7 +17,7 @@ use super::past;
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
 use super::shape;
-use super::write::write;
+use super::write::{DRY_RUN, OVERRIDE, write};
 use crate::api::{ListAnswer, ListRequest, Selection};
 use crate::base::limits::{ENTRY_JSON_BYTES, VALUE_BYTES_MAX};
 use crate::base::{JsonValue, LogId};
@@ -62,7 +62,14 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The entry existed, and was set.", &[json::<Entry>()]),
             answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
         ],
-        problems: &[Slug::InvalidValue, Slug::QuotaExceeded],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[
+            Slug::InvalidValue,
+            Slug::QuotaExceeded,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::UpgradeInProgress,
+        ],
         ..writes("PUT", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -71,7 +78,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         description: "The namespace remains, even without entries.",
         has_etag: true,
         answers: &[answer(204, "The entry was deleted.", &[])],
-        problems: &[Slug::NotFound],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[Slug::NotFound, Slug::ChangeRequired, Slug::UpgradeInProgress],
         ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
     Endpoint {

@@ -8,7 +8,7 @@ use super::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads
 use super::openapi::forms;
 use super::problem::{self, Problem};
 use super::query::{CURSOR, LIMIT, Query};
-use super::write::write;
+use super::write::{DRY_RUN, OVERRIDE, write};
 use super::{HttpState, body, config, patch, shape};
 use crate::api::{DiffAnswer, Difference, HistoryAnswer, Moment};
 use crate::base::{GroupId, LogId, VersionVector};
@@ -40,7 +40,15 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
             answer(204, "The entry was deleted, as it was by that revision.", &[]),
         ],
-        problems: &[Slug::NotFound, Slug::Compacted, Slug::QuotaExceeded],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[
+            Slug::NotFound,
+            Slug::Compacted,
+            Slug::QuotaExceeded,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::UpgradeInProgress,
+        ],
         ..writes("POST", "/api/v1/config/{namespace}/{key}/rollback", Access::Namespace(Role::Writer), |s, c| {
             Box::pin(rollback(s, c))
         })

@@ -141,8 +141,9 @@ impl From<WriteError> for Problem {
             .member("freeBytes", free_bytes),
             WriteError::UpgradeInProgress => Problem::new(
                 Slug::UpgradeInProgress,
-                "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, groups, labels, and keys with \
-                 [ ] + , or a leading '/' need the new version on all nodes. See `confman status` for what the upgrade waits for",
+                "nothing was written: policies, changes, hooks, dry runs, API keys of the cluster, tokens of an identity \
+                 provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
+                 need the new version on all nodes. See `confman status` for what the upgrade waits for",
             ),
             WriteError::Conflict(why) => Problem::new(Slug::MembershipConflict, why),
             WriteError::NoSuchMember(node) => Problem::new(

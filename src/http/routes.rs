@@ -12,8 +12,8 @@ use super::answer::{Context, Matched};
 use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
-    HttpState, admit, api_keys, audit, backup, cluster, config, groups, health, members, metrics, namespaces, openapi,
-    past, path, quotas, swagger, tickets, txn, watch,
+    HttpState, admit, api_keys, audit, backup, changes, cluster, config, groups, health, hooks, members, metrics,
+    namespaces, openapi, past, path, policies, quotas, swagger, tickets, txn, watch,
 };
 use crate::wire::Slug;
 
@@ -34,6 +34,9 @@ pub(super) static GROUPS: &[Group] = &[
     group("History", "Revision history, comparison of two revisions, and rollback.", &[past::ENDPOINTS]),
     group("Watch", "Changes as they happen.", &[watch::ENDPOINTS, tickets::ENDPOINTS]),
     group("Namespaces", "Namespaces, each with a description and an owner.", &[namespaces::ENDPOINTS]),
+    group("Changes", "Drafts that are reviewed before they are published.", &[changes::ENDPOINTS]),
+    group("Policies", "The approvals and schemas that namespaces require.", &[policies::ENDPOINTS]),
+    group("Hooks", "Receivers of audit events.", &[hooks::ENDPOINTS]),
     group("Quotas", "Limits of entries and bytes for namespaces.", &[quotas::ENDPOINTS]),
     group("Keys", "API keys of the cluster, each with grants on namespaces.", &[api_keys::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),

@@ -7,7 +7,6 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::endpoint::Header;
-use crate::api;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::base::{JsonValue, LogId};
 use crate::model;
@@ -138,24 +137,4 @@ pub(super) fn namespace(namespace: model::NamespaceState) -> wire::Namespace {
 
 pub(super) fn pagination(limit: usize, next_cursor: Option<String>) -> wire::Pagination {
     wire::Pagination { limit, has_more: next_cursor.is_some(), next_cursor }
-}
-
-pub(super) fn audit_event(record: api::AuditRecord) -> wire::AuditEvent {
-    let event = record.event;
-    wire::AuditEvent {
-        id: event.id.to_string(),
-        timestamp: event.timestamp.to_string(),
-        action: event.action.to_string(),
-        actor: event.actor,
-        namespace: event.namespace.map(|namespace| namespace.to_string()).unwrap_or_default(),
-        key: event.key.map(|key| key.to_string()),
-        old_value: record.old_value,
-        new_value: record.new_value,
-        old_digest: event.old_digest.map(|digest| digest.to_string()),
-        new_digest: event.new_digest.map(|digest| digest.to_string()),
-        revision: event.id.revision.to_string(),
-        request_id: event.request_id.to_string(),
-        previous_hash: hex::encode(event.previous_hash),
-        hash: hex::encode(event.hash),
-    }
 }

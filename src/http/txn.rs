@@ -8,14 +8,21 @@ use super::HttpState;
 use super::admit::Call;
 use super::body;
 use super::config::content;
-use super::endpoint::{Access, Endpoint, answer, in_query, json, writes};
+use super::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, writes};
 use super::openapi::forms;
 use super::problem::Problem;
+use super::query::Query;
 use super::shape;
-use super::write::write;
+use super::write::{DRY_RUN, OVERRIDE, write};
 use crate::base::LogId;
 use crate::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
 use crate::wire::{self, CheckValue, Slug, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, ValueType};
+
+pub(super) const DUPLICATES: Parameter = in_query(
+    "duplicates",
+    forms::flag,
+    "Also accept values in which an object or mapping has a key twice. Old entries may have such values.",
+);
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "transact",
@@ -24,14 +31,18 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                   different key, and up to 512 comparisons. A namespace that does not exist is created, as when an \
                   entry is set. Deleting an entry that does not exist changes nothing, and does not prevent the other \
                   changes.",
-    parameters: &[in_query(
-        "duplicates",
-        forms::flag,
-        "Also accept values in which an object or mapping has a key twice. Old entries may have such values.",
-    )],
+    parameters: &[DUPLICATES, DRY_RUN, OVERRIDE],
     body: &[json::<TxnRequest>()],
     answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
-    problems: &[Slug::InvalidValue, Slug::PreconditionFailed, Slug::QuotaExceeded, Slug::DifferentGroups],
+    problems: &[
+        Slug::InvalidValue,
+        Slug::PreconditionFailed,
+        Slug::QuotaExceeded,
+        Slug::DifferentGroups,
+        Slug::ChangeRequired,
+        Slug::SchemaViolation,
+        Slug::UpgradeInProgress,
+    ],
     ..writes("POST", "/api/v1/txn", Access::Somewhere(Role::Writer), |s, c| Box::pin(post(s, c)))
 }];
 
@@ -39,15 +50,8 @@ const EXAMPLE: &str = r#"{"compare":[{"namespace":"a","key":"k","revision":"5:42
 
 pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
-    let check: CheckValue = if call.query.is_true("duplicates")? { ValueType::check } else { ValueType::check_new };
     let asked: TxnRequest = body::json(state.host(), &call.headers, call.body, EXAMPLE).await?;
-    let costs = asked.ops.iter().map(|op| match op {
-        wire::TxnOp::Set { value, value_type, .. } | wire::TxnOp::SetLabelled { value, value_type, .. } => {
-            value_type.check_cost(value)
-        }
-        wire::TxnOp::Delete { .. } => 0,
-    });
-    let txn = state.host().compute(costs.sum(), move || txn(asked, check)).await?;
+    let txn = checked(&state, &call.query, asked).await?;
     // The response needs only the names, not the values.
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();
@@ -62,6 +66,18 @@ pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Probl
         Outcome::CompareFailed { failed } => Err(compare_failed(&compares, &failed).version(Some(applied.revision))),
         _ => Err(Problem::internal("a transaction had an outcome of another operation")),
     }
+}
+
+/// Checks the names and values of a transaction, on another thread if that takes long.
+pub(super) async fn checked(state: &HttpState, query: &Query, asked: TxnRequest) -> Result<Txn, Problem> {
+    let check: CheckValue = if query.is_true("duplicates")? { ValueType::check } else { ValueType::check_new };
+    let costs = asked.ops.iter().map(|op| match op {
+        wire::TxnOp::Set { value, value_type, .. } | wire::TxnOp::SetLabelled { value, value_type, .. } => {
+            value_type.check_cost(value)
+        }
+        wire::TxnOp::Delete { .. } => 0,
+    });
+    state.host().compute(costs.sum(), move || txn(asked, check)).await
 }
 
 /// Converts the request to a transaction. An error names the invalid operation or comparison.
@@ -103,7 +119,7 @@ fn result_of((namespace, key): (Namespace, Key), result: OpResult) -> TxnResult 
     TxnResult { namespace: namespace.to_string(), key: key.to_string(), outcome, version }
 }
 
-fn compare_failed(compares: &[Compare], failed: &[FailedCompare]) -> Problem {
+pub(super) fn compare_failed(compares: &[Compare], failed: &[FailedCompare]) -> Problem {
     let told = failed.iter().filter_map(|FailedCompare { n, current }| {
         let Compare { namespace, key, revision } = compares.get(*n as usize)?;
         let text = |revision: &Option<LogId>| revision.map(|revision| revision.to_string());

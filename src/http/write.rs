@@ -6,15 +6,16 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 
 use super::answer::Context;
 use super::auth::{self, Caller};
-use super::endpoint::{Parameter, in_header};
+use super::endpoint::{Parameter, in_header, in_query};
 use super::openapi::forms;
 use super::problem::Problem;
-use super::query::HOP;
-use super::{HttpState, conditional, quotas, session};
+use super::query::{HOP, Query};
+use super::{HttpState, conditional, denial, quotas, session};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::config::FollowerWrites;
-use crate::model::{Applied, Fingerprint, IdempotencyKey, Once, Op, Outcome, Write};
+use crate::model::{Applied, Clearance, Fingerprint, IdempotencyKey, Once, Op, Outcome, Write};
 use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -30,6 +31,41 @@ pub(super) const PARAMETERS: &[Parameter] = &[
          with the same name is executed once, and gets the same response within 24 hours, from any node.",
     ),
 ];
+
+pub(super) const DRY_RUN: Parameter = in_query(
+    "dryRun",
+    forms::flag,
+    "Make all checks, and write nothing. The response is that of the write, with the current revision. An idempotency key \
+     is not used.",
+);
+
+pub(super) const OVERRIDE: Parameter = in_query(
+    "override",
+    || serde_json::json!({ "type": "string", "minLength": 1, "maxLength": NOTE_CHARS_MAX.get() }),
+    "Why the write cannot wait for approvals. It requires the role admin on each policy that wants them. The audit log \
+     shows the reason. Schemas still apply.",
+);
+
+limits! {
+    /// The length of a reason or a comment.
+    NOTE_CHARS_MAX: usize = 4096;
+}
+
+/// Checks a reason or a comment.
+pub(super) fn note(what: &str, text: String) -> Result<String, Problem> {
+    let max = NOTE_CHARS_MAX.get();
+    let is_valid = (1..=max).contains(&text.chars().count());
+    if is_valid { Ok(text) } else { Err(Problem::invalid(format!("{what} has 1 to {max} characters"))) }
+}
+
+/// Parses `dryRun` and `override`. Endpoints without them have refused them before.
+fn clearance(context: &Context) -> Result<Option<Box<Clearance>>, Problem> {
+    let Some(raw) = context.uri.query() else { return Ok(None) };
+    let query = Query::parse(Some(raw), &[DRY_RUN.name, OVERRIDE.name, HOP.name, "duplicates", "force"])?;
+    let override_reason = query.get(OVERRIDE.name).map(|reason| note("override", reason.to_owned())).transpose()?;
+    let clearance = Clearance { override_reason, is_dry_run: query.is_true(DRY_RUN.name)?, checked: None };
+    Ok((clearance != Clearance::default()).then(|| Box::new(clearance)))
+}
 
 /// The maximum number of redirects of a request. More of them indicate a loop, or an election that does not end.
 pub(super) const HOPS_MAX: usize = 2;
@@ -49,18 +85,24 @@ pub(super) async fn write(
     caller.grants.require_op(&op).map_err(|missing| caller.forbidden(&missing))?;
     let condition = conditional::of_write(headers)?;
     let op_bytes = op.value_bytes();
-    let (once, op) = match idempotency_key(headers)? {
+    let clearance = clearance(&context)?;
+    let is_dry_run = clearance.as_ref().is_some_and(|clearance| clearance.is_dry_run);
+    let (once, op) = match idempotency_key(headers)?.filter(|_| !is_dry_run) {
         Some(key) => {
-            let condition = condition.clone();
+            let (condition, reason) = (condition.clone(), clearance.as_ref().and_then(|it| it.override_reason.clone()));
             // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
-            let once = move || (Some(Box::new(Once { key, fingerprint: Fingerprint::of(&op, &condition) })), op);
+            let once = move || {
+                let plain = Fingerprint::of(&op, &condition);
+                let fingerprint = reason.map_or(plain, |reason| plain.overriding(&reason));
+                (Some(Box::new(Once { key, fingerprint })), op)
+            };
             state.host().compute(op_bytes, once).await
         }
         None => (None, op),
     };
     let is_once = once.is_some();
     let (actor, credential) = (caller.principal.clone(), caller.credential().map(Box::new));
-    let operation = Write { op, condition, once, credential };
+    let operation = Write { op, condition, once, credential, clearance };
     let request = LeaderRequest { operation, actor, request_id, on_follower, trace: context.trace };
     session::order_write(state, headers).await?;
     context.progress.write_begins(state.host().clock.now());
@@ -91,6 +133,7 @@ pub(super) async fn write(
                 format!("nothing was written: the namespaces are in groups {names}. Send one request for each group");
             Err(Problem::new(Slug::DifferentGroups, detail).member("groups", numbers).version(Some(applied.revision)))
         }
+        Outcome::Denied(denied) => Err(denial::problem(*denied, &caller).version(Some(applied.revision))),
         Outcome::GroupRefused(why) => Err(Problem::new(Slug::GroupConflict, why)),
         Outcome::Refused => Err(auth::challenged(
             "this request had no effect: its API key was revoked, or has expired, before it was applied",

@@ -11,9 +11,9 @@ use crate::host::Row;
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, lists, namespace_changes, namespace_history,
-    namespaces, quotas, space_of, terms,
+    namespaces, quotas, resources, space_of, terms,
 };
-use crate::model::{KeyState, Namespace, Phase, QuotaState, ReceiptPlace, Usage};
+use crate::model::{KeyState, Namespace, Phase, QuotaState, ReceiptPlace, ResourceKind, Usage};
 use crate::raft;
 
 /// Checks the rows of a store or a snapshot, in key order. Finds rows that are unreadable, out of order or
@@ -210,6 +210,11 @@ impl StateCheck {
                 let is_same = self.quotas.last().is_some_and(|quota| quota.prefix == prefix);
                 if is_same { Ok(()) } else { Err("its value has another namespace".to_owned()) }
             }
+            Space::Resources => {
+                let id = resources::decode(value).map_err(text)?.id;
+                let is_same = resources::decode_key(group, key).map_err(text)? == (id.kind, id.name);
+                if is_same { Ok(()) } else { Err("its value has another name".to_owned()) }
+            }
             Space::Terms => {
                 let first = terms::decode_key(group, key).map_err(text)?;
                 let term = terms::decode(value).map_err(text)?;
@@ -392,6 +397,9 @@ fn name_row(group: GroupId, key: &[u8]) -> String {
         }),
         Some(Space::ApiKeys) => api_keys::decode_key(group, key).ok().map(|name| format!("API key {name}")),
         Some(Space::Quotas) => quotas::decode_key(group, key).ok().map(|prefix| format!("quota of {prefix}")),
+        Some(Space::Resources) => resources::decode_key(group, key)
+            .ok()
+            .and_then(|(kind, name)| Some(format!("{} {name}", ResourceKind::of(kind)?.noun))),
         Some(Space::DedupByTime) | None => None,
     };
     named.unwrap_or_else(|| format!("key {}", hex::encode(&key[..key.len().min(64)])))

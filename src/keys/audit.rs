@@ -8,7 +8,7 @@ use super::record::{self, RowError};
 use super::space::Space;
 use crate::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
 use crate::host::KeyRange;
-use crate::model::{Action, AuditEvent, ChainHash, Digest, EventId, Key, Namespace};
+use crate::model::{Action, AuditEvent, ChainHash, Digest, EventId, Key, Namespace, Trailer};
 
 const FORMAT: u8 = 1;
 
@@ -25,7 +25,7 @@ struct Record {
     key: Option<Key>,
     old_digest: Option<Digest>,
     new_digest: Option<Digest>,
-    old_revision: Option<LogId>,
+    trailer: Trailer,
     previous_hash: ChainHash,
     hash: ChainHash,
 }
@@ -96,7 +96,7 @@ pub fn encode(event: &AuditEvent) -> Bytes {
             &event.key,
             event.old_digest,
             event.new_digest,
-            event.old_revision,
+            Trailer::of(event),
             event.previous_hash,
             event.hash,
         ),
@@ -127,6 +127,7 @@ pub fn decode_namespace_key(group: GroupId, row_key: &[u8]) -> Result<(Namespace
 pub fn decode((index, n): Position, value: &[u8]) -> Result<AuditEvent, RowError> {
     let record: Record = record::decode(Space::Audit, FORMAT, value)?;
     let namespace = Some(record.namespace).filter(|text| !text.is_empty()).map(Namespace::try_from).transpose();
+    let (old_revision, notes) = record.trailer.into_parts();
     Ok(AuditEvent {
         id: EventId { revision: LogId { term: record.term, index }, n },
         timestamp: record.timestamp,
@@ -137,7 +138,8 @@ pub fn decode((index, n): Position, value: &[u8]) -> Result<AuditEvent, RowError
         key: record.key,
         old_digest: record.old_digest,
         new_digest: record.new_digest,
-        old_revision: record.old_revision,
+        old_revision,
+        notes,
         previous_hash: record.previous_hash,
         hash: record.hash,
     })
@@ -165,6 +167,7 @@ mod tests {
         (log_id(), any::<(u32, u64, String)>(), actions, "[!-~]{1,128}", names, digests, old_revision).prop_map(
             |(revision, (n, timestamp, actor), action, request_id, (namespace, key), digests, old_revision)| {
                 AuditEvent {
+                    notes: None,
                     id: EventId { revision, n },
                     timestamp: WallTime(timestamp),
                     action,

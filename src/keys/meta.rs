@@ -15,8 +15,8 @@ use crate::model::{CHAIN_START, ChainHash, CursorKey, Registry};
 /// The format of the whole store at [`Level::FIRST`]. Each level has the next format, so that a node detects whether it
 /// can read all rows when it opens the store.
 const FIRST_STORE_FORMAT: u8 = 5;
-/// Format 5 has the level after the fields of format 4, and format 6 also has the registry.
-const SUMMARY_FORMAT: u8 = 6;
+/// Format 5 has the level after the fields of format 4, format 6 also the registry, and format 7 also the restore.
+const SUMMARY_FORMAT: u8 = 7;
 const MEMBERSHIP_FORMAT: u8 = 1;
 
 /// A summary of the state, written with every batch.
@@ -49,6 +49,9 @@ pub struct Summary {
     /// Written after the level, and only once a split has begun.
     #[serde(skip)]
     pub registry: Arc<Registry>,
+    /// See [`View::restored`](crate::model::View::restored). Written last, and only from [`Level::REVIEWS`] on.
+    #[serde(skip)]
+    pub restored: Option<LogIndex>,
 }
 
 /// The progress of trimming: there are no rows of [`changes`](super::changes) before the first index, and none of
@@ -77,6 +80,7 @@ impl Default for Summary {
             history_bytes: 0,
             level: Level::FIRST,
             registry: Arc::default(),
+            restored: None,
         }
     }
 }
@@ -130,7 +134,10 @@ pub fn summary_key(group: GroupId) -> Bytes {
 
 pub fn encode_summary(summary: &Summary) -> Bytes {
     with_checksum(match summary.level {
-        level if !summary.registry.is_unused() => record::encode(SUMMARY_FORMAT, &(summary, level, &summary.registry)),
+        level if let Some(restored) = summary.restored => {
+            record::encode(SUMMARY_FORMAT, &(summary, level, &summary.registry, restored))
+        }
+        level if !summary.registry.is_unused() => record::encode(6, &(summary, level, &summary.registry)),
         Level::FIRST => record::encode(4, summary),
         level => record::encode(5, &(summary, level)),
     })
@@ -143,9 +150,13 @@ pub fn decode_summary(value: &[u8]) -> Result<Summary, RowError> {
         Some(5) => {
             record::decode(Space::Meta, SUMMARY_FORMAT, record).map(|(summary, level)| Summary { level, ..summary })
         }
-        Some(_) => {
+        Some(6) => {
             let (summary, level, registry) = record::decode(Space::Meta, SUMMARY_FORMAT, record)?;
             Ok(Summary { level, registry, ..summary })
+        }
+        Some(_) => {
+            let (summary, level, registry, restored) = record::decode(Space::Meta, SUMMARY_FORMAT, record)?;
+            Ok(Summary { level, registry, restored: Some(restored), ..summary })
         }
     }
 }
@@ -208,7 +219,7 @@ mod tests {
             let trimmed = Trimmed { changes: LogIndex(changes), namespace_changes: LogIndex(namespace_changes) };
             let summary = Summary {
                 applied, log_time, steady_time, state_hash, audit_head, audit_events, cursor_key, receipts_from, floor, trimmed,
-                history_bytes, level: Level(level), registry: Arc::default(),
+                history_bytes, level: Level(level), registry: Arc::default(), restored: None,
             };
             prop_assert_eq!(decode_summary(&encode_summary(&summary)), Ok(summary));
             let row = encode_membership(at, &membership);

@@ -21,6 +21,7 @@
 //! | [`lists`] | namespace, or nothing | the revision that last changed the list of its entries, or of namespaces |
 //! | [`api_keys`] | name | the principal, the grants and the hashes of the secrets of an API key |
 //! | [`quotas`] | namespace | its limits, and how much of them is used |
+//! | [`resources`] | kind, name | a policy, a change request or a hook |
 //!
 //! The two spaces of changes are also the queue of what is removed once the history floor has passed it:
 //! [`Superseded`].
@@ -48,6 +49,7 @@ pub mod namespaces;
 mod past;
 pub mod quotas;
 mod record;
+pub mod resources;
 mod row_map;
 mod scan;
 mod since;

@@ -22,10 +22,11 @@ pub enum Space {
     NamespaceChanges = 13,
     ApiKeys = 14,
     Quotas = 15,
+    Resources = 16,
 }
 
 impl Space {
-    pub const ALL: [Space; 15] = [
+    pub const ALL: [Space; 16] = [
         Space::Meta,
         Space::Config,
         Space::History,
@@ -41,6 +42,7 @@ impl Space {
         Space::NamespaceChanges,
         Space::ApiKeys,
         Space::Quotas,
+        Space::Resources,
     ];
 
     /// Whether its rows only exist for history, and are removed with it.
@@ -50,7 +52,26 @@ impl Space {
 
     /// Whether its rows are needed by all writes and by reads of the current state. These rows are kept in memory.
     pub fn is_current(self) -> bool {
-        matches!(self, Space::Config | Space::Namespaces | Space::Terms | Space::Lists | Space::ApiKeys | Space::Quotas)
+        matches!(
+            self,
+            Space::Config
+                | Space::Namespaces
+                | Space::Terms
+                | Space::Lists
+                | Space::ApiKeys
+                | Space::Quotas
+                | Space::Resources
+        )
+    }
+
+    /// Whether a split moves its rows with their namespaces. The audit log does not move.
+    pub const fn is_moved(self) -> bool {
+        use Space::*;
+        match self {
+            Config | History | Changes | Namespaces | NamespaceHistory | Lists | NamespaceChanges | Quotas
+            | Resources => true,
+            Meta | Audit | AuditByNamespace | Dedup | Terms | DedupByTime | ApiKeys => false,
+        }
     }
 
     /// All rows of this space in `group`.
@@ -82,7 +103,7 @@ mod tests {
             assert_eq!(space_of(GroupId(4), &range.start), None);
             assert!(everything().start < range.start && range.end < everything().end);
         }
-        for nothing in [&[][..], &[1], &[1, 0, 0, 0], &[0, 0, 0, 0, 3], &[16, 0, 0, 0, 3]] {
+        for nothing in [&[][..], &[1], &[1, 0, 0, 0], &[0, 0, 0, 0, 3], &[17, 0, 0, 0, 3]] {
             assert_eq!(space_of(GroupId(3), nothing), None);
         }
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 
 use super::key::{KeyReader, KeyWriter};
-use super::{RowError, Space, StateView, Steps, changes, dedup, lists, namespace_changes, namespaces, space_of, terms};
+use super::{
+    RowError, Space, StateView, Steps, changes, dedup, lists, namespace_changes, namespaces, resources, space_of, terms,
+};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Row, StoreError};
@@ -18,7 +20,7 @@ limits! {
 }
 
 /// The spaces whose rows move with their namespace, in the order of their keys. The audit log stays.
-pub const MOVED: [Space; 8] = [
+pub const MOVED: [Space; 9] = [
     Space::Config,
     Space::History,
     Space::Changes,
@@ -27,15 +29,29 @@ pub const MOVED: [Space; 8] = [
     Space::Lists,
     Space::NamespaceChanges,
     Space::Quotas,
+    Space::Resources,
 ];
+// A space that is missing there would lose its rows in a split.
+const _: () = {
+    let (mut all, mut moved) = (0, 0);
+    while all < Space::ALL.len() {
+        if Space::ALL[all].is_moved() {
+            assert!(MOVED[moved] as u8 == Space::ALL[all] as u8);
+            moved += 1;
+        }
+        all += 1;
+    }
+    assert!(moved == MOVED.len());
+};
 /// The spaces whose rows both groups have after a split.
 pub const SHARED: [Space; 3] = [Space::Dedup, Space::Terms, Space::DedupByTime];
 
-/// The namespace of a row in one of the spaces [`MOVED`]. `None` for the row of the list of namespaces.
+/// The namespace of a row in one of the spaces [`MOVED`]. `None` for the list of namespaces, and resources of the cluster.
 pub fn namespace_of(space: Space, (key, value): &Row) -> Result<Option<Namespace>, RowError> {
     match space {
         Space::Changes => Ok(Some(changes::decode(value)?.0)),
         Space::NamespaceChanges => Ok(Some(namespace_changes::decode_key(MAIN, key)?.1)),
+        Space::Resources => Ok(resources::decode(value)?.id.home),
         Space::Lists => lists::decode_key(MAIN, key),
         _ => {
             let namespace = KeyReader::new(space, MAIN, key).and_then(|mut fields| fields.namespace());
@@ -46,7 +62,7 @@ pub fn namespace_of(space: Space, (key, value): &Row) -> Result<Option<Namespace
 
 /// The first key after all rows of a namespace, if the space is ordered by namespace.
 pub fn after_namespace(space: Space, namespace: &Namespace) -> Option<Bytes> {
-    let is_ordered = !matches!(space, Space::Changes | Space::NamespaceChanges);
+    let is_ordered = !matches!(space, Space::Changes | Space::NamespaceChanges | Space::Resources);
     is_ordered.then(|| KeyWriter::new(space, MAIN).after_name(namespace.as_str()).done())
 }
 

@@ -1,19 +1,23 @@
 mod api_keys;
 mod groups;
 mod quotas;
+mod resources;
+mod reviews;
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use self::quotas::Quotas;
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
     Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, CursorKey, Digest, Effects,
     Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, NamespaceState,
-    Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Registry, Role, Tombstone, Txn, TxnOp, Usage,
+    Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Tombstone, Txn, TxnOp,
+    Usage,
 };
-use crate::base::{GroupId, Level, LogId, SteadyTime, Term, WallTime};
+use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
 /// The maximum number of expired receipts that one command removes. It is greater than the one receipt that a command
 /// may add, so that the expired ones do not accumulate.
@@ -59,6 +63,18 @@ pub trait View {
     fn receipts_from(&self) -> Option<SteadyTime>;
     /// The oldest `limit` receipts. None of them is older than `from`.
     fn oldest_receipts(&self, from: SteadyTime, limit: usize) -> Result<Vec<ReceiptPlace>, Self::Error>;
+    /// A resource of this group.
+    fn resource(&self, _kind: u8, _name: &str) -> Result<Option<Record>, Self::Error> {
+        Ok(None)
+    }
+    /// The first `limit` resources of a kind in this group, in the order of their names.
+    fn resources(&self, _kind: u8, _limit: usize) -> Result<Vec<Record>, Self::Error> {
+        Ok(Vec::new())
+    }
+    /// The last entry of the backup from which the group was last restored.
+    fn restored(&self) -> Option<LogIndex> {
+        None
+    }
 }
 
 /// Returns the effects of the command at log id `at`.
@@ -74,6 +90,7 @@ pub fn apply<V: View>(view: &V, at: LogId, command: &Command) -> Result<Effects,
         namespaces: BTreeMap::new(),
         keys: Vec::new(),
         growth: BTreeMap::new(),
+        notes: Notes::default(),
     };
     if !view.registry().is_copying() && !matches!(command.write.op, Op::Inherit { .. }) {
         step.expire()?;
@@ -120,6 +137,8 @@ struct Transition<'a, V> {
     keys: Vec<Change>,
     /// The change of the usage by this command, by namespace.
     growth: BTreeMap<Namespace, Growth>,
+    /// For the next audit events.
+    notes: Notes,
 }
 
 /// See [`Change::Namespace`].
@@ -177,8 +196,11 @@ impl<V: View> Transition<'_, V> {
         if let Some(refusal) = self.misrouted() {
             return Ok(refusal);
         }
+        if let Some(refusal) = self.refused_by_policy()? {
+            return Ok(refusal);
+        }
         let outcome = self.execute_op()?;
-        Ok(self.use_quotas()?.unwrap_or(outcome))
+        Ok(self.use_quotas(Quotas::Enforced)?.unwrap_or(outcome))
     }
 
     fn execute_op(&mut self) -> Result<Outcome, V::Error> {
@@ -210,7 +232,7 @@ impl<V: View> Transition<'_, V> {
             Op::Txn(txn) => self.txn(txn),
             Op::Rollback { namespace, key, revision } => self.rollback(namespace, key, *revision),
             Op::Trim { .. } | Op::RaiseLevel { .. } if self.view.registry().is_copying() => Ok(Outcome::None),
-            Op::Trim { floor } => Ok(self.trim(*floor)),
+            Op::Trim { floor } => self.trim(*floor),
             Op::Tick => Ok(Outcome::None),
             Op::RaiseLevel { level, by } => {
                 // Two successive leaders may both raise it.
@@ -226,6 +248,9 @@ impl<V: View> Transition<'_, V> {
             Op::DeleteQuota { prefix } => self.delete_quota(prefix),
             Op::Group(op) => self.change_registry(op),
             Op::Inherit { changes, anchor } => Ok(self.inherit(changes, anchor.as_deref())),
+            Op::Resource(op) => self.change_resource(op),
+            Op::Review(review) => self.review(review),
+            Op::Delivered(progress) => self.advance_hook(progress),
         }
     }
 
@@ -241,6 +266,10 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn txn(&mut self, txn: &Txn) -> Result<Outcome, V::Error> {
+        self.failed_compare(txn)?.map_or_else(|| self.perform(txn.ops()), Ok)
+    }
+
+    fn failed_compare(&self, txn: &Txn) -> Result<Option<Outcome>, V::Error> {
         let mut failed = Vec::new();
         for (n, compare) in (0..).zip(txn.compare()) {
             let found = self.view.key(&compare.namespace, &compare.key)?;
@@ -250,10 +279,14 @@ impl<V: View> Transition<'_, V> {
             }
         }
         if !failed.is_empty() {
-            return Ok(Outcome::CompareFailed { failed });
+            return Ok(Some(Outcome::CompareFailed { failed }));
         }
-        let mut results = Vec::with_capacity(txn.ops().len());
-        for op in txn.ops() {
+        Ok(None)
+    }
+
+    fn perform(&mut self, ops: &[TxnOp]) -> Result<Outcome, V::Error> {
+        let mut results = Vec::with_capacity(ops.len());
+        for op in ops {
             // No two operations change the same key, so the view still has the state before each of them.
             results.push(match op {
                 TxnOp::Set { namespace, key, content } => {
@@ -410,13 +443,14 @@ impl<V: View> Transition<'_, V> {
         Outcome::None
     }
 
-    fn trim(&mut self, floor: LogId) -> Outcome {
+    fn trim(&mut self, floor: LogId) -> Result<Outcome, V::Error> {
         // The floor never goes back, and never beyond what is applied, because the proposer had applied it.
         let is_applied = floor.index < self.at.index;
         if let Some(floor) = self.view.floor().max(Some(floor).filter(|_| is_applied)) {
             self.effects.changes.push(Change::Trim { floor });
+            self.remove_closed_changes(floor)?;
         }
-        Outcome::None
+        Ok(Outcome::None)
     }
 
     /// Counts a new live entry. Its namespace is created with its first entry, and is owned by the author.
@@ -488,7 +522,7 @@ impl<V: View> Transition<'_, V> {
 
     /// Appends the audit event of a change that has an effect.
     fn record(&mut self, details: ChangeDetails<'_>) {
-        let n = u32::try_from(self.effects.events.len()).expect("a command creates at most two events for each key");
+        let n = u32::try_from(self.effects.events.len()).expect("a command creates a few events for each key");
         let mut event = AuditEvent {
             id: EventId { revision: self.at, n },
             timestamp: self.effects.log_time,
@@ -500,6 +534,7 @@ impl<V: View> Transition<'_, V> {
             old_digest: details.old_digest,
             new_digest: details.new_digest,
             old_revision: details.old_revision,
+            notes: (self.notes != Notes::default()).then(|| Box::new(self.notes.clone())),
             previous_hash: self.audit_head,
             hash: self.audit_head,
         };

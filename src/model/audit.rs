@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyState, Content, Key, Limits, Namespace, Take};
+use super::{ApiKeyState, Content, Key, Limits, Namespace, ResourceKind, Take};
 use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
@@ -21,6 +21,7 @@ pub const CHAIN_START: ChainHash = [0; 32];
 
 /// One change that had an effect. It is the same on every node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "EventForm", into = "EventForm")]
 pub struct AuditEvent {
     pub id: EventId,
     /// Log time.
@@ -40,8 +41,84 @@ pub struct AuditEvent {
     pub new_digest: Option<Digest>,
     /// The revision that wrote the old value, to look it up while it is kept. Not part of the hash.
     pub old_revision: Option<LogId>,
+    pub notes: Option<Box<Notes>>,
     pub previous_hash: ChainHash,
     pub hash: ChainHash,
+}
+
+/// What an event says besides its action.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notes {
+    /// The id of the change request that it belongs to.
+    pub change: Option<String>,
+    /// Why an admin wrote without approvals.
+    pub override_reason: Option<String>,
+    /// The settings of a resource, the reason of a change request, a comment, or why a timer has failed.
+    pub detail: Option<String>,
+}
+
+/// The encoding of the old revision and the notes of an event. The first two variants have the bytes of an optional
+/// revision, so that older versions can read an event without notes.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Trailer {
+    Neither,
+    Revision(LogId),
+    Notes(Option<LogId>, Box<Notes>),
+}
+
+impl Trailer {
+    pub(crate) fn of(event: &AuditEvent) -> Trailer {
+        match (event.old_revision, event.notes.clone()) {
+            (revision, Some(notes)) => Trailer::Notes(revision, notes),
+            (revision, None) => revision.map_or(Trailer::Neither, Trailer::Revision),
+        }
+    }
+
+    pub(crate) fn into_parts(self) -> (Option<LogId>, Option<Box<Notes>>) {
+        match self {
+            Trailer::Neither => (None, None),
+            Trailer::Revision(revision) => (Some(revision), None),
+            Trailer::Notes(revision, notes) => (revision, Some(notes)),
+        }
+    }
+}
+
+/// The encoding of [`AuditEvent`], in the order of its fields.
+#[derive(Serialize, Deserialize)]
+struct EventForm(
+    (EventId, WallTime, Action, String, RequestId),
+    (Option<Namespace>, Option<Key>, Option<Digest>, Option<Digest>),
+    (Trailer, ChainHash, ChainHash),
+);
+
+impl From<AuditEvent> for EventForm {
+    fn from(it: AuditEvent) -> EventForm {
+        let end = (Trailer::of(&it), it.previous_hash, it.hash);
+        let subject = (it.namespace, it.key, it.old_digest, it.new_digest);
+        EventForm((it.id, it.timestamp, it.action, it.actor, it.request_id), subject, end)
+    }
+}
+
+impl From<EventForm> for AuditEvent {
+    fn from(EventForm(start, subject, (trailer, previous_hash, hash)): EventForm) -> AuditEvent {
+        let ((id, timestamp, action, actor, request_id), (namespace, key, old_digest, new_digest)) = (start, subject);
+        let (old_revision, notes) = trailer.into_parts();
+        AuditEvent {
+            id,
+            timestamp,
+            action,
+            actor,
+            request_id,
+            namespace,
+            key,
+            old_digest,
+            new_digest,
+            old_revision,
+            notes,
+            previous_hash,
+            hash,
+        }
+    }
 }
 
 /// The kind of a change. Its text is part of the public API and of the hash.
@@ -58,6 +135,11 @@ pub enum Action {
     QuotaDelete,
     /// The switch to a new group. The key of the event is the number of that group.
     GroupSplit,
+    /// The action with this number in [`ResourceKind::actions`].
+    Resource {
+        kind: u8,
+        verb: u8,
+    },
 }
 
 /// The id of an event: its revision, and its number within that revision, from 0. Text: `{term}:{index}:{n}`.
@@ -112,7 +194,12 @@ impl Digest {
         Digest::of("routes", &canonical_json(&Vec::from_iter(routes)))
     }
 
-    fn of(kind: &str, bytes: &[u8]) -> Digest {
+    /// Parses its text.
+    pub fn parse(text: &str) -> Option<Digest> {
+        hex::decode(text.strip_prefix("sha256:")?).ok()?.try_into().ok().map(Digest)
+    }
+
+    pub(super) fn of(kind: &str, bytes: &[u8]) -> Digest {
         Digest(sha256(&[kind.as_bytes(), &[0], bytes]))
     }
 }
@@ -126,11 +213,15 @@ impl AuditEvent {
         let mut event = JsonObject::begin(&mut json, None);
         event.add("action", self.action.as_str());
         event.add("actor", self.actor.as_str());
+        let notes = self.notes.as_deref();
+        event.add_some("change", notes.and_then(|notes| notes.change.as_deref()));
+        event.add_some("detail", notes.and_then(|notes| notes.detail.as_deref()));
         event.add("id", &self.id);
         event.add_some("key", self.key.as_ref().map(Key::as_str));
         event.add("namespace", self.namespace.as_ref().map_or("", Namespace::as_str));
         event.add_some("newDigest", self.new_digest.as_ref());
         event.add_some("oldDigest", self.old_digest.as_ref());
+        event.add_some("override", notes.and_then(|notes| notes.override_reason.as_deref()));
         event.add("requestId", self.request_id.as_str());
         event.add("revision", &self.id.revision);
         event.add("timestamp", &self.timestamp);
@@ -176,7 +267,18 @@ impl Action {
             Action::QuotaSet => "quota.set",
             Action::QuotaDelete => "quota.delete",
             Action::GroupSplit => "group.split",
+            Action::Resource { kind, verb } => {
+                ResourceKind::of(kind).and_then(|kind| kind.actions.get(usize::from(verb))).unwrap_or(&"unknown")
+            }
         }
+    }
+
+    /// The names of all actions.
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        use Action::*;
+        let own = [ConfigSet, ConfigDelete, NamespaceSet, NamespaceDelete, ApiKeyCreate, ApiKeyRotate, ApiKeyRevoke];
+        let own = own.into_iter().chain([QuotaSet, QuotaDelete, GroupSplit]).map(Action::as_str);
+        own.chain(ResourceKind::all().flat_map(|kind| kind.actions).copied())
     }
 }
 
@@ -228,6 +330,7 @@ mod tests {
 
     fn event() -> AuditEvent {
         AuditEvent {
+            notes: None,
             id: EventId { revision: LogId::new(5, 42), n: 1 },
             timestamp: WallTime(1_700_000_000_123),
             action: Action::ConfigSet,

@@ -5,8 +5,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
-    ApiKeyName, ApiKeyState, AuditEvent, Change, Condition, Content, Credential, Entry, FailedCompare, GroupOp, Key,
-    Limits, Namespace, NamespaceState, NewApiKey, Once, OpResult, QuotaState, SecretHash, Txn, TxnOp,
+    ApiKeyName, ApiKeyState, AuditEvent, Change, ChangeView, Clearance, Condition, Content, Credential, Denial, Entry,
+    FailedCompare, GroupOp, HookProgress, Key, Limits, Namespace, NamespaceState, NewApiKey, Once, OpResult,
+    QuotaState, Record, ResourceKind, ResourceOp, Review, SecretHash, Txn, TxnOp,
 };
 use crate::base::limits::{TRIMMED_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::base::{GroupId, Level, LogId, RequestId, WallTime};
@@ -25,7 +26,7 @@ pub struct Command {
 
 /// A change, with its condition, its idempotency key, and the credential that must allow it.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(from = "WriteForm<Op, Condition, Box<Once>, Box<Credential>>")]
+#[serde(from = "WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>")]
 pub struct Write {
     pub op: Op,
     /// The condition on the entry or namespace that `op` names. A transaction has its own comparisons.
@@ -34,29 +35,34 @@ pub struct Write {
     /// What the request came with: the write has no effect if that does not allow it. `None` for a key from a
     /// configuration file, which the node has checked, and for the node itself.
     pub credential: Option<Box<Credential>>,
+    pub clearance: Option<Box<Clearance>>,
 }
 
 /// The encoding of [`Write`].
 #[derive(Serialize, Deserialize)]
-struct WriteForm<O, C, I, K> {
+struct WriteForm<O, C, I, K, P> {
     op: O,
     condition: C,
-    extras: Extras<I, K>,
+    extras: Extras<I, K, P>,
 }
 
 /// The optional parts of a write. The first two variants have the bytes of an optional idempotency key, so that version
 /// 0.1.0 can read a write without a credential.
 #[derive(Serialize, Deserialize)]
-enum Extras<I, K> {
+enum Extras<I, K, P> {
     Neither,
     Once(I),
     Credential(K),
     Both(I, K),
+    Cleared(Option<I>, Option<K>, P),
 }
 
 impl Serialize for Write {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let extras = match (&self.once, &self.credential) {
+            (once, credential) if let Some(clearance) = &self.clearance => {
+                Extras::Cleared(once.as_ref(), credential.as_ref(), clearance)
+            }
             (None, None) => Extras::Neither,
             (Some(once), None) => Extras::Once(once),
             (None, Some(credential)) => Extras::Credential(credential),
@@ -66,15 +72,16 @@ impl Serialize for Write {
     }
 }
 
-impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>>> for Write {
-    fn from(form: WriteForm<Op, Condition, Box<Once>, Box<Credential>>) -> Write {
-        let (once, credential) = match form.extras {
-            Extras::Neither => (None, None),
-            Extras::Once(once) => (Some(once), None),
-            Extras::Credential(credential) => (None, Some(credential)),
-            Extras::Both(once, credential) => (Some(once), Some(credential)),
+impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> for Write {
+    fn from(form: WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>) -> Write {
+        let (once, credential, clearance) = match form.extras {
+            Extras::Neither => (None, None, None),
+            Extras::Once(once) => (Some(once), None, None),
+            Extras::Credential(credential) => (None, Some(credential), None),
+            Extras::Both(once, credential) => (Some(once), Some(credential), None),
+            Extras::Cleared(once, credential, clearance) => (once, credential, Some(clearance)),
         };
-        Write { op: form.op, condition: form.condition, once, credential }
+        Write { op: form.op, condition: form.condition, once, credential, clearance }
     }
 }
 
@@ -82,14 +89,20 @@ impl Write {
     /// The lowest format level whose nodes can read it.
     pub fn level(&self) -> Level {
         let of_credential = if self.credential.is_some() { Level::API_KEYS } else { Level::FIRST };
-        self.op.level().max(of_credential)
+        let of_clearance = if self.clearance.is_some() { Level::REVIEWS } else { Level::FIRST };
+        self.op.level().max(of_credential).max(of_clearance)
+    }
+
+    /// See [`Clearance::is_dry_run`].
+    pub fn is_dry_run(&self) -> bool {
+        self.clearance.as_ref().is_some_and(|clearance| clearance.is_dry_run)
     }
 }
 
 impl From<Op> for Write {
     /// Without a condition, an idempotency key and a credential.
     fn from(op: Op) -> Write {
-        Write { op, condition: Condition::default(), once: None, credential: None }
+        Write { op, condition: Condition::default(), once: None, credential: None, clearance: None }
     }
 }
 
@@ -172,6 +185,12 @@ pub enum Op {
         changes: Vec<Change>,
         anchor: Option<Box<AuditEvent>>,
     },
+    /// Sets or deletes a resource.
+    Resource(Box<ResourceOp>),
+    /// A step of a change request.
+    Review(Box<Review>),
+    /// Records how far a hook has got.
+    Delivered(Box<HookProgress>),
 }
 
 /// 32 secret bytes in the replicated state, with which every node creates and checks cursors. Never printed.
@@ -200,27 +219,41 @@ pub enum Outcome {
     /// leader.
     None,
     /// The entry was set. `created` if it was absent before.
-    Set { entry: Entry, created: bool },
+    Set {
+        entry: Entry,
+        created: bool,
+    },
     /// The entry or namespace was deleted.
     Deleted,
     /// There was nothing to delete. Nothing changed.
     Absent,
     /// The namespace was created (`created`) or changed.
-    NamespaceSet { namespace: NamespaceState, created: bool },
+    NamespaceSet {
+        namespace: NamespaceState,
+        created: bool,
+    },
     /// The namespace still has entries. Nothing changed.
     NamespaceNotEmpty,
     /// The condition is false for the current revision, or for an absent entry or namespace. Nothing changed.
-    PreconditionFailed { current: Option<LogId> },
+    PreconditionFailed {
+        current: Option<LogId>,
+    },
     /// The idempotency key was used for another request. Nothing changed.
     IdempotencyMismatch,
     /// The transaction was executed. The results are in the order of its operations.
-    Txn { results: Vec<OpResult> },
+    Txn {
+        results: Vec<OpResult>,
+    },
     /// Comparisons of the transaction were false. Nothing changed.
-    CompareFailed { failed: Vec<FailedCompare> },
+    CompareFailed {
+        failed: Vec<FailedCompare>,
+    },
     /// The key has no such revision. Nothing changed.
     NoSuchRevision,
     /// The revision is below the history floor, and the state that it created is no longer kept. Nothing changed.
-    Compacted { oldest: LogId },
+    Compacted {
+        oldest: LogId,
+    },
     /// The API key of the request was revoked, has expired, or does not allow the operation. Nothing changed.
     Refused,
     /// The API key was created, or has a new secret.
@@ -230,7 +263,10 @@ pub enum Outcome {
     /// The limits of the quota were set.
     QuotaSet(Box<QuotaState>),
     /// The command exceeds these limits of the quota of a namespace. Nothing changed.
-    QuotaExceeded { prefix: Namespace, limits: Limits },
+    QuotaExceeded {
+        prefix: Namespace,
+        limits: Limits,
+    },
     /// Another group has the namespaces of the command now. Nothing changed.
     Moved,
     /// The namespaces of the command are in these groups. Nothing changed.
@@ -239,6 +275,22 @@ pub enum Outcome {
     GroupChanged(GroupId),
     /// The change of the registry is impossible, for this reason. Nothing changed.
     GroupRefused(String),
+    /// The resource was created (`created`) or replaced.
+    ResourceSet {
+        record: Box<Record>,
+        created: bool,
+    },
+    /// There is a resource with this name that the request may not change. Nothing changed.
+    ResourceExists,
+    /// The step was made. With `created`, this is a new change request.
+    Reviewed {
+        change: Box<ChangeView>,
+        created: bool,
+    },
+    Denied(Box<Denial>),
+    /// The values were not checked against the current schemas. Nothing changed: the leader checks them, and proposes
+    /// the write again.
+    Unchecked,
 }
 
 impl Command {
@@ -259,6 +311,8 @@ impl Op {
             Op::CreateApiKey(_) | Op::RotateApiKey { .. } | Op::RevokeApiKey { .. } => Level::API_KEYS,
             Op::SetQuota { .. } | Op::DeleteQuota { .. } => Level::QUOTAS,
             Op::Group(_) | Op::Inherit { .. } => Level::GROUPS,
+            Op::Resource(op) => ResourceKind::of(op.id.kind).map_or(Level::NEWEST, |kind| kind.level),
+            Op::Review(_) | Op::Delivered(_) => Level::REVIEWS,
             Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }
             | Op::Bootstrap { .. }
@@ -272,7 +326,11 @@ impl Op {
         match self {
             Op::Set { content, .. } => content.value.len(),
             Op::Txn(txn) => txn.ops().iter().map(TxnOp::value_bytes).sum(),
-            Op::Rollback { .. } => VALUE_BYTES_MAX,
+            Op::Resource(op) => op.set.as_ref().map_or(0, |(_, body)| body.len()),
+            Op::Review(review) if let Some(draft) = review.draft() => {
+                draft.txn.ops().iter().map(TxnOp::value_bytes).sum::<usize>().max(VALUE_BYTES_MAX)
+            }
+            Op::Rollback { .. } | Op::Review(_) => VALUE_BYTES_MAX,
             Op::Trim { .. } => TRIMMED_BYTES_MAX,
             Op::Group(op) if **op == GroupOp::Sweep => TRIMMED_BYTES_MAX,
             Op::Inherit { changes, .. } => changes.iter().map(Change::value_bytes).sum(),
@@ -287,12 +345,22 @@ impl Op {
             | Op::RevokeApiKey { .. }
             | Op::SetQuota { .. }
             | Op::DeleteQuota { .. }
+            | Op::Delivered(_)
             | Op::Group(_) => 0,
         }
     }
 }
 
 impl Op {
+    /// The namespace that must be in one group with all namespaces below it, if the operation sets something there.
+    pub(super) fn tree(&self) -> Option<&Namespace> {
+        match self {
+            Op::SetQuota { prefix, .. } => Some(prefix),
+            Op::Resource(op) if op.set.is_some() && op.id.scope() == Some(super::Scope::Tree) => op.id.home.as_ref(),
+            _ => None,
+        }
+    }
+
     /// The namespaces whose entries or settings the operation reads or changes, in byte order.
     pub fn namespaces(&self) -> BTreeSet<&Namespace> {
         match self {
@@ -303,9 +371,10 @@ impl Op {
             | Op::Rollback { namespace, .. }
             | Op::SetQuota { prefix: namespace, .. }
             | Op::DeleteQuota { prefix: namespace } => BTreeSet::from([namespace]),
-            Op::Txn(txn) => {
-                let compared = txn.compare().iter().map(|compare| &compare.namespace);
-                compared.chain(txn.ops().iter().map(|op| op.name().0)).collect()
+            Op::Txn(txn) => txn.namespaces(),
+            Op::Resource(op) => op.id.home.iter().collect(),
+            Op::Review(review) => {
+                review.draft().into_iter().flat_map(|draft| draft.txn.namespaces()).chain([&review.home]).collect()
             }
             Op::Bootstrap { .. }
             | Op::Trim { .. }
@@ -315,6 +384,7 @@ impl Op {
             | Op::RotateApiKey { .. }
             | Op::RevokeApiKey { .. }
             | Op::Group(_)
+            | Op::Delivered(_)
             | Op::Inherit { .. } => BTreeSet::new(),
         }
     }
@@ -343,6 +413,11 @@ impl fmt::Display for Command {
             Op::DeleteQuota { prefix } => write!(f, "delete the quota of {prefix}"),
             Op::Group(op) => op.fmt(f),
             Op::Inherit { changes, .. } => write!(f, "inherit {} changes", changes.len()),
+            Op::Resource(op) => {
+                write!(f, "{} {} {}", if op.set.is_some() { "set" } else { "delete" }, op.id.noun(), op.id.name)
+            }
+            Op::Review(review) => write!(f, "step of change {} in {}", review.id, review.home),
+            Op::Delivered(progress) => write!(f, "hook {} is at {}", progress.name, progress.position),
         }
     }
 }

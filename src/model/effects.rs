@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Action, ApiKeyName, ApiKeyState, AuditEvent, Command, CursorKey, Entry, IdempotencyKey, KeyState, Namespace,
-    NamespaceRecord, Op, Outcome, QuotaState, Receipt, ReceiptPlace, Registry, Split, Tombstone,
+    NamespaceRecord, Op, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, ResourceId, Split, Tombstone,
 };
 use crate::base::{Level, LogId, LogIndex, RequestId, SteadyTime, Term, WallTime};
 
@@ -73,12 +73,19 @@ pub enum Change {
     Registry(Arc<Registry>),
     /// Removes the next sealed rows of a split, as many as one command may.
     Sweep,
+    /// Sets a resource.
+    Resource(Record),
+    DeleteResource(ResourceId),
 }
 
 impl Change {
     /// The size of the value that it writes.
     pub(super) fn value_bytes(&self) -> usize {
-        if let Change::Key { state: KeyState::Live(entry), .. } = self { entry.content.value.len() } else { 0 }
+        match self {
+            Change::Key { state: KeyState::Live(entry), .. } => entry.content.value.len(),
+            Change::Resource(record) => record.body.len(),
+            _ => 0,
+        }
     }
 }
 
@@ -95,6 +102,7 @@ impl Effects {
                 } => moves(namespace),
                 Change::Namespace { record, .. } => moves(record.path()),
                 Change::Quota(QuotaState { prefix, .. }) | Change::DeleteQuota(prefix) => moves(prefix),
+                Change::Resource(Record { id, .. }) | Change::DeleteResource(id) => id.home.as_ref().is_some_and(moves),
                 // A receipt does not name its namespace.
                 Change::Receipt { .. } => true,
                 Change::Registry(registry) if anchor.is_some() => {

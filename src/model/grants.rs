@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Namespace, Op};
+use super::{Namespace, Op, Step, Txn};
 
 /// The maximum number of grants of a key.
 pub const GRANTS_MAX: usize = 32;
@@ -68,9 +68,7 @@ impl Grant {
 
 /// Whether the prefix `inner` is `outer` or below it. Only whole segments count: `teams` does not cover `teams2`.
 fn is_within(inner: Option<&Namespace>, outer: Option<&Namespace>) -> bool {
-    let Some(outer) = outer else { return true };
-    let rest = inner.and_then(|inner| inner.as_str().strip_prefix(outer.as_str()));
-    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    outer.is_none_or(|outer| inner.is_some_and(|inner| inner.is_within(outer)))
 }
 
 impl TryFrom<Vec<Grant>> for Grants {
@@ -136,12 +134,15 @@ impl Grants {
             | Op::Rollback { .. } => {
                 op.namespaces().into_iter().try_for_each(|namespace| self.require(Role::Writer, Some(namespace)))
             }
-            Op::Txn(txn) => {
-                txn.ops().iter().try_for_each(|op| self.require(Role::Writer, Some(op.name().0)))?;
-                // A comparison reveals the revision of its entry.
-                let mut namespaces = op.namespaces().into_iter();
-                namespaces.try_for_each(|namespace| self.require(Role::Reader, Some(namespace)))
-            }
+            Op::Txn(txn) => self.require_txn(txn),
+            Op::Resource(op) => op.require(self),
+            // Apply also checks the namespaces of the stored change request.
+            Op::Review(review) => match (review.draft(), &review.step) {
+                (Some(draft), _) => self.require_txn(&draft.txn),
+                (None, Step::Fire(_)) => everything(Role::Admin),
+                _ if self.allow_somewhere(Role::Writer) => Ok(()),
+                _ => everything(Role::Writer),
+            },
             Op::CreateApiKey(new) => {
                 self.require_management(&new.grants)?;
                 // Keys with the same principal share their idempotency keys and their request rate.
@@ -154,8 +155,14 @@ impl Grants {
                 self.require(Role::Admin, prefix.parent().as_ref())
             }
             Op::Bootstrap { .. } | Op::Trim { .. } | Op::Tick | Op::RaiseLevel { .. } => everything(Role::Admin),
-            Op::Group(_) | Op::Inherit { .. } => everything(Role::Admin),
+            Op::Group(_) | Op::Inherit { .. } | Op::Delivered(_) => everything(Role::Admin),
         }
+    }
+
+    fn require_txn(&self, txn: &Txn) -> Result<(), Missing> {
+        txn.ops().iter().try_for_each(|op| self.require(Role::Writer, Some(op.name().0)))?;
+        // A comparison reveals the revision of its entry.
+        txn.namespaces().into_iter().try_for_each(|namespace| self.require(Role::Reader, Some(namespace)))
     }
 
     /// The innermost namespace that contains all of them. `None` if no namespace does.

@@ -6,39 +6,54 @@
 mod api_key;
 mod apply;
 mod audit;
+mod change_request;
 mod command;
 mod condition;
 mod content;
+mod denial;
 mod effects;
 mod entry;
 mod grants;
+mod hook;
 mod name;
 mod namespace;
 mod once;
+mod policy;
 mod quota;
 mod registry;
+mod resource;
 mod routes;
 mod txn;
 
 pub use api_key::{ApiKeyName, ApiKeyState, Credential, NewApiKey, SecretHash};
 pub use apply::{View, apply, apply_unchanged};
-pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, ParseEventIdError};
+#[cfg(feature = "node")]
+pub(crate) use audit::Trailer;
+pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, Notes, ParseEventIdError};
+pub use change_request::{
+    CHANGE_BYTES_MAX, ChangeRequest, ChangeState, ChangeView, ClosedChange, Comment, Draft, Moved, OpenChange, Review,
+    Step, Timer,
+};
 pub use command::{Applied, Command, CursorKey, Op, Outcome, Write};
 pub use condition::{Condition, Revisions};
 #[cfg(test)]
 pub(crate) use content::tests as content_tests;
 pub use content::{Content, ContentFilter, InvalidLabels, Kind, LABELS_MAX, LabelFilter, Labels};
+pub use denial::Denial;
 pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 #[cfg(test)]
 pub(crate) use grants::tests as grants_tests;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
+pub use hook::{Attempt, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl};
 pub use name::{InvalidName, Key, Namespace};
 pub use namespace::{NamespaceRecord, NamespaceState};
 pub use once::{
     Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, Receipt, ReceiptPlace, StoredOutcome,
 };
+pub use policy::{Checked, Clearance, NewValues, Policies, Policy, Violation, key_matches};
 pub use quota::{Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
+pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope, obstacle_to_split};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};

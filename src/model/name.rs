@@ -47,6 +47,11 @@ impl Namespace {
         self.0.rsplit_once('/').map(|(parent, _)| Namespace(parent.into()))
     }
 
+    /// Whether this is `top`, or a namespace below it.
+    pub fn is_within(&self, top: &Namespace) -> bool {
+        self.0.strip_prefix(top.as_str()).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    }
+
     /// This namespace, and all namespaces above it.
     pub fn with_parents(&self) -> impl Iterator<Item = Namespace> + use<> {
         std::iter::successors(Some(self.clone()), Namespace::parent)

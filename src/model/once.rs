@@ -9,7 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Condition, Content, Entry, FailedCompare, Key, Labels, Limits, Namespace, NamespaceState, Op, OpResult, Outcome,
+    ChangeView, Condition, Content, Denial, Entry, FailedCompare, Key, Labels, Limits, Namespace, NamespaceState, Op,
+    OpResult, Outcome,
 };
 use crate::base::{LogId, SteadyTime, WallTime, sha256};
 
@@ -61,6 +62,11 @@ impl Fingerprint {
     pub fn of(op: &Op, condition: &Condition) -> Fingerprint {
         let request = postcard::to_stdvec(&(op, condition)).expect("a request always becomes postcard");
         Fingerprint(sha256(&[&request]))
+    }
+
+    /// Of the same request with an override.
+    pub fn overriding(self, reason: &str) -> Fingerprint {
+        Fingerprint(sha256(&[&self.0, reason.as_bytes()]))
     }
 }
 
@@ -128,6 +134,11 @@ pub enum StoredOutcome {
         prefix: Namespace,
         limits: Limits,
     },
+    Reviewed {
+        change: Box<ChangeView>,
+        created: bool,
+    },
+    Denied(Box<Denial>),
 }
 
 /// A row in the index of receipts by time.
@@ -182,7 +193,12 @@ impl StoredOutcome {
             Outcome::QuotaExceeded { prefix, limits } => {
                 StoredOutcome::QuotaExceeded { prefix: prefix.clone(), limits: *limits }
             }
-            Outcome::None | Outcome::IdempotencyMismatch => return None,
+            Outcome::Reviewed { change, created } => {
+                StoredOutcome::Reviewed { change: change.clone(), created: *created }
+            }
+            Outcome::Denied(denial) => StoredOutcome::Denied(denial.clone()),
+            Outcome::ResourceSet { .. } | Outcome::ResourceExists => return None,
+            Outcome::None | Outcome::IdempotencyMismatch | Outcome::Unchecked => return None,
         })
     }
 }
@@ -246,6 +262,8 @@ impl Receipt {
             (StoredOutcome::NoSuchRevision, _) => Outcome::NoSuchRevision,
             (StoredOutcome::Compacted { oldest }, _) => Outcome::Compacted { oldest },
             (StoredOutcome::QuotaExceeded { prefix, limits }, _) => Outcome::QuotaExceeded { prefix, limits },
+            (StoredOutcome::Reviewed { change, created }, _) => Outcome::Reviewed { change, created },
+            (StoredOutcome::Denied(denial), _) => Outcome::Denied(denial),
         }
     }
 }

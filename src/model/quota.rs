@@ -69,6 +69,11 @@ impl Usage {
 }
 
 impl QuotaState {
+    /// The quota after a command, whatever its limits are.
+    pub(super) fn grown(&self, growth: Growth) -> QuotaState {
+        QuotaState { used: self.used.after(growth), ..self.clone() }
+    }
+
     /// The quota after a command, or the limits that the command exceeds. A command that needs less than before is
     /// always allowed, also while more is used than the limits allow.
     pub(super) fn after(&self, growth: Growth) -> Result<QuotaState, Limits> {
@@ -78,7 +83,7 @@ impl QuotaState {
             entries: exceeded(growth.entries, used.entries, self.limits.entries),
             bytes: exceeded(growth.bytes, used.bytes, self.limits.bytes),
         };
-        if exceeded == Limits::default() { Ok(QuotaState { used, ..self.clone() }) } else { Err(exceeded) }
+        if exceeded == Limits::default() { Ok(self.grown(growth)) } else { Err(exceeded) }
     }
 }
 

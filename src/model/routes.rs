@@ -98,9 +98,9 @@ impl Routes {
 
     /// The groups whose namespaces an operation reads or changes.
     pub fn groups_of(&self, op: &Op) -> BTreeSet<GroupId> {
-        match op {
-            Op::SetQuota { prefix, .. } => self.groups_under(prefix),
-            op => op.namespaces().into_iter().map(|namespace| self.group_of(namespace)).collect(),
+        match op.tree() {
+            Some(prefix) => self.groups_under(prefix),
+            None => op.namespaces().into_iter().map(|namespace| self.group_of(namespace)).collect(),
         }
     }
 

@@ -101,6 +101,12 @@ impl Txn {
         compared.chain(self.ops.iter().map(TxnOp::level)).max().unwrap_or_default()
     }
 
+    /// The namespaces whose entries it compares or changes.
+    pub fn namespaces(&self) -> BTreeSet<&Namespace> {
+        let compared = self.compare.iter().map(|compare| &compare.namespace);
+        compared.chain(self.ops.iter().map(|op| op.name().0)).collect()
+    }
+
     pub fn compare(&self) -> &[Compare] {
         &self.compare
     }

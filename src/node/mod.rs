@@ -14,12 +14,17 @@
 //! | `backup` | creates backups for the API actor |
 //! | `bootstrap` | forms new clusters |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
+//! | `duties` | starts what the leader of any group does by itself: the next four |
+//! | `timers` | publishes and reverts change requests at their times |
+//! | `deliveries` | sends audit events to hooks |
 //! | `upgrade` | enables the formats of a new version |
 //! | `retention` | decides how much history is kept |
 
 mod addresses;
 mod backup;
 mod bootstrap;
+mod deliveries;
+mod duties;
 mod groups;
 mod guard;
 pub mod identity;
@@ -33,6 +38,7 @@ mod startup;
 mod storage;
 #[cfg(test)]
 pub(crate) mod tests;
+mod timers;
 mod upgrade;
 
 use std::pin::pin;
@@ -44,6 +50,7 @@ use futures_util::future::{join, join_all};
 use openraft::AsyncRuntime;
 use tracing::Instrument;
 
+use self::duties::Duties;
 use crate::api::{self, ApiHandle};
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
@@ -219,17 +226,15 @@ impl Node {
             wakeups,
         };
         host.spawn("addresses", updater.run());
-        let formats = api::Formats { newest: config.storage.newest, finish_after: config.upgrade.finish_after };
-        api.publish_formats(formats);
+        if let Some(receivers) = &startup.receivers {
+            api.groups().set_receivers(receivers.clone());
+        }
+        let (apply, main) = (stores.apply.clone(), stores.apply.clone());
+        Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups: api.groups(), main }
+            .start(&config);
         let initializing =
             bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
         host.spawn("initialization", initializing);
-        let upgrades = upgrade::finish(host.clone(), api.clone(), raft.clone(), formats.finish_after);
-        host.spawn("upgrades", upgrades);
-        let limits = api::HistoryLimits::of(&config.history);
-        api.publish_history(limits);
-        let trimmer = retention::Trimmer::new(host.clone(), limits, raft.clone(), stores.apply.clone(), api.clone());
-        host.spawn("retention", trimmer.run());
         let options = HttpOptions {
             follower_writes: config.requests.follower_writes,
             per_second_max: config.requests.per_second_max,

@@ -28,7 +28,7 @@ use openraft::AsyncRuntime;
 use super::ReplicaRecord;
 use super::groups::Scope;
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, NodeId, Term};
+use crate::base::{GroupId, Level, LogId, NodeId, Term};
 use crate::host::{File, Files, Host};
 use crate::keys::meta;
 use crate::log::{LogError, SnapshotRows, Snapshots, Wal, WalSettings, snapshot};
@@ -207,11 +207,15 @@ async fn adopt<R: AsyncRuntime>(
     let membership = raft::membership_of_one::<R>(last, first_member.node, first_member.member.clone());
     let (key, value) = (meta::membership_key(group), meta::encode_membership(last, &membership));
     let change = |row: (Bytes, Bytes)| if row.0 == key { (row.0, value.clone()) } else { row };
-    let summary_key = meta::summary_key(GroupId::MAIN);
+    let summary_key = meta::summary_key(group);
     let change = |row: (Bytes, Bytes)| match (row.0 == summary_key).then(|| meta::decode_summary(&row.1)) {
-        Some(Ok(summary)) if !summary.registry.is_unused() => {
-            let registry = Arc::new(summary.registry.restored(node));
-            (row.0, meta::encode_summary(&meta::Summary { registry, ..summary }))
+        Some(Ok(mut summary)) => {
+            if group == GroupId::MAIN && !summary.registry.is_unused() {
+                summary.registry = Arc::new(summary.registry.restored(node));
+            }
+            // This stops timers and hooks.
+            summary.restored = (summary.level >= Level::REVIEWS).then_some(last.index);
+            (row.0, meta::encode_summary(&summary))
         }
         _ => change(row),
     };

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use crate::apply::ApplyHandle;
 use crate::base::LogIndex;
 use crate::config::NodeConfig;
-use crate::host::{Host, Traces, Transport};
+use crate::host::{Host, Receivers, Traces, Transport};
 use crate::http::{Entrance, RestApi};
 use crate::metrics::Metrics;
 
@@ -18,6 +18,7 @@ pub struct Startup {
     is_done: Arc<AtomicBool>,
     traces: Option<Arc<dyn Traces>>,
     to_identity_provider: Option<Arc<dyn Transport>>,
+    pub(super) receivers: Option<Arc<dyn Receivers>>,
 }
 
 /// The stages of a start.
@@ -65,7 +66,7 @@ impl Startup {
             report.gauge("confman_starting", "1 while this node starts.", is_starting.into())
         });
         let entrance = Entrance::new(host, Arc::new(progress));
-        Startup { stage, entrance, metrics, is_done, traces: None, to_identity_provider: None }
+        Startup { stage, entrance, metrics, is_done, traces: None, to_identity_provider: None, receivers: None }
     }
 
     /// The node exports its traces to this, if its configuration says so.
@@ -89,6 +90,11 @@ impl Startup {
 
     pub(super) fn to_identity_provider(&self) -> Option<Arc<dyn Transport>> {
         self.to_identity_provider.clone()
+    }
+
+    /// The node calls the receivers of hooks with this. Without it, hooks are off.
+    pub fn with_receivers(self, receivers: Arc<dyn Receivers>) -> Startup {
+        Startup { receivers: Some(receivers), ..self }
     }
 
     /// The metrics of the node. They can be read as soon as it begins to start.

@@ -107,7 +107,7 @@ pub(super) async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream,
 }
 
 /// Tries the addresses in order. One that does not respond does not keep the client from the next one.
-async fn connect_to_any(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
+pub(super) async fn connect_to_any(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
     let Some((last, others)) = addresses.split_last() else {
         return Err(io::Error::other("the host has no address"));
     };
@@ -155,7 +155,7 @@ impl HttpConnection {
         Err("HTTPS needs the feature `tls` of the crate confman".to_owned())
     }
 
-    async fn over<S>(stream: S, authority: &str) -> Result<HttpConnection, String>
+    pub(super) async fn over<S>(stream: S, authority: &str) -> Result<HttpConnection, String>
     where
         S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     {
@@ -166,7 +166,7 @@ impl HttpConnection {
     }
 
     /// Sends a request, and reads the headers of the response.
-    async fn begin(&mut self, request: Request<Bytes>) -> Result<Response<Incoming>, SendError> {
+    pub(super) async fn begin(&mut self, request: Request<Bytes>) -> Result<Response<Incoming>, SendError> {
         let mut request = request.map(Full::new);
         request.headers_mut().insert(HOST, self.host.clone());
         request.headers_mut().entry(USER_AGENT).or_insert(HeaderValue::from_static(AGENT));

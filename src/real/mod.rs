@@ -34,6 +34,8 @@ mod process;
 mod proxy;
 #[cfg(feature = "node")]
 mod read_only;
+#[cfg(feature = "node")]
+mod receivers;
 mod sockets;
 #[cfg(feature = "node")]
 mod spawn;
@@ -74,6 +76,8 @@ pub use process::register_process_metrics;
 pub use proxy::transport_by_proxy;
 #[cfg(feature = "node")]
 pub use read_only::{read_only_data_dir, read_only_folder};
+#[cfg(feature = "node")]
+pub use receivers::hook_receivers;
 #[cfg(feature = "node")]
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]

@@ -10,16 +10,13 @@ pub struct AuditEvent {
     pub id: String,
     /// Log time: it never goes back, and is the same on every node.
     pub timestamp: String,
-    #[cfg_attr(feature = "node", schemars(extend("enum" = [
-        "config.set", "config.delete", "namespace.set", "namespace.delete", "key.create", "key.rotate", "key.revoke",
-        "quota.set", "quota.delete", "group.split"
-    ])))]
+    #[cfg_attr(feature = "node", schemars(extend("enum" = Vec::from_iter(crate::model::Action::names()))))]
     pub action: String,
     pub actor: String,
     /// Of an API key, the innermost namespace that contains all its grants. Empty if there is none.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^([A-Za-z0-9][A-Za-z0-9._/-]*)?$", "examples" = ["payments"])))]
     pub namespace: String,
-    /// The key of the entry, or the name of the API key. Absent if the action is on a namespace.
+    /// The key of the entry, the name of the API key or the hook, or the id of the change. Absent if the action is on a namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
     /// Absent if there was none, or if history no longer has it.
@@ -34,6 +31,18 @@ pub struct AuditEvent {
     /// The digest of the new value, as it enters the hash. Absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_digest: Option<String>,
+    /// The change that the event belongs to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
+    pub change: Option<String>,
+    /// Why an admin wrote the entry without the approvals of its policy.
+    #[serde(rename = "override", default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub override_reason: Option<String>,
+    /// The settings of a policy or a hook, the reason of a change, a comment, or why a timer has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub detail: Option<String>,
     pub revision: String,
     pub request_id: String,
     /// The hash of the event before. Zeros for the first event.

@@ -7,15 +7,18 @@
 
 mod api_key;
 mod audit;
+mod change;
 mod cluster;
 mod entry;
 mod file;
 mod groups;
 mod history;
+mod hook;
 mod list;
 mod members;
 mod namespace;
 mod object;
+mod policy;
 mod problem;
 mod quota;
 mod slug;
@@ -27,11 +30,15 @@ mod yaml;
 
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
+pub use change::{
+    Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest,
+};
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use entry::{Entry, EntryView, HistoryItem, Labels, SetRequest, TxnOp};
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, HistoryList, RollbackRequest};
+pub use hook::{Hook, HookFormat, HookResponse, SetHookRequest};
 pub use list::{EntryList, Pagination};
 pub use members::{
     AddMemberRequest, Leader, Member, MemberChanged, MemberList, PromoteMemberRequest, ReplaceMemberRequest,
@@ -39,13 +46,14 @@ pub use members::{
 };
 pub use namespace::{Namespace, NamespaceList, SetNamespaceRequest};
 pub use object::from_json;
+pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
 pub use slug::Slug;
 pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};
 pub use value::{CheckValue, InvalidValue, ValueType};
 pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
-pub use yaml::parseable_yaml;
+pub use yaml::{parseable_yaml, yaml_documents};
 
 #[cfg(test)]
 mod tests {
@@ -79,6 +87,9 @@ mod tests {
         assert!(bytes(serde_json::to_string(&namespace)) < NAMESPACE_JSON_BYTES);
         let digest = Some(format!("sha256:{}", "f".repeat(64)));
         let event = AuditEvent {
+            change: None,
+            detail: None,
+            override_reason: None,
             id: format!("{revision}:{}", u32::MAX),
             timestamp: time,
             action: "namespace.delete".to_owned(),

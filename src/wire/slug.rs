@@ -102,6 +102,18 @@ slugs! {
     NotImplemented = "not-implemented", 501, "Not implemented";
     /// Internal error. The log of the node has the details.
     Internal = "internal", 500, "Internal error";
+    /// A policy requires approvals for these entries. Nothing was written.
+    ChangeRequired = "change-required", 403, "Change required";
+    /// A schema refuses a value. Nothing was written.
+    SchemaViolation = "schema-violation", 422, "Schema violation";
+    /// The change has too few approvals. Nothing was written.
+    ApprovalMissing = "approval-missing", 409, "Approval missing";
+    /// An entry has changed since the change has recorded it. Nothing was written.
+    ChangeStale = "change-stale", 409, "Change stale";
+    /// The state of the change does not allow this step. Nothing was written.
+    ChangeConflict = "change-conflict", 409, "Change conflict";
+    /// The setting `hooks.allow` does not name the receiver. Nothing was written.
+    HookNotAllowed = "hook-not-allowed", 422, "Hook not allowed";
 }
 
 impl fmt::Display for Slug {
@@ -121,7 +133,8 @@ mod tests {
             precondition-failed idempotency-mismatch namespace-not-empty membership-conflict api-key-exists quota-exceeded \
             different-groups group-conflict upgrade-in-progress not-a-member \
             version-not-reached version-unknown compacted no-leader not-leader outcome-unknown rate-limited overloaded \
-            storage-full not-implemented internal";
+            storage-full not-implemented internal change-required schema-violation approval-missing change-stale \
+            change-conflict hook-not-allowed";
         let ours: Vec<&str> = Slug::ALL.iter().map(|slug| slug.as_str()).collect();
         assert_eq!(ours, contract.split_whitespace().collect::<Vec<_>>());
     }

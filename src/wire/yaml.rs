@@ -1,12 +1,14 @@
 //! YAML as widely used parsers read it.
 
 mod brackets;
+mod documents;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 
+pub use self::documents::yaml_documents;
 use super::InvalidValue;
 
 /// The parser copies the prefix of a `%TAG` directive for each use.

@@ -95,6 +95,38 @@ fn the_command_line_as_the_page_says() {
     tried.says_problems(&[]);
 }
 
+#[test]
+fn a_reviewed_change_as_the_page_says() {
+    let Some(python) = python_with_webhooks() else {
+        skip("the commands of src/docs/reviews.md: the Python package standardwebhooks is not installed");
+        return;
+    };
+    let prelude = format!("PATH=\"$STAND_INS\":'{}':\"$PATH\"\n", python.display());
+    let Some(tried) = Tried::pages_after(&prelude, &["src/docs/reviews.md"], true) else { return };
+    for refusal in ["direct write", "zero", "not approved"] {
+        tried.says(&format!("{refusal}: exit code 3"));
+    }
+    tried.says("verified policy.set by");
+    for step in ["create", "approve", "schedule", "publish", "revert"] {
+        tried.says(&format!("verified change.{step} by"));
+    }
+    tried.says("the change is reverted");
+    tried.says("the limit is 100");
+}
+
+/// The folder of a `python3` that has the package `standardwebhooks`.
+fn python_with_webhooks() -> Option<PathBuf> {
+    let tools = std::env::var_os("CONFMAN_TOOLS").map(|tools| PathBuf::from(tools).join("python/bin"));
+    let path = std::env::var_os("PATH").expect("a PATH");
+    let mut folders = Vec::from_iter(tools);
+    folders.extend(std::env::split_paths(&path));
+    folders.into_iter().find(|folder| {
+        // Isolated, because the pages run without the environment and the home folder of this process.
+        let imported = Command::new(folder.join("python3")).args(["-I", "-c", "import standardwebhooks"]).output();
+        imported.is_ok_and(|imported| imported.status.success())
+    })
+}
+
 /// Pages that were run, and the output of their commands.
 struct Tried {
     output: String,
@@ -105,12 +137,18 @@ impl Tried {
     /// Runs whole pages, in a folder where `confman dev` runs or in an empty one. `None` if this system does not meet
     /// their requirements.
     fn pages(pages: &[&str], dev: bool) -> Option<Tried> {
+        Tried::pages_after("", pages, dev)
+    }
+
+    /// Like [`Tried::pages`], after some commands of the test.
+    fn pages_after(prelude: &str, pages: &[&str], dev: bool) -> Option<Tried> {
         if let Some(why) = missing() {
             skip(&format!("the commands of {}: {why}", pages.join(" and ")));
             return None;
         }
         let mut folder = Folder::new();
         let mut script = script(pages, if dev { CATCH_UP } else { "" });
+        script.insert_str(0, prelude);
         if dev {
             for (port, url) in (7400..).zip(folder.run_dev()) {
                 script = script.replace(&format!("http://127.0.0.1:{port}"), &url);

@@ -72,7 +72,7 @@ fn cluster() -> Cluster {
 struct Teller {
     cluster: Cluster,
     connections: BTreeMap<u64, Raw>,
-    /// The last ETag, version, cursor and Location, and the revision of the last item.
+    /// The last ETag, version, cursor and Location, the revision of the last item, and the last change.
     last: BTreeMap<&'static str, String>,
     /// `METHOD path` of every request.
     asked: BTreeSet<String>,
@@ -151,6 +151,9 @@ impl Teller {
         let is_json = answer.header("content-type") == Some("application/json") && !answer.body.is_empty();
         if is_json && let Some(cursor) = answer.json()["pagination"]["nextCursor"].as_str() {
             self.last.insert("cursor", cursor.to_owned());
+        }
+        if is_json && let (Some(id), Some(digest)) = (answer.json()["id"].as_str(), answer.json()["digest"].as_str()) {
+            self.last.extend([("change", id.to_owned()), ("digest", digest.to_owned())]);
         }
         let items = if is_json { answer.json()["items"].as_array().cloned().unwrap_or_default() } else { Vec::new() };
         if let Some(oldest) = items.last().and_then(|item| item["revision"].as_str()) {

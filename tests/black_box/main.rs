@@ -40,6 +40,7 @@ mod race;
 mod reads_and_writes;
 mod recovery;
 mod released;
+mod reviews;
 mod roles;
 mod rolling;
 mod run;

@@ -123,6 +123,8 @@ fn the_metrics_show_what_happened() {
         samples.filter_map(|line| line.split(['{', ' ']).next()).map(str::to_owned).collect();
     // Only nodes with TLS have it: see `certificates`.
     served.insert("confman_certificate_expiry_timestamp_seconds".to_owned());
+    // Only a leader with hooks has it: see `reviews::hooks`.
+    served.insert("confman_hook_failures".to_owned());
     let page = fs::read_to_string(monitoring("../monitoring.md")).expect("the page");
     for file in ["alerts.yml", "dashboard.json"] {
         let used = names_in(&fs::read_to_string(monitoring(file)).expect("a file"));

@@ -25,6 +25,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
+    ("the model does not know them yet", &["/api/v1/changes", "/api/v1/policies", "/api/v1/hooks"]),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("they have no replicated state", &["/health", "/metrics", "/openapi.json", "/swagger"]),
@@ -34,6 +35,8 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
+    ("dryRun", "the model does not know it yet"),
+    ("override", "the model does not know policies yet"),
     ("duplicates", "only imports use it"),
 ];
 

@@ -144,7 +144,11 @@ impl Groups {
     }
 
     /// Gets the values of events from before a split. Those that get none do not fit on the page.
-    async fn add_moved_values(&self, registry: &Registry, records: &mut [AuditRecord]) -> Result<(), ReadError> {
+    pub(super) async fn add_moved_values(
+        &self,
+        registry: &Registry,
+        records: &mut [AuditRecord],
+    ) -> Result<(), ReadError> {
         let mut moved: BTreeMap<GroupId, Vec<&mut AuditRecord>> = BTreeMap::new();
         for record in records {
             let AuditEvent { id, action: Action::ConfigSet | Action::ConfigDelete, namespace: Some(namespace), .. } =

@@ -10,6 +10,7 @@
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
 //! | `lists`, `audit` | reads over several groups |
+//! | `resources`, `hooks` | reads of policies, change requests and hooks |
 //! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
 //! | `status` | the state of the groups, for operators |
@@ -18,8 +19,10 @@ mod audit;
 mod backup;
 mod changes;
 mod gateway;
+mod hooks;
 mod lists;
 mod replica;
+mod resources;
 mod state;
 mod status;
 mod streams;
@@ -45,6 +48,8 @@ use crate::keys::meta::Summary;
 use crate::model::Registry;
 use crate::watch::Hub;
 
+pub use hooks::Pending;
+pub use resources::{Found, ResourcePage, ResourceQuery};
 pub use state::{OpenState, SentState};
 pub use status::GroupView;
 pub use watcher::GroupWatcher;
@@ -68,6 +73,7 @@ pub(super) struct GroupTable {
     registry_changed: Arc<Notify>,
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
     streams: OpenStreams,
+    hooks: hooks::HookTable,
     relay: OnceLock<Relay>,
     has_caught_up: AtomicBool,
     watches_ended: AtomicBool,

@@ -1,6 +1,7 @@
 //! What a node can ask of a group's replica, and how that answers. These types are sent between nodes
 //! ([`FrameKind::Group`](crate::peer::FrameKind)), so the order of their fields and variants is fixed.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use super::audit::AuditQuery;
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
-use super::{Groups, Readied};
+use super::{Groups, Readied, ResourceQuery};
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
-use crate::model::{AuditEvent, Grants, Write};
+use crate::model::{AuditEvent, EventFilter, Grants, Namespace, Write};
 use crate::watch::Source;
 
 limits! {
@@ -82,6 +83,12 @@ pub(super) enum Question {
     Backup,
     /// The same at a log time. Nodes of version 0.2.0 do not know it.
     BackupAt(WallTime),
+    /// The last applied entry, and a page. This and the next ones need format level 3.
+    Resources(ResourceQuery),
+    /// See [`ApiHandle::check_entries`].
+    Violations { prefix: Namespace, schemas: BTreeMap<String, String>, from: Bytes },
+    /// The number of revisions after this one that a hook has to deliver.
+    Lag(EventFilter, LogId),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -184,6 +191,14 @@ impl Groups {
                 let first = if verification.broken.is_some() { first.unwrap_or_default() } else { first? };
                 forward::encode(&(verification, first))
             }
+            Question::Resources(query) => {
+                let found = api.resources(query).await?;
+                host.offload(Work::Compute, move || forward::encode(&found)).await
+            }
+            Question::Violations { prefix, schemas, from } => {
+                forward::encode(&api.check_entries(prefix, schemas, from).await?)
+            }
+            Question::Lag(filter, position) => forward::encode(&api.lag(filter, position).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),
             Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),
         };

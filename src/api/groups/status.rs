@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use super::Groups;
 use crate::api::{GroupReport, MemberView, ReadError};
+use crate::apply::model_view;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::host::Work;
 use crate::keys::split::SplitPreview;
-use crate::model::{Grants, GroupState, Phase, Registry, Role, Take};
+use crate::model::{Grants, GroupState, Phase, Registry, Role, Take, obstacle_to_split};
 
 /// A group, according to the registry and to the reports of the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,7 +80,10 @@ impl Groups {
         let read = move || {
             let quotas = view.quotas(&Grants::everywhere(Role::Reader))?.into_iter().map(|quota| quota.prefix);
             match view.registry().plan(&take, &Vec::from_iter(quotas)) {
-                Ok((group, routes)) => Ok(Ok(view.preview_split(&routes, group)?)),
+                Ok((group, routes)) => match obstacle_to_split(&model_view(&view), &routes, group)? {
+                    Some(why) => Ok(Err(why)),
+                    None => Ok(Ok(view.preview_split(&routes, group)?)),
+                },
                 Err(why) => Ok(Err(why)),
             }
         };

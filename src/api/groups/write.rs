@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use super::{Groups, Wanted};
 use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, SessionToken, WallTime};
-use crate::model::{Applied, Credential, Outcome, Write};
+use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
+use crate::model::{Applied, Credential, Op, Outcome, Write};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.
@@ -21,6 +21,13 @@ const TIME_STEP: Duration = Duration::from_millis(1);
 impl Groups {
     /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never [`Outcome::Moved`].
     pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+        // A node of an older version cannot say that it has not executed such a write.
+        if request.operation.level() >= Level::REVIEWS
+            && !matches!(request.operation.op, Op::RaiseLevel { .. })
+            && !self.has_resources().await.map_err(|_| WriteError::NoLeader)?
+        {
+            return Err(WriteError::UpgradeInProgress);
+        }
         let mut request = request.map(Arc::new);
         if self.group_for(&request.operation) == GroupId::MAIN {
             let applied = self.main.write(request.clone()).await?;

@@ -49,7 +49,7 @@ fn command_once(op: Op, condition: Condition, stamp: u64, key: Option<&str>) -> 
     let request_id = RequestId::parse("r").unwrap();
     let of = |key| Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of(&op, &condition) };
     let once = key.map(|key| Box::new(of(key)));
-    let write = Write { op, condition, once, credential: None };
+    let write = Write { op, condition, once, credential: None, clearance: None };
     let command = Command { stamp: WallTime(stamp), actor: "ann".into(), request_id, write };
     ApplyPayload::Command(command.into())
 }

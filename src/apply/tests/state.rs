@@ -39,6 +39,7 @@ fn describe(key: &[u8], value: &[u8]) -> String {
             let state = api_keys::decode(value).unwrap();
             format!("API key {} {}", api_keys::decode_key(GROUP, key).unwrap(), state.describe())
         }
+        Space::Resources => format!("{:?}", crate::keys::resources::decode(value).unwrap()),
         Space::Quotas => format!("{:?}", quotas::decode(value).unwrap()),
         Space::Config => {
             let (namespace, name) = config::decode_key(GROUP, key).unwrap();

@@ -201,7 +201,7 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
             "# Node {id} of a local cluster, created by `confman dev`. You can change this file. To start only this \
              node:\n# confman serve --config {config}\ncluster = \"{cluster}\"\nnode = {id}\ndataDir = \
              \"data\"\n\n[http]\nlisten = \"127.0.0.1:{http}\"\n\n[peer]\nlisten = \"127.0.0.1:{peer}\"\nsecret = \
-             \"{secret}\"\n\n{tls}{members}[[auth.apiKeys]]\nname = \"admin\"\nprincipal = \"dev@local\"\nrole = \
+             \"{secret}\"\n\n{HOOKS_SECTION}{tls}{members}[[auth.apiKeys]]\nname = \"admin\"\nprincipal = \"dev@local\"\nrole = \
              \"admin\"\nkey = \"{admin_key}\"\n\n[[auth.apiKeys]]\nname = \"reader\"\nprincipal = \
              \"reader@local\"\nrole = \"reader\"\nkey = \"{reader_key}\"\n",
             config = config.display(),
@@ -214,6 +214,8 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
     write_private(&temporary, &text)?;
     fs::rename(&temporary, &file).map_err(|error| cannot("write", &file, &error))
 }
+
+const HOOKS_SECTION: &str = "[hooks]\nallow = [\"127.0.0.0/8\", \"::1\"]\n\n";
 
 const TLS_SECTIONS: &str = "\
 [http.tls]

@@ -114,6 +114,13 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of a quota of {{ $labels.job }} is used"
           runbook: src/docs/monitoring.md#quota-nearly-used
+      - alert: ConfmanHookFailing
+        expr: max by (job, hook) (confman_hook_failures) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The hook {{ $labels.hook }} of {{ $labels.job }} cannot deliver its messages"
+          runbook: src/docs/monitoring.md#hook-failing
       - alert: ConfmanNoBackup
         # The second line excludes clusters that are younger than that.
         expr: >-

@@ -26,7 +26,7 @@ pub(super) struct Form {
 const TEXTS: &[(&str, &[&str], &str, &str)] = &[
     (
         "Principal",
-        &["updatedBy", "actor", "principal", "createdBy"],
+        &["updatedBy", "actor", "principal", "createdBy", "author"],
         "ann@example.org",
         "The principal of the API key that was used.",
     ),
@@ -57,15 +57,27 @@ pub(super) fn all() -> Vec<Form> {
         form("NodeId", &["node", "id", "leader"], number("The id of a node.")),
         form("Url", &["url", "leader"], url()),
         form("Hash", &["previousHash", "hash", "lastHash"], hexadecimal("", HASH)),
-        form("Digest", &["oldDigest", "newDigest"], hexadecimal("sha256:", HASH)),
+        form("Digest", &["oldDigest", "newDigest", "digest"], hexadecimal("sha256:", HASH)),
     ];
     all.extend(TEXTS.iter().map(|(name, members, example, about)| form(name, members, text(example, about))));
     all
 }
 
 /// Members that are version tokens. Ids of log entries look the same.
-const REVISIONS: &[&str] =
-    &["revision", "from", "to", "next", "expected", "current", "committed", "applied", "snapshot", "purged"];
+const REVISIONS: &[&str] = &[
+    "revision",
+    "from",
+    "to",
+    "next",
+    "expected",
+    "current",
+    "committed",
+    "applied",
+    "snapshot",
+    "purged",
+    "position",
+    "publishedRevision",
+];
 
 fn revision() -> Value {
     let mut revision = version();

@@ -86,7 +86,7 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let own: &[Header] = match status {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
-        404 | 409 | 410 | 412 | 422 => &[VERSION, session::HEADER],
+        403 | 404 | 409 | 410 | 412 | 422 => &[VERSION, session::HEADER],
         429 | 503 => &[RETRY_AFTER],
         _ => &[],
     };
@@ -207,8 +207,9 @@ fn detail(status: u16, slug: Slug) -> &'static str {
              try again after the time in Retry-After"
         }
         Slug::UpgradeInProgress => {
-            "nothing was written: API keys of the cluster, tokens of an identity provider, quotas, groups, labels, and keys with \
-             [ ] + , or a leading '/' need the new version on all nodes. See `confman status` for what the upgrade waits for"
+            "nothing was written: policies, changes, hooks, dry runs, API keys of the cluster, tokens of an identity \
+             provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
+             need the new version on all nodes. See `confman status` for what the upgrade waits for"
         }
         Slug::MembershipConflict => {
             "of the 2 voters after it only 1 would answer, and a majority is 2: node 3 does not answer. Bring them \
@@ -245,6 +246,14 @@ fn detail(status: u16, slug: Slug) -> &'static str {
         Slug::NotImplemented => {
             "send the body without Transfer-Encoding \"gzip, chunked\": chunked is the only one that this takes"
         }
+        Slug::ChangeRequired => "nothing was written: the policy of payments requires approvals. Propose a change",
+        Slug::SchemaViolation => "nothing was written: a schema refuses payments/-/db.port. Correct the values",
+        Slug::ApprovalMissing => "nothing was written: the change has 0 of the 1 approvals that it needs",
+        Slug::ChangeStale => "nothing was written: somebody has changed payments/-/db.port in the meantime",
+        Slug::ChangeConflict => {
+            "nothing was written: the state of the change is rejected, which does not allow this step"
+        }
+        Slug::HookNotAllowed => "nothing was written: the setting hooks.allow allows no address of ci.example.org",
         Slug::Internal => "internal error: see the log of the node for this request id, or try another node",
     }
 }

@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use super::forms::{self, Form, reference};
 use crate::http::endpoint::Media;
 use crate::http::routes::endpoints;
-use crate::wire::{FailedCompare, Slug, TYPE_BASE};
+use crate::wire::{FailedCompare, Slug, TYPE_BASE, Violation};
 
 /// All schemas by name, and the generator of references to them.
 pub(super) struct Schemas {
@@ -33,14 +33,16 @@ impl Schemas {
         let mut requests = settings.clone().for_deserialize().into_generator();
         let mut answers = settings.for_serialize().into_generator();
         answers.subschema_for::<FailedCompare>();
+        answers.subschema_for::<Violation>();
         for endpoint in endpoints() {
             endpoint.body.iter().for_each(|media| drop((media.schema)(&mut requests)));
             endpoint.answers.iter().flat_map(|it| it.content).for_each(|media| drop((media.schema)(&mut answers)));
         }
         let mut of_requests = requests.take_definitions(true);
         of_requests.values_mut().for_each(describe_defaults);
-        all.extend(of_requests);
+        // A type that is in both has the schema of requests, which allows more.
         all.extend(answers.take_definitions(true));
+        all.extend(of_requests);
         name_variants(&mut all);
         Schemas { all, generator: answers }
     }
@@ -86,7 +88,9 @@ impl Schemas {
         }
         match schema["type"].as_str().or(schema["type"][0].as_str())? {
             // The member names are arbitrary.
-            "object" if schema["additionalProperties"].is_object() => Some(json!({})),
+            "object" if schema["additionalProperties"].is_object() || schema["additionalProperties"] == true => {
+                Some(json!({}))
+            }
             "object" => {
                 let members = schema["properties"].as_object()?.iter();
                 Some(members.filter_map(|(name, member)| Some((name.clone(), self.example(member)?))).collect())
@@ -214,7 +218,13 @@ fn problem() -> Value {
             "column": number("Of invalid-value: the column where the value does not parse, from 1."),
             "keys": {
                 "type": "array", "items": reference("Key"),
-                "description": "Of invalid-value: the keys that the format cannot represent."
+                "description": "Of invalid-value: the keys that the format cannot represent. Of change-stale: those that \
+                 have changed."
+            },
+            "policy": text("Of change-required: the namespace with the policy."),
+            "state": text("Of change-conflict: the state of the change."),
+            "violations": {
+                "type": "array", "items": reference("Violation"), "description": "Of schema-violation: what is refused."
             },
             "quota": { "type": "string", "description": "Of quota-exceeded: the namespace with the quota." },
             "groups": {

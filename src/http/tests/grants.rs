@@ -137,6 +137,26 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/namespaces/{namespace}: 200 200 200 200 200
         PUT /api/v1/namespaces/{namespace}: 403 200 200 403 200
         DELETE /api/v1/namespaces/{namespace}: 403 409 409 403 409
+        GET /api/v1/changes: 200 200 200 200 200
+        POST /api/v1/changes: 403 403 403 403 409
+        GET /api/v1/changes/{id}: 404 404 404 404 404
+        PUT /api/v1/changes/{id}: 403 404 404 403 404
+        POST /api/v1/changes/{id}/approve: 403 403 404 403 404
+        POST /api/v1/changes/{id}/publish: 403 404 404 403 404
+        POST /api/v1/changes/{id}/confirm: 403 404 404 403 404
+        POST /api/v1/changes/{id}/revert: 403 404 404 403 404
+        POST /api/v1/changes/{id}/reject: 403 404 404 403 404
+        POST /api/v1/changes/{id}/comments: 403 404 404 403 404
+        GET /api/v1/policies: 200 200 200 200 200
+        GET /api/v1/policies/{namespace}: 404 404 404 404 404
+        PUT /api/v1/policies/{namespace}: 403 403 409 403 409
+        DELETE /api/v1/policies/{namespace}: 403 403 409 403 409
+        GET /api/v1/policies/{namespace}/check: 404 404 404 404 404
+        GET /api/v1/hooks: 403 403 200 403 200
+        GET /api/v1/hooks/{name}: 403 403 404 403 404
+        PUT /api/v1/hooks/{name}: 403 403 403 403 422
+        DELETE /api/v1/hooks/{name}: 403 403 409 403 409
+        POST /api/v1/hooks/{name}/test: 403 403 404 403 404
         GET /api/v1/quotas: 200 200 200 200 200
         GET /api/v1/quotas/{namespace}: 404 404 404 404 404
         PUT /api/v1/quotas/{namespace}: 403 403 403 403 200

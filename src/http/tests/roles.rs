@@ -60,6 +60,26 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/namespaces/a [401, 401, 200, 200]
         PUT /api/v1/namespaces/a [401, 401, 403, 200]
         DELETE /api/v1/namespaces/a [401, 401, 403, 204]
+        GET /api/v1/changes [401, 401, 200, 200]
+        POST /api/v1/changes [401, 401, 403, 409]
+        GET /api/v1/changes/{id} [401, 401, 404, 404]
+        PUT /api/v1/changes/{id} [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/approve [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/publish [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/confirm [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/revert [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/reject [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/comments [401, 401, 403, 404]
+        GET /api/v1/policies [401, 401, 200, 200]
+        GET /api/v1/policies/a [401, 401, 404, 404]
+        PUT /api/v1/policies/a [401, 401, 403, 409]
+        DELETE /api/v1/policies/a [401, 401, 403, 409]
+        GET /api/v1/policies/a/check [401, 401, 404, 404]
+        GET /api/v1/hooks [401, 401, 403, 200]
+        GET /api/v1/hooks/ci [401, 401, 403, 404]
+        PUT /api/v1/hooks/ci [401, 401, 403, 422]
+        DELETE /api/v1/hooks/ci [401, 401, 403, 409]
+        POST /api/v1/hooks/ci/test [401, 401, 403, 404]
         GET /api/v1/quotas [401, 401, 200, 200]
         GET /api/v1/quotas/a [401, 401, 404, 404]
         PUT /api/v1/quotas/a [401, 401, 403, 200]
@@ -121,6 +141,20 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/watch/ticket POST
         /api/v1/namespaces GET, HEAD
         /api/v1/namespaces/{namespace} GET, HEAD, PUT, DELETE
+        /api/v1/changes GET, HEAD, POST
+        /api/v1/changes/{id} GET, HEAD, PUT
+        /api/v1/changes/{id}/approve POST
+        /api/v1/changes/{id}/publish POST
+        /api/v1/changes/{id}/confirm POST
+        /api/v1/changes/{id}/revert POST
+        /api/v1/changes/{id}/reject POST
+        /api/v1/changes/{id}/comments POST
+        /api/v1/policies GET, HEAD
+        /api/v1/policies/{namespace} GET, HEAD, PUT, DELETE
+        /api/v1/policies/{namespace}/check GET, HEAD
+        /api/v1/hooks GET, HEAD
+        /api/v1/hooks/{name} GET, HEAD, PUT, DELETE
+        /api/v1/hooks/{name}/test POST
         /api/v1/quotas GET, HEAD
         /api/v1/quotas/{namespace} GET, HEAD, PUT, DELETE
         /api/v1/keys GET, HEAD, POST

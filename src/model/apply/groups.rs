@@ -8,8 +8,8 @@ use bytes::Bytes;
 use super::{ChangeDetails, Transition, View};
 use crate::base::{GroupId, LogId, NodeId};
 use crate::model::{
-    Action, AuditEvent, Birth, Change, Digest, Effects, GroupMembers, GroupOp, GroupState, Key, Namespace, Op, Outcome,
-    Phase, Registry, Split, Take,
+    Action, AuditEvent, Birth, Change, Digest, Effects, GroupMembers, GroupOp, GroupState, Key, Namespace, Outcome,
+    Phase, Registry, Split, Take, obstacle_to_split,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -19,7 +19,7 @@ impl<V: View> Transition<'_, V> {
         if registry.is_unused() {
             return None;
         }
-        if let (Op::SetQuota { prefix, .. }, Some(split)) = (op, &registry.split) {
+        if let (Some(prefix), Some(split)) = (op.tree(), &registry.split) {
             let later = split.routes.groups_under(prefix);
             if later.len() > 1 {
                 return Some(Outcome::DifferentGroups(later));
@@ -30,6 +30,16 @@ impl<V: View> Transition<'_, V> {
             return Some(Outcome::DifferentGroups(groups));
         }
         groups.first().filter(|group| **group != self.view.group()).map(|_| Outcome::Moved)
+    }
+
+    /// The outcome of a step of a change request that is not in one group with these namespaces, also after a split in
+    /// progress.
+    pub(super) fn separated(&self, namespaces: &BTreeSet<Namespace>) -> Option<Outcome> {
+        let registry = self.view.registry();
+        let routes = registry.split.as_ref().map_or(&registry.routes, |split| &split.routes);
+        let mut groups = routes.groups_of(&self.command.write.op);
+        groups.extend(namespaces.iter().map(|namespace| routes.group_of(namespace)));
+        (groups.len() > 1).then_some(Outcome::DifferentGroups(groups))
     }
 
     pub(super) fn inherit(&mut self, changes: &[Change], anchor: Option<&AuditEvent>) -> Outcome {
@@ -86,7 +96,13 @@ impl<V: View> Transition<'_, V> {
         for above in take.prefixes.iter().flat_map(Namespace::with_parents) {
             quotas.extend(self.view.quota(&above)?.map(|_| above));
         }
-        Ok(registry.plan(take, &quotas).map(|(group, routes)| {
+        let planned = registry.plan(take, &quotas);
+        if let Ok((group, routes)) = &planned
+            && let Some(why) = obstacle_to_split(self.view, routes, *group)?
+        {
+            return Ok(Err(why));
+        }
+        Ok(planned.map(|(group, routes)| {
             let (actor, request_id) = (self.command.actor.clone(), self.command.request_id.clone());
             registry.split = Some(Split { group, routes, phase: Phase::Preparing, actor, request_id });
             registry.last_group = group;

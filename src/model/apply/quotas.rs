@@ -6,6 +6,13 @@ use super::Transition;
 use crate::model::quota::Growth;
 use crate::model::{Action, Change, Digest, Limits, Namespace, Outcome, QuotaState, View};
 
+/// Whether quotas can refuse a command.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Quotas {
+    Enforced,
+    Counted,
+}
+
 impl<V: View> Transition<'_, V> {
     /// Counts the change of an entry of this namespace: the sizes of its value before and after, if it existed.
     pub(super) fn count_growth(&mut self, namespace: &Namespace, before: Option<usize>, after: Option<usize>) {
@@ -14,7 +21,7 @@ impl<V: View> Transition<'_, V> {
 
     /// Adds what the command has changed to the usage of all quotas that cover it. If one of them does not allow it,
     /// the command has no effect, and this is its outcome.
-    pub(super) fn use_quotas(&mut self) -> Result<Option<Outcome>, V::Error> {
+    pub(super) fn use_quotas(&mut self, quotas: Quotas) -> Result<Option<Outcome>, V::Error> {
         let mut by_prefix: BTreeMap<Namespace, Growth> = BTreeMap::new();
         for (namespace, growth) in std::mem::take(&mut self.growth) {
             for prefix in namespace.with_parents() {
@@ -28,6 +35,7 @@ impl<V: View> Transition<'_, V> {
             match quota.after(growth) {
                 Ok(after) if after == quota => {}
                 Ok(after) => changed.push(Change::Quota(after)),
+                Err(_) if quotas == Quotas::Counted => changed.push(Change::Quota(quota.grown(growth))),
                 Err(limits) => {
                     self.undo();
                     return Ok(Some(Outcome::QuotaExceeded { prefix, limits }));

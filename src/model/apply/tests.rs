@@ -140,6 +140,7 @@ impl State {
                 Change::Quota(quota) => drop(self.quotas.insert(quota.prefix.clone(), quota)),
                 Change::Registry(registry) => self.registry = registry.clone(),
                 Change::Sweep => {}
+                Change::Resource(_) | Change::DeleteResource(_) => unreachable!("these stories have no resources"),
                 Change::DeleteQuota(prefix) => drop(self.quotas.remove(&prefix)),
                 Change::Forget(place) => {
                     self.receipts.remove(&(place.principal, place.key));
@@ -208,6 +209,7 @@ fn show(at: LogId, effects: &Effects) -> String {
     for change in &effects.changes {
         match change {
             Change::Registry(_) | Change::Sweep => unreachable!("these stories have one group"),
+            Change::Resource(_) | Change::DeleteResource(_) => unreachable!("these stories have no resources"),
             Change::Key { state: KeyState::Live(e), replaces, .. } => {
                 write!(
                     out,
@@ -361,7 +363,7 @@ fn check(script: &str, expected: Expect) {
             Some(op) => {
                 let request_id = RequestId::parse("r").unwrap();
                 let once = line.split_once(" once ").map(|(_, key)| once(&op, &condition, key));
-                let write = Write { op, condition, once, credential: None };
+                let write = Write { op, condition, once, credential: None, clearance: None };
                 let Ok(effects) =
                     apply(&state, at, &Command { stamp: WallTime(clock), actor: actor.clone(), request_id, write });
                 effects

@@ -8,13 +8,14 @@ use bytes::Bytes;
 use openraft::AsyncRuntime;
 
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
-use crate::api::{Formats, HistoryLimits, Readied};
+use crate::api::Readied;
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Term};
 use crate::log::{LOG_DIR, LogError};
 use crate::model::GroupState;
-use crate::node::{StartError, retention, start_api, storage, upgrade};
+use crate::node::duties::Duties;
+use crate::node::{StartError, start_api, storage};
 use crate::raft;
 use crate::raft::{GroupStorage, RaftHandle, RaftRole, RaftSettings};
 
@@ -284,15 +285,8 @@ impl Keeper {
         if let (Some(traces), Some(config)) = (traces, &config.monitoring.traces) {
             api.export_traces(traces.clone(), config.sample_percent);
         }
-        let finish_after = config.upgrade.finish_after;
-        api.publish_formats(Formats { newest: config.storage.newest, finish_after });
-        host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after));
-        let limits = HistoryLimits::of(&config.history);
-        api.publish_history(limits);
-        host.spawn(
-            "retention",
-            retention::Trimmer::new(host.clone(), limits, raft.clone(), storage.apply.clone(), api.clone()).run(),
-        );
+        let (apply, groups, main) = (storage.apply.clone(), groups.clone(), self.context.main.clone());
+        Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups, main }.start(config);
         host.spawn("placement", placement::run(self.context.clone(), group, raft.clone()));
         Ok(Replica { api, raft, server, storage })
     }

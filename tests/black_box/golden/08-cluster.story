@@ -85,7 +85,7 @@
 <     }
 <   ],
 <   "formats": {
-<     "level": 2
+<     "level": 3
 <   },
 <   "alarms": []
 < }
@@ -195,5 +195,5 @@ The cluster is new, so there is no upgrade to finish.
 < content-type: application/json
 <
 < {
-<   "level": 2
+<   "level": 3
 < }

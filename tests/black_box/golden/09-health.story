@@ -76,6 +76,7 @@ The metrics of a node are for those who have a key.
 < confman_raft_applied_entries gauge
 < confman_raft_apply_lag_entries gauge
 < confman_api_key_expiry_timestamp_seconds gauge
+< confman_hook_failures gauge
 < confman_quota_used_ratio gauge
 < confman_alarms gauge
 < http_server_request_duration_seconds histogram

@@ -69,6 +69,9 @@ impl Names {
         if hex == 32 {
             return Some((32, self.name("id ", &text[..32])));
         }
+        if let Some(known) = self.given.get(&text[..hex]) {
+            return Some((hex, known.clone()));
+        }
         if is_time(text) {
             return Some((24, "<time>".to_owned()));
         }
@@ -95,6 +98,10 @@ impl Names {
                     line.replace(value.trim_matches(['"', ',']), "<request id>")
                 }
                 "nextCursor" => line.replace(value.trim_matches(['"', ',']), "<cursor>"),
+                "id" | "reverts" if is_change(value.trim_matches(['"', ','])) => {
+                    let id = value.trim_matches(['"', ',']);
+                    line.replace(id, &self.name("change ", id))
+                }
                 "ticket" => line.replace(value.trim_matches(['"', ',']), "<ticket>"),
                 "secret" => line.replace(value.trim_matches(['"', ',']), "<secret>"),
                 // The digest of a constant value is constant.
@@ -109,6 +116,10 @@ impl Names {
         }
         out
     }
+}
+
+fn is_change(id: &str) -> bool {
+    (16..=24).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 fn is_time(text: &str) -> bool {

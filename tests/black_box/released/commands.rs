@@ -65,7 +65,6 @@ const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
     ("group split other", "created group 1"),
     ("group list", "other"),
     ("group show 1", "other"),
-    ("backup all.backup", "groups"),
 ];
 
 pub(super) fn its_commands_work(release: &Release) {
@@ -89,6 +88,10 @@ pub(super) fn its_commands_work(release: &Release) {
         assert!(shown.contains(expected), "{words}: {shown}");
     }
     if !newer.is_empty() {
+        // The command verifies all rows, so it must know their format level. It names the version that does.
+        let refused = output("backup all.backup");
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("start confman 0.3.0 or later"));
+        assert!(!refused.status.success() && !folder.join("all.backup").exists());
         // A slow machine needs a longer run to complete a request.
         let bench = |duration| output(&format!("bench --duration {duration} --writes 100 --keys 10 --connections 2"));
         let mut runs = ["300ms", "4s", "40s"].into_iter().map(bench);

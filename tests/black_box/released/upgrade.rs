@@ -54,7 +54,7 @@ pub(super) fn its_cluster_is_upgraded_node_by_node_under_load(release: &Release)
     }
     cluster.converge();
     if release.level < Level::NEWEST {
-        finish(&mut cluster, &old);
+        finish(&mut cluster, &old, release.level);
     }
 }
 
@@ -98,21 +98,24 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
 
 /// New features are refused until an operator finishes the upgrade. Afterwards, the old version refuses the data, says
 /// which version can read it, and changes nothing.
-fn finish(cluster: &mut Cluster, old: &Path) {
+fn finish(cluster: &mut Cluster, old: &Path, level: Level) {
     let labelled = json!({ "value": "v", "labels": { "env": "prod" } }).to_string();
-    let set = |cluster: &Cluster, id: u64| {
-        let url = format!("{}/api/v1/config/load/routes%5B{id}%5D", cluster.url(id));
-        cluster
-            .http
-            .send("PUT", &url, &[("Authorization", &format!("Bearer {ADMIN}"))], Some(&labelled))
-            .expect("an answer")
+    let put = |cluster: &Cluster, id: u64, path: String, body: &str| {
+        let url = format!("{}/api/v1/{path}", cluster.url(id));
+        cluster.http.send("PUT", &url, &[("Authorization", &format!("Bearer {ADMIN}"))], Some(body)).expect("an answer")
     };
+    let set = |cluster: &Cluster, id: u64| put(cluster, id, format!("config/load/routes%5B{id}%5D"), &labelled);
+    let set_policy = |cluster: &Cluster, id: u64| put(cluster, id, format!("policies/p{id}"), r#"{"approvals":1}"#);
     for id in [1, 2, 3] {
-        assert_eq!(set(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
+        assert_eq!(set_policy(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
+        if level == Level::FIRST {
+            assert_eq!(set(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
+        }
     }
     ask(cluster, 1, "POST", "finish-upgrade", None).expect(200);
     for id in [1, 2, 3] {
         assert_eq!(set(cluster, id).expect(201).json()["labels"], json!({ "env": "prod" }), "node {id}");
+        set_policy(cluster, id).expect(201);
     }
     cluster.converge();
     cluster.node(1).stop();

@@ -345,6 +345,7 @@ impl Consensus for Layers {
                 updated_by: "boss".to_owned(),
                 revision: APPLIED,
             })),
+            Op::Resource(_) | Op::Review(_) | Op::Delivered(_) => Outcome::Absent,
             Op::Bootstrap { .. } | Op::Trim { .. } | Op::Tick | Op::RaiseLevel { .. } => Outcome::None,
         };
         lock(&self.0.0).proposed.push(op);

@@ -230,6 +230,13 @@ fn is_within_the_limits(op: &Op) {
         | Op::RotateApiKey { .. }
         | Op::RevokeApiKey { .. }
         | Op::DeleteQuota { .. } => {}
+        Op::Resource(_) => {}
+        Op::Review(review) => {
+            if let model::Step::Create(draft) | model::Step::Edit(draft) = &review.step {
+                is_within_the_limits(&Op::Txn(draft.txn.clone()));
+            }
+        }
+        Op::Delivered(_) => panic!("no request records the progress of a hook"),
         Op::SetQuota { limits, .. } => assert!(limits.entries.is_some() || limits.bytes.is_some()),
         Op::Group(op) => {
             assert!(matches!(**op, confman::model::GroupOp::Prepare(_) | confman::model::GroupOp::Cancel { .. }))

@@ -157,6 +157,12 @@ fn row_comes_back((key, value): &Row) {
             let Ok(state) = keys::config::decode(namespace.clone(), name.clone(), value) else { return };
             assert_eq!(keys::config::decode(namespace, name, &keys::config::encode(&state)), Ok(state));
         }
+        Some(Space::Resources) => {
+            let Ok((kind, name)) = keys::resources::decode_key(GROUP, key) else { return };
+            assert_eq!(keys::resources::key(GROUP, kind, &name), key);
+            let Ok(record) = keys::resources::decode(value) else { return };
+            assert_eq!(keys::resources::decode(&keys::resources::encode(&record)), Ok(record));
+        }
         Some(Space::History) => {
             let Ok((namespace, name, index)) = keys::history::decode_key(GROUP, key) else { return };
             assert_eq!(keys::history::key(GROUP, &namespace, &name, index), key);
@@ -436,6 +442,7 @@ fn row(input: &mut Input<'_>) -> Row {
 fn event(namespace: Namespace, key: Key, revision: LogId) -> confman::model::AuditEvent {
     use confman::model::{Action, AuditEvent, CHAIN_START, EventId};
     AuditEvent {
+        notes: None,
         id: EventId { revision, n: 0 },
         timestamp: WallTime(1),
         action: Action::ConfigSet,

@@ -1,0 +1,122 @@
+//! Operations on policies, change requests and hooks.
+
+use bytes::Bytes;
+use http::Method;
+use serde::de::DeserializeOwned;
+
+use super::exchange::Call;
+use super::operations::{json, parse};
+use super::{Client, Deleted, Error, Pages, path};
+use crate::wire::{
+    ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, Hook, HookResponse, Policy, PolicyCheck,
+    SetHookRequest, SetPolicyRequest,
+};
+
+/// A kind of replicated resource, as the API shows it.
+pub trait Resource: DeserializeOwned {
+    /// The segment of its paths.
+    const COLLECTION: &'static str;
+}
+
+impl Resource for Policy {
+    const COLLECTION: &'static str = "policies";
+}
+
+impl Resource for ChangeRequest {
+    const COLLECTION: &'static str = "changes";
+}
+
+impl Resource for Hook {
+    const COLLECTION: &'static str = "hooks";
+}
+
+/// A step of a change request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ChangeStep {
+    /// Replaces its content. All approvals become void.
+    Edit(DraftRequest),
+    /// Approves the version with this digest.
+    Approve(String),
+    /// Publishes or schedules the version with this digest.
+    Publish(String),
+    Confirm,
+    /// Where approvals are needed, the result is a new draft.
+    Revert,
+    Reject,
+    Comment(String),
+}
+
+impl Client {
+    /// A policy by its prefix, a change request by its id, or a hook by its name. `None` if this client may read none.
+    pub async fn resource<R: Resource>(&self, name: &str) -> Result<Option<R>, Error> {
+        self.read(path::below(R::COLLECTION, name)?).await
+    }
+
+    /// All resources of a kind that this client may read.
+    pub fn resources<R: Resource>(&self) -> Pages<R> {
+        Pages::new(self.clone(), format!("/api/v1/{}", R::COLLECTION), &[])
+    }
+
+    /// Deletes a policy or a hook. `None` if there is none.
+    pub async fn delete_resource<R: Resource>(&self, name: &str) -> Result<Option<Deleted>, Error> {
+        self.remove(Call::cluster_change(Method::DELETE, path::below(R::COLLECTION, name)?, Bytes::new())).await
+    }
+
+    /// Without `force`, a schema that refuses current values is refused.
+    pub async fn set_policy(&self, prefix: &str, policy: &SetPolicyRequest, force: bool) -> Result<Policy, Error> {
+        self.change(Method::PUT, path::below(Policy::COLLECTION, prefix)?, force, policy).await
+    }
+
+    /// The current values that the schemas of a policy refuse. `None` if the prefix has no policy.
+    pub async fn check_policy(&self, prefix: &str) -> Result<Option<PolicyCheck>, Error> {
+        self.read(path::of_resource(Policy::COLLECTION, prefix, "check")?).await
+    }
+
+    /// Only the result that creates the hook contains its secret.
+    pub async fn set_hook(&self, name: &str, hook: &SetHookRequest) -> Result<Hook, Error> {
+        self.change(Method::PUT, path::below(Hook::COLLECTION, name)?, false, hook).await
+    }
+
+    /// Sends one message to the receiver of a hook.
+    pub async fn test_hook(&self, name: &str) -> Result<HookResponse, Error> {
+        let call = Call::cluster_change(Method::POST, path::of_resource(Hook::COLLECTION, name, "test")?, Bytes::new());
+        parse(&self.must_find(&call).await?, false)
+    }
+
+    /// The change requests in a namespace and below it, newest first. An empty namespace means all.
+    pub fn changes(&self, namespace: &str, state: Option<ChangeState>) -> Pages<ChangeRequest> {
+        let query = [("namespace", namespace), ("state", state.map_or("", ChangeState::as_str))];
+        Pages::new(self.clone(), "/api/v1/changes".to_owned(), &query)
+    }
+
+    /// Creates a change request.
+    pub async fn propose(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
+        let path = format!("/api/v1/changes{}", duplicates(draft));
+        parse(&self.must_find(&Call::write(Method::POST, path, json(draft))).await?, true)
+    }
+
+    /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
+    pub async fn review(&self, id: &str, step: ChangeStep) -> Result<ChangeRequest, Error> {
+        let post = |what, body: Vec<u8>| {
+            path::of_resource(ChangeRequest::COLLECTION, id, what).map(|path| Call::write(Method::POST, path, body))
+        };
+        let call = match step {
+            ChangeStep::Edit(draft) => {
+                let path = path::below(ChangeRequest::COLLECTION, id)? + duplicates(&draft);
+                Call::write(Method::PUT, path, json(&draft))
+            }
+            ChangeStep::Approve(digest) => post("approve", json(&DigestRequest { digest }))?,
+            ChangeStep::Publish(digest) => post("publish", json(&DigestRequest { digest }))?,
+            ChangeStep::Confirm => post("confirm", Vec::new())?,
+            ChangeStep::Revert => post("revert", Vec::new())?,
+            ChangeStep::Reject => post("reject", Vec::new())?,
+            ChangeStep::Comment(text) => post("comments", json(&CommentRequest { text }))?,
+        };
+        parse(&self.must_find(&call).await?, true)
+    }
+}
+
+/// A draft may restore an old value, which can have duplicate keys.
+fn duplicates(draft: &DraftRequest) -> &'static str {
+    if draft.ops.iter().any(super::operations::has_old_value) { "?duplicates=true" } else { "" }
+}

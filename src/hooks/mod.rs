@@ -1,0 +1,136 @@
+//! The messages of webhooks: their two formats, and their signatures as the Standard Webhooks specification has them.
+
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use hmac::{Hmac, Mac};
+use http::Request;
+use http::header::{CONNECTION, CONTENT_TYPE, RETRY_AFTER};
+use serde_json::json;
+use sha2::Sha256;
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc2822;
+
+use crate::api::AuditRecord;
+use crate::base::limits::limits;
+use crate::base::{LogId, WallTime, sha256};
+use crate::host::{Host, Receivers};
+use crate::model::{Attempt, Hook, HookFormat, HookSecret};
+use crate::wire::AuditEvent;
+
+limits! {
+    /// From resolving the name to the headers of the response.
+    TIMEOUT: Duration = Duration::from_secs(10);
+    /// The number of events that a text for people names, and the length of each text of a user in it.
+    LINES_MAX: usize = 20;
+    QUOTED_CHARS_MAX: usize = 300;
+}
+
+/// Why a node without receivers sends nothing.
+pub const OFF: &str = "hooks are off: the setting hooks.allow names no receiver";
+
+/// A secret as its receiver needs it.
+pub fn secret_text(secret: &HookSecret) -> String {
+    format!("whsec_{}", STANDARD.encode(secret.0))
+}
+
+/// Sends the events of a revision once. Without events, it is a test. Also returns the pause that the receiver asks for.
+pub async fn send(
+    host: &Host,
+    receivers: Option<&dyn Receivers>,
+    hook: &Hook,
+    revision: LogId,
+    records: Vec<AuditRecord>,
+) -> (Attempt, Option<Duration>) {
+    let (at, bytes, own) = (host.clock.wall(), records.iter().map(AuditRecord::bytes).sum(), hook.clone());
+    let events = move || Vec::from_iter(records.into_iter().map(AuditEvent::from));
+    let request = host.compute(bytes, move || request(&own, revision, &events(), at)).await;
+    let response = match (receivers, request) {
+        (None, _) => Err(OFF.to_owned()),
+        (_, None) => Err("the URL is invalid".to_owned()),
+        (Some(receivers), Some(request)) => {
+            let response = host.until(host.clock.now().after(TIMEOUT.get()), receivers.send(request)).await;
+            response.unwrap_or_else(|| Err(format!("no response within {} s", TIMEOUT.get().as_secs())))
+        }
+    };
+    let pause = response.as_ref().ok().and_then(|it| retry_after(it.headers().get(RETRY_AFTER)?.to_str().ok()?, at));
+    (Attempt { at, revision, result: response.map(|response| response.status().as_u16()) }, pause)
+}
+
+/// Seconds or a date (RFC 9110, section 10.2.3).
+fn retry_after(text: &str, now: WallTime) -> Option<Duration> {
+    let until_date = || {
+        let date = OffsetDateTime::parse(text, &Rfc2822).ok()?.unix_timestamp();
+        u64::try_from(date).ok()?.checked_sub(now.0 / 1000)
+    };
+    text.parse().ok().or_else(until_date).map(Duration::from_secs)
+}
+
+fn request(hook: &Hook, revision: LogId, events: &[AuditEvent], now: WallTime) -> Option<Request<Bytes>> {
+    let main = events.iter().rfind(|event| event.action.starts_with("change.")).or(events.last());
+    let body = match hook.format {
+        HookFormat::Json => json!({
+            "type": main.map_or("hook.test", |event| &event.action),
+            "timestamp": main.map_or_else(|| now.to_string(), |event| event.timestamp.clone()),
+            "data": { "revision": revision.to_string(), "events": events },
+        }),
+        HookFormat::Slack => json!({ "text": slack_text(events), "mrkdwn": false }),
+    };
+    // A repeated message has the same id, and each test has its own.
+    let subject = if events.is_empty() { format!("test {}", now.0) } else { revision.to_string() };
+    let id = format!("msg_{}", hex::encode(&sha256(&[&hook.nonce.to_be_bytes(), subject.as_bytes()])[..16]));
+    let (body, seconds) = (body.to_string(), now.0 / 1000);
+    let mut mac = Hmac::<Sha256>::new_from_slice(&hook.secret.0).expect("HMAC takes a key of any length");
+    mac.update(format!("{id}.{seconds}.").as_bytes());
+    mac.update(body.as_bytes());
+    let request = Request::post(&hook.url.0).header(CONTENT_TYPE, "application/json").header(CONNECTION, "close");
+    let request = request.header("webhook-id", id).header("webhook-timestamp", seconds);
+    let signature = format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes()));
+    request.header("webhook-signature", signature).body(body.into()).ok()
+}
+
+fn slack_text(events: &[AuditEvent]) -> String {
+    let line = |event: &AuditEvent| {
+        let subject = [event.namespace.as_str(), event.key.as_deref().unwrap_or_default()].join(" ");
+        let mut line = format!("{}: {} {}", quoted(&event.actor), event.action, subject.trim());
+        for (label, text) in
+            [(" = ", &event.new_value), (": ", &event.detail), (", override: ", &event.override_reason)]
+        {
+            line.extend(text.as_deref().map(|text| format!("{label}{}", quoted(text))));
+        }
+        line
+    };
+    let mut lines = Vec::from_iter(events.iter().take(LINES_MAX.get()).map(line));
+    match events.len() - lines.len() {
+        0 if lines.is_empty() => lines.push("This is a test of a Confman hook.".to_owned()),
+        0 => {}
+        more => lines.push(format!("and {more} more")),
+    }
+    lines.join("\n")
+}
+
+/// The text of a user on one line, in which Slack finds no mention and no link markup.
+fn quoted(text: &str) -> String {
+    let mut short: String = text.chars().take(QUOTED_CHARS_MAX.get()).collect();
+    short.extend((short.len() < text.len()).then_some('…'));
+    short.replace(char::is_control, " ").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_is_seconds_or_a_date() {
+        let now = WallTime::parse("2026-01-02T03:04:05Z").unwrap();
+        let seconds = |text| retry_after(text, now).map(|pause| pause.as_secs());
+        assert_eq!(["7", "Fri, 02 Jan 2026 03:05:05 GMT", "soon"].map(seconds), [Some(7), Some(60), None]);
+    }
+
+    #[test]
+    fn the_text_of_a_user_mentions_nobody() {
+        assert_eq!(quoted("<!channel> &\n<http://a|b>"), "&lt;!channel&gt; &amp; &lt;http://a|b&gt;");
+    }
+}

@@ -1,0 +1,391 @@
+//! The steps of change requests.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::quotas::Quotas;
+use super::{ChangeDetails, Transition};
+use crate::base::{LogId, WallTime, sha256};
+use crate::model::change_request::moved;
+use crate::model::resource::{encode, require_all};
+use crate::model::{
+    CHANGE_BYTES_MAX, Change, ChangeRequest, ChangeState, ChangeView, ClosedChange, Comment, Compare, Denial, Digest,
+    Draft, Entry, Key, KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Record, Resource, ResourceId,
+    Review, Role, Step, Timer, Txn, View,
+};
+
+/// The maximum number of open change requests in a group, and of one author there.
+const OPEN_MAX: usize = 2_000;
+const OPEN_OF_AUTHOR_MAX: usize = 200;
+/// The maximum number of comments, and of approvals.
+const COMMENTS_MAX: usize = 100;
+/// A scheduled change request that is later than this is not published.
+const LATE_MAX: Duration = Duration::from_secs(15 * 60);
+/// The number of closed change requests that one command removes. Each may have megabytes.
+const REMOVED_MAX: usize = 16;
+
+/// Why a step ends early.
+enum Stop<E> {
+    /// Nothing has changed.
+    Refused(Box<Outcome>),
+    Unreadable(E),
+}
+
+impl<E> From<E> for Stop<E> {
+    fn from(error: E) -> Stop<E> {
+        Stop::Unreadable(error)
+    }
+}
+
+type Stepped<T, V> = Result<T, Stop<<V as View>::Error>>;
+
+fn refuse<T, E>(outcome: impl Into<Outcome>) -> Result<T, Stop<E>> {
+    Err(Stop::Refused(Box::new(outcome.into())))
+}
+
+fn unless<E>(refusal: Option<impl Into<Outcome>>) -> Result<(), Stop<E>> {
+    refusal.map_or(Ok(()), refuse)
+}
+
+/// A change request during a step.
+struct Subject {
+    id: ResourceId,
+    /// The revision of its record, and whether that is open. `None` if it is new.
+    stored: Option<(LogId, bool)>,
+    change: ChangeRequest,
+}
+
+impl Subject {
+    fn source(&self) -> Option<LogId> {
+        self.stored.map(|(revision, _)| revision)
+    }
+
+    fn must_be<E>(&self, allowed: &[ChangeState]) -> Result<(), Stop<E>> {
+        unless((!allowed.contains(&self.change.state)).then_some(Denial::Conflict(self.change.state)))
+    }
+
+    fn must_have<E>(&self, digest: &Digest) -> Result<(), Stop<E>> {
+        unless((self.change.digest != *digest).then_some(Denial::OldDigest))
+    }
+}
+
+impl<V: View> Transition<'_, V> {
+    pub(super) fn review(&mut self, review: &Review) -> Result<Outcome, V::Error> {
+        match self.step(review) {
+            Ok(outcome) => Ok(outcome),
+            Err(Stop::Refused(outcome)) => Ok(*outcome),
+            Err(Stop::Unreadable(error)) => Err(error),
+        }
+    }
+
+    fn step(&mut self, Review { home, id, step }: &Review) -> Stepped<Outcome, V> {
+        use ChangeState as State;
+        if let Step::Create(draft) = step {
+            return self.create(home, draft, None, None);
+        }
+        let record = self.view.resource(ChangeRequest::KIND.byte, id)?;
+        let record = record.filter(|it| it.is_readable(&self.grants) && it.id.home.as_ref() == Some(home));
+        let Some(record) = record else { return Ok(Outcome::Absent) };
+        let mut subject = self.subject(record);
+        let (actor, now, changed) = (&self.command.actor, self.effects.log_time, subject.change.draft.changed());
+        let role = match step {
+            Step::Reject if subject.change.author == *actor => Role::Writer,
+            Step::Approve(_) | Step::Reject => Role::Publisher,
+            _ => Role::Writer,
+        };
+        unless(require_all(&self.grants, role, &changed).err().map(|Missing(grant)| Denial::Forbidden(grant)))?;
+        self.notes.change = Some(id.clone());
+        let action = match step {
+            Step::Create(_) => unreachable!("it has no record"),
+            Step::Edit(draft) => {
+                subject.must_be(&[State::Draft, State::Scheduled])?;
+                let (base, change) = (self.base_of(draft, None)?, &mut subject.change);
+                change.edits += 1;
+                change.digest = ChangeRequest::digest_of(draft, &base, change.edits);
+                change.approvals.clear();
+                change.writers.insert(actor.clone());
+                // It may no longer restore what the other one has replaced.
+                change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
+                (change.draft, change.base) = (draft.clone(), base);
+                (change.state, change.timer, change.notice) = (State::Draft, None, None);
+                "change.edit"
+            }
+            Step::Approve(digest) => {
+                subject.must_be(&[State::Draft])?;
+                subject.must_have(digest)?;
+                let allows_own = Policies::above(self.view, &changed)?.allow_self_approval();
+                unless((subject.change.writers.contains(actor) && !allows_own).then_some(Denial::OwnChange))?;
+                let approvals = &mut subject.change.approvals;
+                approvals.retain(|(principal, _)| principal != actor);
+                unless(too_many("approvals of a change", approvals.len(), COMMENTS_MAX))?;
+                approvals.push((actor.clone(), now));
+                "change.approve"
+            }
+            Step::Publish(digest) => {
+                subject.must_be(&[State::Draft])?;
+                subject.must_have(digest)?;
+                self.may_publish(&subject)?;
+                match subject.change.draft.publish_at {
+                    Some(due) => {
+                        let change = &mut subject.change;
+                        (change.state, change.timer, change.notice) = (State::Scheduled, Some(self.timer(due)), None);
+                        "change.schedule"
+                    }
+                    None => self.publish(&mut subject)?,
+                }
+            }
+            Step::Confirm => {
+                subject.must_be(&[State::Unconfirmed])?;
+                let change = &mut subject.change;
+                (change.state, change.timer, change.notice) = (State::Published, None, None);
+                "change.confirm"
+            }
+            Step::Revert => {
+                subject.must_be(&[State::Unconfirmed, State::Published])?;
+                let needs_approvals = Policies::above(self.view, &changed)?.approvals() > 0;
+                if subject.change.state == State::Published
+                    && needs_approvals
+                    && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing())
+                {
+                    self.must_be_current(&subject, subject.change.left())?;
+                    let draft = Draft { reason: format!("Revert {id}"), txn, publish_at: None, confirm_within: None };
+                    return self.create(home, &draft, Some(id.clone()), subject.source());
+                }
+                self.revert(&mut subject)?
+            }
+            Step::Reject => {
+                subject.must_be(&[State::Draft, State::Scheduled])?;
+                (subject.change.state, subject.change.timer) = (State::Rejected, None);
+                "change.reject"
+            }
+            Step::Comment(text) => {
+                unless(too_many("comments on a change", subject.change.comments.len(), COMMENTS_MAX))?;
+                subject.change.comments.push(Comment { author: actor.clone(), at: now, text: text.clone() });
+                "change.comment"
+            }
+            Step::Fire(agreed) => self.fire(&mut subject, *agreed)?,
+        };
+        let detail = match step {
+            Step::Comment(text) => Some(text.clone()),
+            Step::Fire(_) if subject.change.notice.is_some() => subject.change.notice.clone(),
+            _ => None,
+        };
+        // Those who followed the old draft learn that it has changed.
+        self.conclude(&subject, action, detail, &(&changed | &subject.change.draft.changed()), false)
+    }
+
+    fn subject(&self, record: Record) -> Subject {
+        let change = ChangeRequest::of(&record, self.view.restored());
+        Subject { id: record.id, stored: Some((record.revision, change.state.is_open())), change }
+    }
+
+    fn timer(&self, due: WallTime) -> Timer {
+        Timer { due, started: self.at.index }
+    }
+
+    fn create(
+        &mut self,
+        home: &Namespace,
+        draft: &Draft,
+        reverts: Option<String>,
+        source: Option<LogId>,
+    ) -> Stepped<Outcome, V> {
+        let (base, author) = (self.base_of(draft, source)?, self.command.actor.clone());
+        let open = self.view.resources(OpenChange::KIND.byte, OPEN_MAX)?;
+        let own = open.iter().filter(|record| record.body::<OpenChange>().author == author).count();
+        unless(too_many("open changes of one author", own, OPEN_OF_AUTHOR_MAX))?;
+        unless(too_many("open changes in a group", open.len(), OPEN_MAX))?;
+        let change = ChangeRequest {
+            digest: ChangeRequest::digest_of(draft, &base, 0),
+            draft: draft.clone(),
+            base,
+            state: ChangeState::Draft,
+            writers: [author.clone()].into(),
+            author,
+            created_at: self.effects.log_time,
+            edits: 0,
+            approvals: Vec::new(),
+            comments: Vec::new(),
+            timer: None,
+            published: None,
+            reverts,
+            notice: None,
+        };
+        let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
+        self.conclude(&Subject { id, stored: None, change }, "change.create", None, &draft.changed(), true)
+    }
+
+    /// The time, so that ids sort by age, and digits that depend on the revision.
+    fn new_id(&self) -> Result<String, V::Error> {
+        let mut hash = sha256(&[self.at.to_string().as_bytes()]);
+        loop {
+            let id = format!("{:011x}{}", self.effects.log_time.0, &hex::encode(hash)[..5]);
+            if self.view.resource(ChangeRequest::KIND.byte, &id)?.is_none() {
+                return Ok(id);
+            }
+            hash = sha256(&[&hash]);
+        }
+    }
+
+    /// Checks a draft, and returns the entries that it would replace.
+    fn base_of(&self, draft: &Draft, source: Option<LogId>) -> Stepped<Vec<Option<Entry>>, V> {
+        unless(self.separated(&draft.namespaces()))?;
+        unless(self.refused_values(draft.txn.ops(), source)?)?;
+        unless(self.failed_compare(&draft.txn)?)?;
+        let (mut base, mut bytes) = (Vec::new(), 0);
+        for op in draft.txn.ops() {
+            let entry = self.view.key(op.name().0, op.name().1)?.and_then(KeyState::live);
+            bytes += op.value_bytes() + entry.as_ref().map_or(0, |entry| entry.content.value.len());
+            unless((bytes > CHANGE_BYTES_MAX).then_some(Denial::TooLarge))?;
+            base.push(entry);
+        }
+        Ok(base)
+    }
+
+    fn must_be_current(&self, subject: &Subject, expected: Vec<Compare>) -> Stepped<(), V> {
+        // A split may have separated the namespaces of a closed change request.
+        unless(self.separated(&subject.change.draft.changed()))?;
+        let moved = Vec::from_iter(moved(self.view, expected)?.into_iter().map(|it| (it.namespace, it.key)));
+        unless((!moved.is_empty()).then_some(Denial::Stale(moved)))
+    }
+
+    fn may_publish(&self, subject: &Subject) -> Stepped<(), V> {
+        let (change, policies) = (&subject.change, Policies::above(self.view, &subject.change.draft.changed())?);
+        let (has, needs) = (change.approvals_under(&policies), policies.approvals());
+        unless((has < needs).then_some(Denial::ApprovalMissing { has, needs }))?;
+        self.must_be_current(subject, change.recorded())?;
+        unless(self.refused_values(change.draft.txn.ops(), subject.source())?)
+    }
+
+    fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
+        let (change, now) = (&mut subject.change, self.effects.log_time);
+        self.perform(change.draft.txn.ops())?;
+        unless(self.use_quotas(Quotas::Enforced)?)?;
+        change.timer = change.draft.confirm_within.map(|within| self.timer(now.after(within)));
+        change.state = if change.timer.is_some() { ChangeState::Unconfirmed } else { ChangeState::Published };
+        (change.published, change.notice) = (Some((self.at, now)), None);
+        if let Some(id) = &change.reverts
+            && let Some(record) = self.view.resource(ChangeRequest::KIND.byte, id)?
+        {
+            let mut reverted = self.subject(record);
+            if reverted.change.state == ChangeState::Published {
+                reverted.change.state = ChangeState::Reverted;
+                self.conclude(&reverted, "change.revert", None, &reverted.change.draft.changed(), false)?;
+            }
+        }
+        Ok("change.publish")
+    }
+
+    fn revert(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
+        let ops = subject.change.undoing();
+        self.must_be_current(subject, subject.change.left())?;
+        unless(self.refused_values(&ops, subject.source())?)?;
+        self.perform(&ops)?;
+        let change = &mut subject.change;
+        let quotas = if change.state == ChangeState::Unconfirmed { Quotas::Counted } else { Quotas::Enforced };
+        unless(self.use_quotas(quotas)?)?;
+        (change.state, change.timer, change.notice) = (ChangeState::Reverted, None, None);
+        Ok("change.revert")
+    }
+
+    /// Does what a timer is for, if both log time and the clocks of a majority have reached its time.
+    fn fire(&mut self, subject: &mut Subject, agreed: WallTime) -> Stepped<&'static str, V> {
+        let timer = subject.change.timer.filter(|timer| timer.due <= agreed.min(self.effects.log_time));
+        let Some(Timer { due, .. }) = timer else { return refuse(Outcome::None) };
+        let is_scheduled = subject.change.state == ChangeState::Scheduled;
+        let why = if is_scheduled && agreed > due.after(LATE_MAX) {
+            "it was more than 15 minutes late".to_owned()
+        } else {
+            let done = match is_scheduled {
+                true => self.may_publish(subject).and_then(|()| self.publish(subject)),
+                false => self.revert(subject),
+            };
+            match done {
+                Err(Stop::Refused(outcome)) if *outcome != Outcome::Unchecked => why_refused(&outcome),
+                other => return other,
+            }
+        };
+        let (state, what, action) = match is_scheduled {
+            true => (ChangeState::Draft, "not published", "change.publish-failed"),
+            false => (ChangeState::Published, "not confirmed, and not reverted", "change.revert-failed"),
+        };
+        let change = &mut subject.change;
+        (change.state, change.timer, change.notice) = (state, None, Some(format!("{what}: {why}")));
+        Ok(action)
+    }
+
+    /// Stores a change request, with an audit event in each of these namespaces.
+    fn conclude(
+        &mut self,
+        Subject { id, stored, change }: &Subject,
+        action: &str,
+        detail: Option<String>,
+        namespaces: &BTreeSet<Namespace>,
+        created: bool,
+    ) -> Stepped<Outcome, V> {
+        self.notes.change = Some(id.name.clone());
+        // Only who may read all its namespaces may read its texts.
+        let is_private = namespaces.len() > 1 || change.draft.namespaces().len() > 1;
+        self.notes.detail = match detail {
+            Some(notice) if action.ends_with("-failed") => Some(notice),
+            _ if is_private => None,
+            detail => detail.or_else(|| Some(change.draft.reason.clone())),
+        };
+        for namespace in namespaces {
+            self.record(ChangeDetails {
+                action: ChangeRequest::KIND.action(action),
+                namespace: Some(namespace),
+                key: Key::parse(&id.name).ok().as_ref(),
+                old_digest: None,
+                new_digest: Some(change.digest),
+                old_revision: None,
+            });
+        }
+        let open = ResourceId { kind: OpenChange::KIND.byte, ..id.clone() };
+        let closed = |at: LogId| ResourceId {
+            kind: ClosedChange::KIND.byte,
+            name: format!("{:020}-{}", at.index.0, id.name),
+            home: id.home.clone(),
+        };
+        let earlier = stored.map(|(revision, was_open)| if was_open { open.clone() } else { closed(revision) });
+        let index = if change.state.is_open() {
+            let body = encode(&OpenChange { author: change.author.clone(), timer: change.timer });
+            self.new_record(open, change.draft.namespaces(), body)
+        } else {
+            self.new_record(closed(self.at), BTreeSet::new(), encode(&ClosedChange(id.name.clone())))
+        };
+        let record = self.new_record(id.clone(), change.draft.namespaces(), encode(change));
+        let shown = Box::new(ChangeView::of(self.view, &record)?);
+        self.effects.changes.extend(earlier.map(Change::DeleteResource));
+        self.effects.changes.extend([index, record].map(Change::Resource));
+        Ok(Outcome::Reviewed { change: shown, created })
+    }
+
+    /// Removes the oldest change requests that were closed at or before the floor of the history.
+    pub(super) fn remove_closed_changes(&mut self, floor: LogId) -> Result<(), V::Error> {
+        let oldest = self.view.resources(ClosedChange::KIND.byte, REMOVED_MAX)?.into_iter();
+        for record in oldest.take_while(|record| record.revision.index <= floor.index) {
+            let (ClosedChange(name), home) = (record.body(), record.id.home.clone());
+            let change = ResourceId { kind: ChangeRequest::KIND.byte, name, home };
+            self.effects.changes.extend([change, record.id].map(Change::DeleteResource));
+        }
+        Ok(())
+    }
+}
+
+fn too_many(what: &str, count: usize, max: usize) -> Option<Denial> {
+    (count >= max).then(|| Denial::TooMany { what: what.to_owned(), max })
+}
+
+/// It names no entry, because the readers of each namespace of a change request see it.
+fn why_refused(outcome: &Outcome) -> String {
+    match outcome {
+        Outcome::Denied(denial) => match **denial {
+            Denial::ApprovalMissing { has, needs } => format!("it has {has} of the {needs} approvals that it needs"),
+            Denial::Violations(_) => "a schema refuses one of the values".to_owned(),
+            _ => "an entry has changed in the meantime".to_owned(),
+        },
+        Outcome::QuotaExceeded { .. } => "it would exceed a quota".to_owned(),
+        _ => "its namespaces are in different groups".to_owned(),
+    }
+}

@@ -1,0 +1,334 @@
+//! Change requests: stored transactions with a reason, which are reviewed before they are published.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Compare, Content, Digest, Entry, Key, KeyState, Namespace, NewValues, Op, Policies, Record, Resource, ResourceKind,
+    Role, Scope, Txn, TxnOp, View,
+};
+use crate::base::{Level, LogId, LogIndex, WallTime};
+
+/// The maximum size of the old and new values of a change request together.
+pub const CHANGE_BYTES_MAX: usize = 4 << 20;
+
+/// What its author writes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Draft {
+    pub reason: String,
+    pub txn: Txn,
+    pub publish_at: Option<WallTime>,
+    pub confirm_within: Option<Duration>,
+}
+
+/// See the module.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeRequest {
+    pub draft: Draft,
+    /// For each operation, the entry when the draft was written. A revert therefore needs no history.
+    pub base: Vec<Option<Entry>>,
+    pub digest: Digest,
+    pub state: ChangeState,
+    pub author: String,
+    pub created_at: WallTime,
+    /// All who have written or edited it.
+    pub writers: BTreeSet<String>,
+    pub edits: u64,
+    /// Of the current digest.
+    pub approvals: Vec<(String, WallTime)>,
+    pub comments: Vec<Comment>,
+    pub timer: Option<Timer>,
+    pub published: Option<(LogId, WallTime)>,
+    /// The change request that it reverts.
+    pub reverts: Option<String>,
+    /// Why a timer has not done its work.
+    pub notice: Option<String>,
+}
+
+/// Stored: the order is fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ChangeState {
+    Draft,
+    Scheduled,
+    Unconfirmed,
+    Published,
+    Reverted,
+    Rejected,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Comment {
+    pub author: String,
+    pub at: WallTime,
+    pub text: String,
+}
+
+/// When the leader publishes a scheduled change request, or reverts an unconfirmed one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timer {
+    pub due: WallTime,
+    /// The command that started it.
+    pub started: LogIndex,
+}
+
+/// A step in the life of a change request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Review {
+    /// See [`ResourceId::home`](super::ResourceId): the first namespace that it changed when it was created.
+    pub home: Namespace,
+    /// Empty for [`Step::Create`].
+    pub id: String,
+    pub step: Step,
+}
+
+/// Stored: the order is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Step {
+    Create(Draft),
+    Edit(Draft),
+    Approve(Digest),
+    Publish(Digest),
+    Confirm,
+    Revert,
+    Reject,
+    Comment(String),
+    /// The leader reports that the clocks of a majority have passed this time.
+    Fire(WallTime),
+}
+
+/// A change request, compared with the current entries and policies.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeView {
+    pub id: String,
+    pub revision: LogId,
+    pub updated_at: WallTime,
+    pub change: ChangeRequest,
+    pub approvals_needed: u32,
+    /// The entries that prevent its publishing.
+    pub moved: Vec<Moved>,
+}
+
+/// An entry that has changed since a change request has recorded it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Moved {
+    pub namespace: Namespace,
+    pub key: Key,
+    /// `None` if it is absent, or if the entries before it have more than [`CHANGE_BYTES_MAX`].
+    pub live: Option<Entry>,
+}
+
+/// A small row for each open change request, for limits, timers and splits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OpenChange {
+    pub author: String,
+    pub timer: Option<Timer>,
+}
+
+/// The id of a closed change request. The name of its row begins with the index of its last step, so these rows are
+/// the queue of what is removed with the history.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClosedChange(pub String);
+
+impl Resource for ChangeRequest {
+    const KIND: ResourceKind = ResourceKind {
+        byte: 2,
+        noun: "change",
+        level: Level::REVIEWS,
+        scope: Scope::Home,
+        read_by: Role::Reader,
+        changed_by: Role::Writer,
+        count_max: None,
+        is_named_by_time: true,
+        actions: &[
+            "change.create",
+            "change.edit",
+            "change.approve",
+            "change.schedule",
+            "change.publish",
+            "change.confirm",
+            "change.revert",
+            "change.reject",
+            "change.comment",
+            "change.publish-failed",
+            "change.revert-failed",
+        ],
+    };
+}
+
+impl Resource for OpenChange {
+    const KIND: ResourceKind =
+        ResourceKind { byte: 3, noun: "open change", scope: Scope::Together, actions: &[], ..ChangeRequest::KIND };
+}
+
+impl Resource for ClosedChange {
+    const KIND: ResourceKind = ResourceKind { byte: 4, noun: "closed change", actions: &[], ..ChangeRequest::KIND };
+}
+
+impl ChangeState {
+    pub const ALL: [ChangeState; 6] = {
+        use ChangeState::*;
+        [Draft, Scheduled, Unconfirmed, Published, Reverted, Rejected]
+    };
+
+    /// The name in the public API.
+    pub fn as_str(self) -> &'static str {
+        ["draft", "scheduled", "unconfirmed", "published", "reverted", "rejected"][self as usize]
+    }
+
+    pub fn is_open(self) -> bool {
+        self.is_pending() || self == ChangeState::Unconfirmed
+    }
+
+    /// Whether it may still be published.
+    pub fn is_pending(self) -> bool {
+        matches!(self, ChangeState::Draft | ChangeState::Scheduled)
+    }
+}
+
+impl Timer {
+    /// A restore stops all timers.
+    pub fn runs(&self, restored: Option<LogIndex>) -> bool {
+        Some(self.started) > restored
+    }
+}
+
+impl Draft {
+    /// The namespaces whose entries it changes.
+    pub fn changed(&self) -> BTreeSet<Namespace> {
+        self.txn.ops().iter().map(|op| op.name().0.clone()).collect()
+    }
+
+    /// Also those whose entries it compares.
+    pub fn namespaces(&self) -> BTreeSet<Namespace> {
+        self.txn.namespaces().into_iter().cloned().collect()
+    }
+}
+
+impl Review {
+    pub fn create(draft: Draft) -> Review {
+        Review { home: draft.txn.ops()[0].name().0.clone(), id: String::new(), step: Step::Create(draft) }
+    }
+
+    pub(super) fn draft(&self) -> Option<&Draft> {
+        if let Step::Create(draft) | Step::Edit(draft) = &self.step { Some(draft) } else { None }
+    }
+
+    pub(super) fn new_values<V: View>(&self, view: &V) -> Result<NewValues, V::Error> {
+        if let Some(draft) = self.draft() {
+            return Ok(NewValues::set_by(draft.txn.ops().to_vec(), None));
+        }
+        let writes = matches!(self.step, Step::Publish(_) | Step::Revert | Step::Fire(_));
+        let record = if writes { view.resource(ChangeRequest::KIND.byte, &self.id)? } else { None };
+        Ok(record.map_or_else(NewValues::default, |record| {
+            let change = ChangeRequest::of(&record, view.restored());
+            let ops = if change.state.is_pending() { change.draft.txn.ops().to_vec() } else { change.undoing() };
+            NewValues::set_by(ops, Some(record.revision))
+        }))
+    }
+}
+
+impl From<Review> for Op {
+    fn from(review: Review) -> Op {
+        Op::Review(Box::new(review))
+    }
+}
+
+impl ChangeRequest {
+    /// The change request in a record, after a restore that may have stopped its timer.
+    pub fn of(record: &Record, restored: Option<LogIndex>) -> ChangeRequest {
+        let mut change: ChangeRequest = record.body();
+        if change.timer.take_if(|timer| !timer.runs(restored)).is_some() {
+            let notice = if change.state == ChangeState::Scheduled {
+                change.state = ChangeState::Draft;
+                "a backup was restored, so it is no longer scheduled: publish it again"
+            } else {
+                "a backup was restored, so its deadline is suspended: confirm or revert it"
+            };
+            change.notice = Some(notice.to_owned());
+        }
+        change
+    }
+
+    /// Covers the operations, the recorded revisions, both times, and the number of edits.
+    pub(super) fn digest_of(draft: &Draft, base: &[Option<Entry>], edits: u64) -> Digest {
+        let revisions = Vec::from_iter(base.iter().map(|entry| entry.as_ref().map(|entry| entry.revision)));
+        let covered = (&draft.txn, revisions, draft.publish_at, draft.confirm_within, edits);
+        Digest::of("change", &postcard::to_stdvec(&covered).expect("plain data into memory always encodes"))
+    }
+
+    /// The number of approvals that count under these policies.
+    pub fn approvals_under(&self, policies: &Policies) -> u32 {
+        let counts = |principal| policies.allow_self_approval() || !self.writers.contains(principal);
+        self.approvals.iter().filter(|(principal, _)| counts(principal)).count() as u32
+    }
+
+    /// The revisions that its entries must have for publishing.
+    pub(super) fn recorded(&self) -> Vec<Compare> {
+        let ops = self.draft.txn.ops().iter().zip(&self.base);
+        let mut all = Vec::from_iter(ops.map(|(op, base)| compare(op, base.as_ref().map(|entry| entry.revision))));
+        let changed = BTreeSet::from_iter(self.draft.txn.ops().iter().map(TxnOp::name));
+        all.extend(self.draft.txn.compare().iter().filter(|it| !changed.contains(&(&it.namespace, &it.key))).cloned());
+        all
+    }
+
+    /// The operations that had an effect, each with the entry that it has replaced.
+    fn effective(&self) -> impl Iterator<Item = (&TxnOp, &Option<Entry>)> {
+        let all = self.draft.txn.ops().iter().zip(&self.base);
+        all.filter(|(op, base)| base.is_some() || matches!(op, TxnOp::Set { .. }))
+    }
+
+    /// The revisions that its entries must have for a revert.
+    pub(super) fn left(&self) -> Vec<Compare> {
+        let published = self.published.map(|(revision, _)| revision);
+        self.effective().map(|(op, _)| compare(op, published.filter(|_| matches!(op, TxnOp::Set { .. })))).collect()
+    }
+
+    /// The operations that restore what it has replaced.
+    pub(super) fn undoing(&self) -> Vec<TxnOp> {
+        let undo = |(op, base): (&TxnOp, &Option<Entry>)| {
+            let (namespace, key) = (op.name().0.clone(), op.name().1.clone());
+            let Some(Entry { content, .. }) = base.clone() else { return TxnOp::Delete { namespace, key } };
+            // This also removes the labels that it has added.
+            let content = Content { labels: Some(content.labels.unwrap_or_default()), ..content };
+            TxnOp::Set { namespace, key, content }
+        };
+        self.effective().map(undo).collect()
+    }
+}
+
+fn compare(op: &TxnOp, revision: Option<LogId>) -> Compare {
+    Compare { namespace: op.name().0.clone(), key: op.name().1.clone(), revision }
+}
+
+/// The entries that do not have these revisions.
+pub(super) fn moved<V: View>(view: &V, expected: Vec<Compare>) -> Result<Vec<Moved>, V::Error> {
+    let (mut moved, mut bytes) = (Vec::new(), 0);
+    for Compare { namespace, key, revision } in expected {
+        let live = view.key(&namespace, &key)?.and_then(KeyState::live);
+        if live.as_ref().map(|entry| entry.revision) != revision {
+            bytes += live.as_ref().map_or(0, |entry| entry.content.value.len());
+            moved.push(Moved { namespace, key, live: live.filter(|_| bytes <= CHANGE_BYTES_MAX) });
+        }
+    }
+    Ok(moved)
+}
+
+impl ChangeView {
+    pub fn of<V: View>(view: &V, record: &Record) -> Result<ChangeView, V::Error> {
+        let change = ChangeRequest::of(record, view.restored());
+        let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
+        let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
+        let (id, revision, updated_at) = (record.id.name.clone(), record.revision, record.updated_at);
+        Ok(ChangeView { id, revision, updated_at, change, approvals_needed, moved })
+    }
+
+    /// The size of its values and comments.
+    pub fn bytes(&self) -> usize {
+        let live = self.moved.iter().filter_map(|moved| moved.live.as_ref());
+        let entries = self.change.base.iter().flatten().chain(live).map(|entry| entry.content.value.len());
+        let comments = self.change.comments.iter().map(|comment| comment.text.len());
+        entries.chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
+    }
+}

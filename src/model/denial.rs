@@ -1,0 +1,37 @@
+//! Why a policy, a change request or another resource refuses a command.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ChangeState, Grant, Key, Namespace, Violation};
+
+/// See the module. Nothing has changed. Stored: the order of variants is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Denial {
+    /// The request lacks this grant.
+    Forbidden(Grant),
+    /// The policy of this prefix wants approvals.
+    ChangeRequired {
+        prefix: Namespace,
+        approvals: u32,
+    },
+    Violations(Vec<Violation>),
+    /// There may be no more of `what`.
+    TooMany {
+        what: String,
+        max: usize,
+    },
+    /// The old and new values of a change request are too large.
+    TooLarge,
+    /// The change request has another digest now.
+    OldDigest,
+    /// The principal has written or edited the change request.
+    OwnChange,
+    ApprovalMissing {
+        has: u32,
+        needs: u32,
+    },
+    /// These entries have changed since the change request has recorded them.
+    Stale(Vec<(Namespace, Key)>),
+    /// The change request is in this state, which does not allow the step.
+    Conflict(ChangeState),
+}

@@ -1,0 +1,156 @@
+//! Hooks: receivers that follow the audit log, each with its position in the log of every group.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::{AuditEvent, Namespace, Record, Resource, ResourceKind, Role, Scope, key_matches};
+use crate::base::{GroupId, Level, LogId, LogIndex, WallTime};
+
+/// The number of attempts that a hook remembers.
+const ATTEMPTS_KEPT: usize = 5;
+
+/// See the module.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hook {
+    pub url: HookUrl,
+    pub filter: EventFilter,
+    pub format: HookFormat,
+    /// Whether messages contain the values of entries.
+    pub has_values: bool,
+    pub secret: HookSecret,
+    /// Tells it from an earlier hook with the same name.
+    pub nonce: u128,
+    /// Everything up to these entries was delivered. A group that is missing is followed from its split on.
+    pub positions: BTreeMap<GroupId, LogId>,
+    /// Oldest first.
+    pub attempts: Vec<Attempt>,
+}
+
+/// Which events a hook gets.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EventFilter {
+    /// With all namespaces below it.
+    pub namespace: Option<Namespace>,
+    /// Patterns like `change.*`. Empty for all actions.
+    pub actions: BTreeSet<String>,
+}
+
+/// The form of a message. Stored: the order is fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum HookFormat {
+    Json,
+    Slack,
+}
+
+/// A URL that may be a credential. It is printed as its host.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HookUrl(pub String);
+
+/// The key for signatures. Never printed.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HookSecret(pub [u8; 32]);
+
+/// One message to a receiver, and its response.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attempt {
+    pub at: WallTime,
+    pub revision: LogId,
+    /// The status of the response, or why there was none.
+    pub result: Result<u16, String>,
+}
+
+/// What the leader of a group has delivered and tried since its last report.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HookProgress {
+    pub name: String,
+    pub nonce: u128,
+    pub group: GroupId,
+    pub position: LogId,
+    pub attempts: Vec<Attempt>,
+}
+
+impl Resource for Hook {
+    const KIND: ResourceKind = ResourceKind {
+        byte: 5,
+        noun: "hook",
+        level: Level::REVIEWS,
+        scope: Scope::Cluster,
+        read_by: Role::Admin,
+        changed_by: Role::Admin,
+        count_max: Some(256),
+        is_named_by_time: false,
+        actions: &["hook.set", "hook.delete"],
+    };
+
+    fn describe(&self) -> String {
+        format!("host: {}, values: {}", self.url, self.has_values)
+    }
+
+    fn audited(&self) -> String {
+        let settings = (self.describe(), &self.filter, self.format);
+        serde_json::to_string(&settings).expect("texts always become JSON")
+    }
+
+    /// It loses no event, and its receiver needs no new secret.
+    fn replacing(self, before: Hook) -> Hook {
+        let Hook { secret, nonce, positions, attempts, .. } = before;
+        Hook { secret, nonce, positions, attempts, ..self }
+    }
+}
+
+impl Hook {
+    /// Whether it was last set before a restore. It sends nothing until it is set again.
+    pub fn is_paused(record: &Record, restored: Option<LogIndex>) -> bool {
+        Some(record.revision.index) <= restored
+    }
+
+    pub fn position(&self, group: GroupId) -> LogId {
+        self.positions.get(&group).copied().unwrap_or_default()
+    }
+
+    /// The report of an earlier leader can arrive late.
+    pub(super) fn advance(&mut self, progress: &HookProgress) {
+        self.positions.insert(progress.group, self.position(progress.group).max(progress.position));
+        progress.attempts.iter().for_each(|attempt| attempt.clone().add_to(&mut self.attempts));
+    }
+}
+
+impl Attempt {
+    pub fn is_delivered(&self) -> bool {
+        matches!(self.result, Ok(200..300))
+    }
+
+    /// Adds it to the last attempts.
+    pub fn add_to(self, attempts: &mut Vec<Attempt>) {
+        attempts.push(self);
+        attempts.drain(..attempts.len().saturating_sub(ATTEMPTS_KEPT));
+    }
+}
+
+impl EventFilter {
+    pub fn matches(&self, event: &AuditEvent) -> bool {
+        let is_within = |top: &Namespace| event.namespace.as_ref().is_some_and(|it| it.is_within(top));
+        self.namespace.as_ref().is_none_or(is_within)
+            && (self.actions.is_empty() || self.actions.iter().any(|it| key_matches(it, event.action.as_str())))
+    }
+}
+
+impl fmt::Display for HookUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.parse::<http::Uri>().ok().as_ref().and_then(http::Uri::host).unwrap_or_default())
+    }
+}
+
+impl fmt::Debug for HookUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
+    }
+}
+
+impl fmt::Debug for HookSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("(secret)")
+    }
+}

@@ -1,0 +1,162 @@
+//! Policies: the approvals and the schemas that a namespace requires, together with all namespaces below it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Content, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View};
+use crate::base::{Level, LogId};
+
+/// See the module.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Policy {
+    /// The number of principals that must approve a change.
+    pub approvals: u32,
+    /// Whether the approval of an author counts.
+    pub self_approval: bool,
+    /// The text of a JSON Schema for each pattern of keys.
+    pub schemas: BTreeMap<String, String>,
+}
+
+impl Resource for Policy {
+    const KIND: ResourceKind = ResourceKind {
+        byte: 1,
+        noun: "policy",
+        level: Level::REVIEWS,
+        scope: Scope::Tree,
+        read_by: Role::Reader,
+        changed_by: Role::Admin,
+        count_max: None,
+        is_named_by_time: false,
+        actions: &["policy.set", "policy.delete"],
+    };
+
+    fn describe(&self) -> String {
+        format!("approvals: {}, selfApproval: {}, schemas: {}", self.approvals, self.self_approval, self.schemas.len())
+    }
+
+    fn audited(&self) -> String {
+        serde_json::to_string(self).expect("texts always become JSON")
+    }
+}
+
+/// All policies above some namespaces, by their prefixes, each with its revision.
+#[derive(Clone, Debug, Default)]
+pub struct Policies(pub BTreeMap<Namespace, (LogId, Policy)>);
+
+impl Policies {
+    pub fn above<'a, V: View>(view: &V, namespaces: impl IntoIterator<Item = &'a Namespace>) -> Result<Self, V::Error> {
+        let mut found = BTreeMap::new();
+        for prefix in BTreeSet::from_iter(namespaces.into_iter().flat_map(Namespace::with_parents)) {
+            if let Some(record) = view.resource(Policy::KIND.byte, prefix.as_str())? {
+                found.insert(prefix, (record.revision, record.body()));
+            }
+        }
+        Ok(Policies(found))
+    }
+
+    pub fn approvals(&self) -> u32 {
+        self.0.values().map(|(_, policy)| policy.approvals).max().unwrap_or_default()
+    }
+
+    pub fn allow_self_approval(&self) -> bool {
+        !self.0.is_empty() && self.0.values().all(|(_, policy)| policy.self_approval)
+    }
+
+    /// The revisions of those with schemas.
+    pub fn with_schemas(&self) -> BTreeMap<Namespace, LogId> {
+        let with_schemas = self.0.iter().filter(|(_, (_, policy))| !policy.schemas.is_empty());
+        with_schemas.map(|(prefix, (revision, _))| (prefix.clone(), *revision)).collect()
+    }
+}
+
+/// Whether a key matches a pattern, in which `*` stands for any characters.
+pub fn key_matches(pattern: &str, key: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == key };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = key.strip_prefix(first).and_then(|key| key.strip_suffix(last));
+    middle.split('*').fold(inner, |rest, part| Some(rest?.split_once(part)?.1)).is_some()
+}
+
+/// How a write deals with policies.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Clearance {
+    /// Why an admin writes without approvals.
+    pub override_reason: Option<String>,
+    /// The leader only reports what the write would do. Such a write is never in the log.
+    pub is_dry_run: bool,
+    pub checked: Option<Checked>,
+}
+
+/// The result of checking the values of a write against schemas. Apply uses it only if it is about the same policies
+/// and values, so it needs no schemas itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checked {
+    /// See [`Policies::with_schemas`].
+    pub policies: BTreeMap<Namespace, LogId>,
+    /// See [`NewValues::source`].
+    pub source: Option<LogId>,
+    pub violations: Vec<Violation>,
+}
+
+/// A value that a schema refuses.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Violation {
+    pub namespace: Namespace,
+    pub key: Key,
+    /// The prefix of the policy.
+    pub policy: Namespace,
+    /// The place within the value (RFC 6901).
+    pub pointer: String,
+    pub message: String,
+}
+
+/// The values that an operation writes or proposes.
+#[derive(Clone, Debug, Default)]
+pub struct NewValues {
+    pub values: Vec<(Namespace, Key, Content)>,
+    /// The revision of the entry or change request that they are from, if the operation does not contain them.
+    pub source: Option<LogId>,
+}
+
+impl NewValues {
+    pub fn of<V: View>(view: &V, op: &Op) -> Result<NewValues, V::Error> {
+        let one = |namespace: &Namespace, key: &Key, content| vec![(namespace.clone(), key.clone(), content)];
+        Ok(match op {
+            Op::Set { namespace, key, content } => {
+                NewValues { values: one(namespace, key, content.clone()), source: None }
+            }
+            Op::Txn(txn) => NewValues::set_by(txn.ops().to_vec(), None),
+            Op::Rollback { namespace, key, revision } => match view.key_at(namespace, key, *revision)? {
+                Some(KeyState::Live(old)) => {
+                    NewValues { values: one(namespace, key, old.content), source: Some(*revision) }
+                }
+                _ => NewValues::default(),
+            },
+            Op::Review(review) => review.new_values(view)?,
+            _ => NewValues::default(),
+        })
+    }
+
+    pub(super) fn set_by(ops: Vec<TxnOp>, source: Option<LogId>) -> NewValues {
+        let values = ops.into_iter().filter_map(|op| match op {
+            TxnOp::Set { namespace, key, content } => Some((namespace, key, content)),
+            TxnOp::Delete { .. } => None,
+        });
+        NewValues { values: values.collect(), source }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_star_matches_any_characters() {
+        let matching =
+            [("a", "a"), ("*", "a/b"), ("*.port", "db.port"), ("*.port", ".port"), ("a*b*c", "abbc"), ("a**", "a")];
+        let others = [("a", "ab"), ("*.port", "db_port"), ("a*a", "a"), ("a*b*c", "acb"), ("*b*b*", "b"), ("a.", "ab")];
+        matching.iter().for_each(|(pattern, key)| assert!(key_matches(pattern, key), "{pattern} {key}"));
+        others.iter().for_each(|(pattern, key)| assert!(!key_matches(pattern, key), "{pattern} {key}"));
+    }
+}

@@ -1,0 +1,48 @@
+//! The leader publishes scheduled change requests, reverts unconfirmed ones, and removes closed ones with the history.
+
+use super::duties::{CHECK_INTERVAL, Duties};
+use crate::base::WallTime;
+use crate::model::{ClosedChange, Op, OpenChange, Review, Step};
+
+pub(super) async fn run(duties: Duties) {
+    loop {
+        duties.host.clock.sleep_until(duties.host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
+        if duties.leads() {
+            fire(&duties).await;
+            remove_closed(&duties).await;
+        }
+    }
+}
+
+async fn fire(duties: &Duties) {
+    let open = duties.records::<OpenChange>(&duties.apply, usize::MAX).await.unwrap_or_default();
+    let (restored, log_time) = (duties.apply.view().summary().restored, duties.apply.status().log_time);
+    let now = log_time.max(duties.host.clock.wall());
+    let timers = open.into_iter().filter_map(|record| Some((record.body::<OpenChange>().timer?, record.id)));
+    let mut due = Vec::from_iter(timers.filter(|(timer, _)| timer.runs(restored) && timer.due <= now));
+    if due.is_empty() {
+        return;
+    }
+    due.sort_by_key(|(timer, _)| timer.due);
+    // A wrong clock on the leader alone must fire nothing.
+    let agreed: Option<WallTime> = duties.api.ask_voters().await.time;
+    for (timer, id) in due {
+        let (Some(agreed), Some(home)) = (agreed.filter(|agreed| timer.due <= *agreed), id.home) else { return };
+        let review = Review { home, id: id.name, step: Step::Fire(agreed) };
+        if let Err(error) = duties.write(&duties.api, review.into()).await {
+            return tracing::debug!(%error, "cannot fire the timer of a change yet");
+        }
+    }
+}
+
+/// Each step of trimming removes some of them, but there may be more of them than steps.
+async fn remove_closed(duties: &Duties) {
+    let Some(floor) = duties.apply.view().floor() else { return };
+    while !duties.apply.view().registry().is_copying() {
+        let oldest = duties.records::<ClosedChange>(&duties.apply, 1).await.unwrap_or_default().pop();
+        let is_due = oldest.is_some_and(|oldest| oldest.revision.index <= floor.index);
+        if !is_due || duties.write(&duties.api, Op::Trim { floor }).await.is_err() {
+            return;
+        }
+    }
+}

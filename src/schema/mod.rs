@@ -1,0 +1,211 @@
+//! Checks values against the JSON Schemas (2020-12) of a policy, in bounded time and memory.
+//!
+//! Work is counted, not timed, so all nodes come to the same result.
+
+mod limits;
+mod meter;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use jsonschema::error::{TypeKind, ValidationErrorKind};
+use jsonschema::{Draft, JsonType, PatternOptions, ValidationError, Validator};
+use serde_json::Value;
+
+use self::meter::{Metered, Prices};
+use crate::model::{Content, ValueType, key_matches};
+use crate::wire::yaml_documents;
+
+const SCHEMAS_BYTES_MAX: usize = 128 << 10;
+const VIOLATIONS_MAX: usize = 100;
+const TEXT_CHARS_MAX: usize = 300;
+
+// In the units of the meter.
+const WRITE_UNITS: u64 = 150_000_000;
+const SMALL_UNITS: u64 = 10_000;
+/// For finding the errors of one document under one schema. All of them are in memory at once.
+const ERRORS_UNITS: u64 = 5_000_000;
+const YAML_BYTE_UNITS: u64 = 64;
+
+/// The work that checks may still do.
+#[derive(Debug)]
+pub struct Budget {
+    left: u64,
+    is_spent: bool,
+}
+
+impl Budget {
+    /// For all values of one write: a second or two.
+    pub fn of_write() -> Budget {
+        Budget { left: WRITE_UNITS, is_spent: false }
+    }
+
+    /// About 0.1 ms.
+    pub fn small() -> Budget {
+        Budget { left: SMALL_UNITS, is_spent: false }
+    }
+
+    /// Whether a check was given up for its cost.
+    pub fn is_spent(&self) -> bool {
+        self.is_spent
+    }
+
+    fn charge(&mut self, units: u64) -> Option<()> {
+        self.left = self.left.checked_sub(units)?;
+        Some(())
+    }
+}
+
+/// The compiled schemas of a policy.
+#[derive(Debug)]
+pub struct Schemas(Vec<Schema>);
+
+#[derive(Debug)]
+struct Schema {
+    pattern: String,
+    validator: Validator<Metered>,
+    prices: Prices,
+}
+
+impl Schemas {
+    /// From the text of a schema for each pattern of keys.
+    pub fn compile(schemas: &BTreeMap<String, String>) -> Result<Schemas, String> {
+        let (mut bytes, mut expressions) = (0, 0);
+        let compiled = schemas.iter().map(|(pattern, text)| {
+            bytes += pattern.len() + text.len();
+            let schema = if bytes > SCHEMAS_BYTES_MAX {
+                Err(format!("the schemas have more than {} KiB", SCHEMAS_BYTES_MAX >> 10))
+            } else {
+                Schema::compile(pattern, text, &mut expressions)
+            };
+            schema.map_err(|cause| format!("the schema for {:?} is refused: {}", cut(pattern), cut(&cause)))
+        });
+        compiled.collect::<Result<_, _>>().map(Schemas)
+    }
+
+    pub fn applies_to(&self, key: &str) -> bool {
+        self.0.iter().any(|schema| key_matches(&schema.pattern, key))
+    }
+
+    /// The violations of all schemas for this key, each a JSON pointer and a message.
+    pub fn check(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
+        let schemas: Vec<_> = self.0.iter().filter(|schema| key_matches(&schema.pattern, key)).collect();
+        if schemas.is_empty() {
+            return Vec::new();
+        }
+        violations(&schemas, content, budget).unwrap_or_else(|| {
+            *budget = Budget { left: 0, is_spent: true };
+            general("the value is too costly to check against its schema")
+        })
+    }
+}
+
+/// None if the budget runs out.
+fn violations(schemas: &[&Schema], content: &Content, budget: &mut Budget) -> Option<Vec<(String, String)>> {
+    let (text, length) = (&content.value, content.value.len() as u64);
+    let is_yaml = content.value_type == ValueType::Yaml;
+    // Aliases can make much work of a short text, so YAML never fits a small budget.
+    budget.charge(if is_yaml { SMALL_UNITS + 1 + YAML_BYTE_UNITS * length } else { 10 + length })?;
+    let documents = match content.value_type {
+        ValueType::String => Ok(vec![Value::String(text.clone())]),
+        ValueType::Yaml => yaml_documents(text),
+        _ => serde_json::from_str(text).map(|value| vec![value]).map_err(|error| error.to_string()),
+    };
+    if is_yaml && text.contains('&') {
+        // What anchors and aliases added. A text that was refused may have been expanded up to the limits.
+        budget.charge(documents.as_ref().map_or(WRITE_UNITS / 10, |it| it.iter().map(meter::weight).sum()))?;
+    }
+    let documents = match documents {
+        Ok(documents) => documents,
+        Err(cause) => return Some(general(&format!("the value cannot be checked against a schema: {cause}"))),
+    };
+    let mut found = Vec::new();
+    for (index, document) in documents.iter().enumerate() {
+        let place = if documents.len() > 1 { format!("document {}: ", index + 1) } else { String::new() };
+        for schema in schemas {
+            let violations = schema.check(document, content.value_type, budget)?;
+            found.extend(violations.into_iter().map(|(pointer, message)| (pointer, cut(&format!("{place}{message}")))));
+            if found.len() >= VIOLATIONS_MAX {
+                found.truncate(VIOLATIONS_MAX);
+                return Some(found);
+            }
+        }
+    }
+    Some(found)
+}
+
+impl Schema {
+    fn compile(pattern: &str, text: &str, expressions: &mut usize) -> Result<Schema, String> {
+        let schema: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
+        let prices = limits::examine(&schema, expressions)?;
+        let options = jsonschema::options_for::<Metered>()
+            .with_draft(Draft::Draft202012)
+            .offline()
+            .with_pattern_options(PatternOptions::regex().size_limit(1 << 20).dfa_size_limit(256 << 10))
+            .should_validate_formats(false);
+        let validator = options.build(&schema).map_err(|error| match error.instance_path().as_str() {
+            "" => error.to_string(),
+            pointer => format!("at {pointer}: {error}"),
+        })?;
+        Ok(Schema { pattern: pattern.to_owned(), validator, prices })
+    }
+
+    fn check(&self, value: &Value, value_type: ValueType, budget: &mut Budget) -> Option<Vec<(String, String)>> {
+        if meter::run(&mut budget.left, self.prices, || self.validator.is_valid(meter::visit(value, 0)))? {
+            return Some(Vec::new());
+        }
+        let allowed = budget.left.min(ERRORS_UNITS);
+        let mut left = allowed;
+        let found = meter::run(&mut left, self.prices, || {
+            let errors = self.validator.iter_errors(meter::visit(value, 0)).take(VIOLATIONS_MAX);
+            errors.map(|error| (cut(error.instance_path().as_str()), message(&error, value_type))).collect::<Vec<_>>()
+        });
+        budget.charge(allowed - left)?;
+        match found {
+            Some(found) if !found.is_empty() => Some(found),
+            // A larger budget may find the places.
+            None if allowed < ERRORS_UNITS => None,
+            _ => Some(general("the value does not match the schema; finding all the places would take too long")),
+        }
+    }
+}
+
+/// It does not quote the value, which may be a secret.
+fn message(error: &ValidationError<'_>, value_type: ValueType) -> String {
+    let ValidationErrorKind::Type { kind } = error.kind() else {
+        return error.masked_with("the value").to_string();
+    };
+    let required: Vec<JsonType> = match kind {
+        TypeKind::Single(one) => vec![*one],
+        TypeKind::Multiple(several) => several.iter().collect(),
+    };
+    let actual = match error.instance().as_ref() {
+        Value::Null => "null",
+        Value::Bool(_) => "a boolean",
+        Value::Number(_) => "a number",
+        Value::String(_) => "a string",
+        Value::Array(_) => "an array",
+        Value::Object(_) => "an object",
+    };
+    let names: Vec<String> = required.iter().map(ToString::to_string).collect();
+    let message = format!("the value is {actual}, but the schema requires {}", names.join(" or "));
+    if value_type != ValueType::String {
+        return message;
+    }
+    let entry_type = match required.iter().find(|it| **it != JsonType::Null) {
+        Some(JsonType::Integer | JsonType::Number) => "number",
+        Some(JsonType::Boolean) => "boolean",
+        _ => "json or yaml",
+    };
+    format!("{message}: set the entry's type to {entry_type}")
+}
+
+/// One violation by the whole value.
+fn general(message: &str) -> Vec<(String, String)> {
+    vec![(String::new(), cut(message))]
+}
+
+fn cut(text: &str) -> String {
+    text.chars().take(TEXT_CHARS_MAX).collect()
+}

@@ -1,0 +1,175 @@
+use serde::{Deserialize, Serialize};
+
+use super::object::objects;
+use super::{Compare, Entry, SetRequest, TxnOp};
+#[cfg(feature = "node")]
+use crate::base::limits::TXN_OPS_MAX;
+
+/// A transaction to be reviewed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct DraftRequest {
+    /// Why it is needed.
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
+    pub reason: String,
+    /// As in a transaction. The old and new values may have 4 MiB together.
+    #[serde(deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = TXN_OPS_MAX)))]
+    pub ops: Vec<TxnOp>,
+    /// As in a transaction. They must hold now, and when it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX), extend("examples" = [])))]
+    pub compare: Vec<Compare>,
+    /// Publishing only schedules it for this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub publish_at: Option<String>,
+    /// It is reverted unless it is confirmed within this time after its publishing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["10m"], "pattern" = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$")))]
+    pub confirm_within: Option<String>,
+}
+
+/// The version of a change that its reviewer has seen.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct DigestRequest {
+    pub digest: String,
+}
+
+/// A comment to add.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct CommentRequest {
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Is the replica ready?"])))]
+    pub text: String,
+}
+
+/// Where a change is in its life.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum ChangeState {
+    /// It can be edited, approved and published.
+    #[default]
+    Draft,
+    /// It is published at `publishAt`.
+    Scheduled,
+    /// It is published, and is reverted at `confirmBy`.
+    Unconfirmed,
+    /// It is published.
+    Published,
+    /// What it had replaced was restored.
+    Reverted,
+    /// It will not be published.
+    Rejected,
+}
+
+impl ChangeState {
+    pub const ALL: [ChangeState; 6] = {
+        use ChangeState::*;
+        [Draft, Scheduled, Unconfirmed, Published, Reverted, Rejected]
+    };
+
+    /// The name in JSON and on the command line.
+    pub fn as_str(self) -> &'static str {
+        crate::model::ChangeState::ALL[self as usize].as_str()
+    }
+}
+
+/// A stored transaction with a reason. Readers of entries see it only once it is published.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct ChangeRequest {
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
+    pub id: String,
+    pub state: ChangeState,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["Move to the new database"])))]
+    pub reason: String,
+    /// Covers the operations, the recorded revisions and both times. Each edit changes it.
+    pub digest: String,
+    pub author: String,
+    pub created_at: String,
+    pub updated_at: String,
+    /// Its last step.
+    pub revision: String,
+    /// One item for each operation.
+    pub diff: Vec<ChangeDiff>,
+    /// Its comparisons.
+    pub compare: Vec<Compare>,
+    /// Of the current digest.
+    pub approvals: Vec<Approval>,
+    /// What its policies require now.
+    pub approvals_needed: u32,
+    /// Whether an entry has changed since it was written. It must be edited before it can be published.
+    pub stale: bool,
+    pub comments: Vec<Comment>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub publish_at: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub confirm_within: Option<String>,
+    /// When it is reverted, unless it is confirmed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub confirm_by: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub published_at: Option<String>,
+    /// The revision of its entries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_revision: Option<String>,
+    /// The change that it reverts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
+    pub reverts: Option<String>,
+    /// Why it was not published or reverted at its time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub notice: Option<String>,
+}
+
+/// What a change does to one entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct ChangeDiff {
+    pub namespace: String,
+    pub key: String,
+    /// The entry when the change was written. Absent if there was none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub base: Option<Entry>,
+    /// Absent if the change deletes the entry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proposed: Option<SetRequest>,
+    /// Whether the entry has changed since.
+    pub stale: bool,
+    /// The current entry, if it is stale and exists. Absent after 4 MiB of such values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live: Option<Entry>,
+}
+
+/// Who has approved a change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Approval {
+    pub principal: String,
+    pub timestamp: String,
+}
+
+/// A comment on a change.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Comment {
+    pub author: String,
+    pub timestamp: String,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["Is the replica ready?"])))]
+    pub text: String,
+}

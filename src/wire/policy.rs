@@ -1,0 +1,92 @@
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Pagination;
+use super::whole::whole;
+use crate::model;
+
+/// The rules for a namespace and all namespaces below it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct SetPolicyRequest {
+    /// How many principals must approve a change. From 1 on, entries cannot be written directly.
+    #[serde(default, deserialize_with = "whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 100)))]
+    pub approvals: u64,
+    /// Whether the approval of an author counts.
+    #[serde(default)]
+    pub self_approval: bool,
+    /// A JSON Schema (2020-12) for each pattern of keys. `*` matches any characters.
+    #[serde(default)]
+    pub schemas: BTreeMap<String, Value>,
+}
+
+/// The rules for a namespace and all namespaces below it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Policy {
+    pub prefix: String,
+    pub approvals: u64,
+    pub self_approval: bool,
+    pub schemas: BTreeMap<String, Value>,
+    pub updated_at: String,
+    pub updated_by: String,
+    pub revision: String,
+}
+
+/// A page of policies, changes or hooks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(rename = "{T}List"))]
+pub struct ResourceList<T> {
+    pub items: Vec<T>,
+    /// What the node had applied. Later pages can be newer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+    pub pagination: Pagination,
+}
+
+/// A value that a schema refuses.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Violation {
+    pub namespace: String,
+    pub key: String,
+    /// The prefix of the policy with the schema.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["payments"])))]
+    pub policy: String,
+    /// The place within the value, as a JSON pointer. Empty for the whole value.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["/perDay"])))]
+    pub pointer: String,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["the value is less than the minimum of 1"])))]
+    pub message: String,
+}
+
+/// The current values that the schemas of a policy refuse.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct PolicyCheck {
+    /// At most 1000.
+    pub violations: Vec<Violation>,
+    /// Whether the check has ended early, because it has found so many.
+    pub has_more: bool,
+}
+
+impl From<model::Violation> for Violation {
+    fn from(model::Violation { namespace, key, policy, pointer, message }: model::Violation) -> Violation {
+        Violation {
+            namespace: namespace.to_string(),
+            key: key.to_string(),
+            policy: policy.to_string(),
+            pointer,
+            message,
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! Hooks, with receivers of the tests on loopback.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use confman::base::WallTime;
+use serde_json::{Value, json};
+
+use super::{User, draft, refused, set, text};
+use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, confman, hold_for, printed, wait_for};
+
+#[derive(Clone, Debug)]
+struct Message {
+    id: String,
+    body: Value,
+    /// What the receiver has responded.
+    status: u16,
+}
+
+/// It listens until the process ends, so no other test gets its port.
+struct Receiver {
+    address: SocketAddr,
+    status: Arc<AtomicU16>,
+    messages: Arc<Mutex<Vec<Message>>>,
+}
+
+impl Receiver {
+    fn start() -> Receiver {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let address = listener.local_addr().expect("an address");
+        let receiver = Receiver { address, status: Arc::new(AtomicU16::new(200)), messages: Arc::default() };
+        let (status, messages) = (Arc::clone(&receiver.status), Arc::clone(&receiver.messages));
+        std::thread::spawn(move || {
+            for mut socket in listener.incoming().map_while(Result::ok) {
+                let Some((id, body)) = read_request(&socket) else { continue };
+                let status = status.load(Ordering::SeqCst);
+                messages.lock().expect("no holder of this lock panics").push(Message { id, body, status });
+                let response = format!("HTTP/1.1 {status} Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+                _ = socket.write_all(response.as_bytes());
+            }
+        });
+        receiver
+    }
+
+    /// The settings that allow this receiver alone.
+    fn allowed(&self) -> String {
+        format!("[hooks]\nallow = [\"{}\"]\n", self.address)
+    }
+
+    fn hook(&self) -> Value {
+        json!({ "url": format!("http://{}/in", self.address), "namespace": "app", "actions": ["config.*"] })
+    }
+
+    fn messages(&self) -> Vec<Message> {
+        self.messages.lock().expect("no holder of this lock panics").clone()
+    }
+
+    /// The events that it has accepted, without repeated messages.
+    fn events(&self) -> Vec<Value> {
+        let mut seen = BTreeSet::new();
+        let accepted = self.messages().into_iter().filter(|it| it.status == 200 && seen.insert(it.id.clone()));
+        accepted.flat_map(|it| it.body["data"]["events"].as_array().expect("events").clone()).collect()
+    }
+
+    fn has(&self, key: &str) -> bool {
+        self.events().iter().any(|event| event["key"] == key)
+    }
+
+    #[track_caller]
+    fn wait_event(&self, key: &str) {
+        wait_for(key, || self.has(key).then_some(()).ok_or_else(|| format!("{:?}", self.messages())));
+    }
+}
+
+/// The `webhook-id` and the body. `None` if the sender was killed.
+fn read_request(socket: &TcpStream) -> Option<(String, Value)> {
+    socket.set_read_timeout(Some(PATIENCE)).ok()?;
+    let mut reader = BufReader::new(socket);
+    let mut headers = BTreeMap::new();
+    for line in reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()) {
+        headers.extend(line.split_once(':').map(|(name, value)| (name.to_lowercase(), value.trim().to_owned())));
+    }
+    let mut body = vec![0; headers.get("content-length")?.parse().ok()?];
+    reader.read_exact(&mut body).ok()?;
+    Some((headers.remove("webhook-id")?, serde_json::from_slice(&body).ok()?))
+}
+
+#[test]
+fn a_hook_gets_all_events_in_order_despite_a_failing_receiver_and_a_killed_leader() {
+    let receiver = Receiver::start();
+    let mut cluster = Cluster::start(3, &receiver.allowed());
+    let created = User::admin(&cluster).send("PUT hooks/ci", receiver.hook()).expect(201).json();
+    assert!(text(&created["secret"]).starts_with("whsec_"));
+    cluster.set("app", "first", "1");
+    receiver.wait_event("first");
+
+    receiver.status.store(500, Ordering::SeqCst);
+    for key in ["a", "b", "c"] {
+        cluster.set("app", key, "1");
+        cluster.set("other", key, "1");
+    }
+    wait_for("a failure", || receiver.messages().such_that(|all| all.iter().any(|it| it.status == 500)));
+    let leader = cluster.wait_ready();
+    wait_for("the metric of the failures", || {
+        let is_failing = |line: &str| line.starts_with("confman_hook_failures{hook=\"ci\"} ") && !line.ends_with(" 0");
+        crate::metrics::scrape(&cluster, leader).such_that(|text| text.lines().any(is_failing))
+    });
+    cluster.node(leader).kill();
+    receiver.status.store(200, Ordering::SeqCst);
+    let leader = cluster.wait_ready();
+    cluster.set("app", "last", "1");
+    receiver.wait_event("last");
+
+    let log = cluster.pages(leader, "/audit/app");
+    let expected = Vec::from_iter(log.iter().rev().filter(|it| it["action"] == "config.set").map(|it| &it["hash"]));
+    wait_for("all events", || {
+        receiver.events().such_that(|events| events.iter().map(|it| &it["hash"]).eq(expected.iter().copied()))
+    });
+    assert!(receiver.events().iter().all(|event| event.get("newValue").is_none()));
+    let messages = receiver.messages();
+    let failed = messages.iter().find(|it| it.status == 500).expect("a failure");
+    assert!(messages.iter().any(|it| it.status == 200 && it.id == failed.id), "a repeat has the same id");
+    let admin = User::admin(&cluster);
+    let shown = wait_for("the position", || admin.get("hooks/ci").such_that(|hook| hook["lag"] == 0));
+    assert!(shown.get("secret").is_none());
+    admin.verify_audit();
+}
+
+#[test]
+fn only_allowed_receivers_are_called() {
+    let (allowed, other) = (Receiver::start(), Receiver::start());
+    let off = Cluster::start(1, "");
+    refused(User::admin(&off).send("PUT hooks/ci", allowed.hook()), 422, "hook-not-allowed");
+
+    let cluster = Cluster::start(1, &allowed.allowed());
+    let admin = User::admin(&cluster);
+    refused(admin.send("PUT hooks/ci", other.hook()), 422, "hook-not-allowed");
+    User::create(&cluster, "alice", "writer").send("PUT hooks/ci", allowed.hook()).expect(403);
+    admin.send("PUT hooks/ci", allowed.hook()).expect(201);
+    refused(admin.send("PUT hooks/ci", other.hook()), 422, "hook-not-allowed");
+    assert_eq!(admin.ask("POST hooks/ci/test").expect(200).json()["delivered"], true);
+    assert_eq!(allowed.messages()[0].body["type"], "hook.test");
+    assert!(other.messages().is_empty());
+    admin.ask("DELETE hooks/ci").expect(204);
+    assert_eq!(admin.get("hooks")["items"], json!([]));
+}
+
+#[test]
+fn a_restore_fires_nothing() {
+    let receiver = Receiver::start();
+    let old = Cluster::start(1, &receiver.allowed());
+    let admin = User::admin(&old);
+    admin.send("PUT hooks/ci", receiver.hook()).expect(201);
+    let publish = |key: &str, member: &str, time: &str| {
+        let mut timed = draft(&[set("app", key, "1")]);
+        timed[member] = time.into();
+        admin.step("publish", &admin.propose(timed)).expect(200).json()
+    };
+    let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("a clock after 1970");
+    let scheduled = publish("later", "publishAt", &WallTime(now.as_millis() as u64 + 3_600_000).to_string());
+    let unconfirmed = publish("trial", "confirmWithin", "1h");
+    assert_eq!(scheduled["state"], "scheduled");
+    assert!(unconfirmed["confirmBy"].is_string(), "{unconfirmed}");
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("backup");
+    let file = file.to_str().expect("a plain path");
+    printed(&confman(&["backup", file, "--address", old.url(1), "--key", ADMIN]), 0);
+    let mut new = Cluster::prepare(1, &receiver.allowed());
+    printed(&confman(&["restore", file, "--data", new.node(1).data.to_str().expect("a plain path")]), 0);
+    let new = new.run_all();
+    let admin = User::admin(&new);
+    assert_eq!(admin.show(&scheduled)["state"], "draft");
+    let suspended = admin.show(&unconfirmed);
+    assert!(suspended["state"] == "unconfirmed" && suspended["confirmBy"].is_null(), "{suspended}");
+    assert_eq!(admin.get("hooks/ci")["paused"], true);
+    new.set("app", "after", "1");
+    hold_for(Duration::from_secs(1), || assert!(!receiver.has("after")));
+
+    assert_eq!(admin.send("PUT hooks/ci", receiver.hook()).expect(200).json()["paused"], false);
+    receiver.wait_event("after");
+    admin.step("confirm", &unconfirmed).expect(200);
+    admin.verify_audit();
+}
