@@ -20,6 +20,9 @@ DEPENDS_ON_STATE = {
     "precondition-failed": "ETags and revisions are drawn at random: hardly ever those of now",
     "idempotency-mismatch": "the same idempotency key is drawn for two requests",
     "invalid-cursor": "a cursor is opaque and signed: none can be made up",
+    "change-required": "a policy with approvals was set a moment before",
+    "schema-violation": "a schema was set a moment before, or is set over values that it refuses",
+    "hook-not-allowed": "no receiver is allowed here: a URL that is drawn at random must never be called",
     "compacted": "a moment is drawn from before what is kept",
 }
 
@@ -152,9 +155,21 @@ def is_no_such_group(sent, kind):
     return (not take and slots is None) or "" in take or (slots is not None and not slots.isdigit())
 
 
+def is_no_such_policy_or_hook(sent, kind):
+    """A schema, a key pattern, a URL and a pattern of actions each have a grammar, and the API says what is wrong."""
+    has_grammar = re.match("/api/v1/(policies|hooks)/", sent.path) and isinstance(sent.body, dict)
+    return kind == "invalid-request" and has_grammar and ("url" in sent.body or sent.body.get("schemas"))
+
+
+def has_no_such_time(sent, kind):
+    """A change has no time before 1970 and no duration of 0, or beyond what a clock can count."""
+    body = sent.body if isinstance(sent.body, dict) else {}
+    return kind == "invalid-request" and (body.get("publishAt") or body.get("confirmWithin"))
+
+
 def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
 RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
-         is_no_such_group]
+         is_no_such_group, is_no_such_policy_or_hook, has_no_such_time]
