@@ -122,7 +122,8 @@ fn finish(cluster: &mut Cluster, old: &Path, level: Level) {
     let config = cluster.node(1).config.clone();
     let refused = Command::new(old).arg("serve").arg("--config").arg(config).output().expect("the old version runs");
     let said = String::from_utf8_lossy(&refused.stderr).into_owned() + &String::from_utf8_lossy(&refused.stdout);
-    assert!(!refused.status.success() && said.contains("newer release"), "{said}");
+    let advice = if level == Level::FIRST { "newer release" } else { "start confman 0.3.0 or later" };
+    assert!(!refused.status.success() && said.contains(advice), "{said}");
     serve(cluster.node(1), &binary());
     cluster.wait_ready();
     cluster.converge();
