@@ -127,7 +127,7 @@ struct Content {
 }
 
 impl Content {
-    /// A time that is not given stays as `old` has it.
+    /// A time that is not given is taken from `old`.
     fn draft(&self, reason: &str, txn: TxnRequest, old: Option<&ChangeRequest>) -> DraftRequest {
         let time = |given: &Option<String>, old: Option<&String>| {
             given.as_ref().or(old).filter(|time| !time.is_empty()).cloned()

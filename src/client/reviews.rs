@@ -57,7 +57,7 @@ impl Client {
         Pages::new(self.clone(), format!("/api/v1/{}", R::COLLECTION), &[])
     }
 
-    /// Deletes a policy or a hook. `None` if there is none.
+    /// Deletes a policy or a hook. `None` if it does not exist.
     pub async fn delete_resource<R: Resource>(&self, name: &str) -> Result<Option<Deleted>, Error> {
         self.remove(Call::cluster_change(Method::DELETE, path::below(R::COLLECTION, name)?, Bytes::new())).await
     }

@@ -52,7 +52,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         id: "setHook",
         summary: "Set a hook",
         description: "A new hook gets all audit events from now on, at least once and in the order of their group. A hook \
-                      that is set again keeps its secret and its position, and is no longer paused.",
+                      that is set again keeps its secret and its position, and resumes if it was paused.",
         body: &[json::<SetHookRequest>()],
         answers: &[
             answer(200, "The hook was replaced.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),

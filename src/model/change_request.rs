@@ -242,7 +242,7 @@ impl ChangeRequest {
         if change.timer.take_if(|timer| !timer.runs(restored)).is_some() {
             let notice = if change.state == ChangeState::Scheduled {
                 change.state = ChangeState::Draft;
-                "a backup was restored, so it is no longer scheduled: publish it again"
+                "a backup was restored, which cancelled its schedule: publish it again"
             } else {
                 "a backup was restored, so its deadline is suspended: confirm or revert it"
             };

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{AuditEvent, Namespace, Record, Resource, ResourceKind, Role, Scope, key_matches};
+use super::{AuditEvent, Namespace, Record, Registry, Resource, ResourceKind, Role, Scope, key_matches};
 use crate::base::{GroupId, Level, LogId, LogIndex, WallTime};
 
 /// The number of attempts that a hook remembers.
@@ -108,6 +108,12 @@ impl Hook {
 
     pub fn position(&self, group: GroupId) -> LogId {
         self.positions.get(&group).copied().unwrap_or_default()
+    }
+
+    /// Whether a group may deliver. The older events of its namespaces are in group 0, and come first.
+    pub fn has_reached(&self, group: GroupId, registry: &Registry) -> bool {
+        let delivered = self.position(GroupId::MAIN).index;
+        group == GroupId::MAIN || registry.groups.get(&group).is_some_and(|it| it.birth.index <= delivered)
     }
 
     /// The report of an earlier leader can arrive late.

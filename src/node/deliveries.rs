@@ -36,8 +36,11 @@ pub(super) async fn run(duties: Duties) {
             if Hook::is_paused(&record, restored) || duties.groups.hook_failures().contains_key(&key) {
                 continue;
             }
-            duties.groups.hook_failures().insert(key.clone(), 0);
             let hook: Hook = record.body();
+            if !hook.has_reached(key.1, &duties.groups.registry()) {
+                continue;
+            }
+            duties.groups.hook_failures().insert(key.clone(), 0);
             let (position, running) = (hook.position(key.1), Running { groups: duties.groups.clone(), key });
             let courier = Courier {
                 duties: duties.clone(),
@@ -66,7 +69,7 @@ impl Drop for Running {
     }
 }
 
-/// Serves one hook, until that is set again or deleted, or this node no longer leads.
+/// Serves one hook, until that is set again or deleted, or this node loses the leadership.
 struct Courier {
     duties: Duties,
     running: Running,

@@ -138,7 +138,7 @@ struct Walk<'a> {
 impl Walk<'_> {
     /// How many subschemas this one applies, and in how many levels.
     fn measure(&mut self, index: usize, depth: usize) -> Result<(u64, usize), String> {
-        let too_deep = || format!("it has more than {LEVELS_MAX} levels, counting those behind references");
+        let too_deep = || format!("it has more than {LEVELS_MAX} levels, counting those that it refers to");
         match self.states[index] {
             State::Done(applied, levels) => return Ok((applied, levels)),
             State::Open if self.descends => return Ok((1, 0)),

@@ -26,7 +26,7 @@ impl<'a> User<'a> {
         User { cluster, key: text(&created["secret"]).to_owned() }
     }
 
-    /// Sends a request until a node executes or refuses it. `null` is no body.
+    /// Sends a request until a node executes or refuses it. With `null` it has no body.
     fn send_with(&self, request: &str, headers: &[(&str, &str)], body: Value) -> Answer {
         let (method, path) = request.split_once(' ').expect("a method and a path");
         let url = format!("{}/api/v1/{path}", self.cluster.url(self.cluster.running()[0]));

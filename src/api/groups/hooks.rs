@@ -118,7 +118,7 @@ impl Groups {
         Ok(try_join_all(registry.ids().map(ask)).await?.into_iter().sum())
     }
 
-    /// Adds the values to events of a replica, as long as they are kept and fit on a page.
+    /// Adds the values to events of a replica, if they are kept and fit on a page.
     pub async fn with_values(&self, replica: &ApiHandle, events: &[AuditEvent]) -> Result<Vec<AuditRecord>, ReadError> {
         let mut records = replica.audit_values(events.to_vec()).await?;
         self.add_moved_values(&self.registry(), &mut records).await?;

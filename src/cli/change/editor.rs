@@ -204,7 +204,7 @@ fn take_string<'a>(text: &'a str, what: &str) -> Result<(String, &'a str), Strin
     let mut strings = serde_json::Deserializer::from_str(text).into_iter::<String>();
     match strings.next() {
         Some(Ok(string)) => Ok((string, text[strings.byte_offset()..].trim_start())),
-        _ => Err(format!(r#"the {what} is no JSON string: put it in quotes, and write \", \\ and \n inside"#)),
+        _ => Err(format!(r#"the {what} is not a JSON string: put it in quotes, and write \", \\ and \n inside"#)),
     }
 }
 

@@ -104,7 +104,7 @@ impl<V: View> Transition<'_, V> {
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits);
                 change.approvals.clear();
                 change.writers.insert(actor.clone());
-                // It may no longer restore what the other one has replaced.
+                // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
                 (change.draft, change.base) = (draft.clone(), base);
                 (change.state, change.timer, change.notice) = (State::Draft, None, None);

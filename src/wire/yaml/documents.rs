@@ -45,7 +45,7 @@ impl Size {
 
 #[derive(Clone)]
 enum Node {
-    /// It stays text until we know that it is no key.
+    /// Kept as text, because it may be a key.
     Scalar(String, Reading),
     Collection(Value),
 }
@@ -123,7 +123,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Puts a complete node into its parent. Anchor 0 is none.
+    /// Puts a complete node into its parent. 0 means that it has no anchor.
     fn place(&mut self, node: Node, size: Size, anchor: usize) -> Result<(), String> {
         if anchor != 0 {
             self.total.count(size)?;

@@ -131,6 +131,23 @@ fn a_hook_gets_all_events_in_order_despite_a_failing_receiver_and_a_killed_leade
 }
 
 #[test]
+fn a_new_group_delivers_after_the_older_events_of_its_namespaces() {
+    let receiver = Receiver::start();
+    let cluster = Cluster::start(1, &receiver.allowed());
+    User::admin(&cluster).send("PUT hooks/ci", receiver.hook()).expect(201);
+    receiver.status.store(500, Ordering::SeqCst);
+    cluster.set("app", "before", "1");
+    wait_for("a failure", || receiver.messages().such_that(|all| !all.is_empty()));
+    crate::groups::run(&cluster, "group split app");
+    cluster.set("app", "after", "1");
+    let is_first = |it: &Message| it.body["data"]["events"][0]["key"] == "before";
+    hold_for(Duration::from_millis(1200), || assert!(receiver.messages().iter().all(is_first)));
+    receiver.status.store(200, Ordering::SeqCst);
+    receiver.wait_event("after");
+    assert_eq!(Vec::from_iter(receiver.events().iter().map(|it| text(&it["key"]))), ["before", "after"]);
+}
+
+#[test]
 fn only_allowed_receivers_are_called() {
     let (allowed, other) = (Receiver::start(), Receiver::start());
     let off = Cluster::start(1, "");
