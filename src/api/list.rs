@@ -5,8 +5,8 @@ use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
 use super::past::{Moment, kept};
 use super::read::{PageRequest, ReadAnswer, ReadError, list_changed};
-use crate::base::LogId;
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
+use crate::base::{LogId, Monotonic};
 use crate::keys::{Selection, StateView};
 use crate::model::{ContentFilter, Entry, Key, Namespace};
 
@@ -105,7 +105,7 @@ impl ApiHandle {
                 .encode();
         let (view, at, after) = match self.open_cursor(page.cursor, &query)? {
             None => {
-                let (view, at) = self.view_at(at).await?;
+                let (view, at) = self.view_at(at, self.read_deadline()).await?;
                 (view, at, None)
             }
             Some(cursor) => {
@@ -152,7 +152,7 @@ impl ApiHandle {
         begin: impl Fn() -> T + Send + 'static,
         take: impl Fn(&mut T, &ListAnswer) -> Result<(), E> + Send + 'static,
     ) -> Result<ReadAnswer<(Option<LogId>, Result<T, E>)>, ReadError> {
-        let (view, at) = self.view_at(at).await?;
+        let (view, at) = self.view_at(at, self.read_deadline()).await?;
         let unread = UnreadEntries::all(of, at);
         let all = self.look(&view, move |view| {
             let (mut all, mut part) = (begin(), unread.read_part(view)?);
@@ -168,10 +168,14 @@ impl ApiHandle {
     }
 
     /// The newest view. If `at` is set, waits until the view includes that moment, and also returns its revision.
-    async fn view_at(&self, at: Option<Moment>) -> Result<(StateView, Option<LogId>), ReadError> {
+    pub(super) async fn view_at(
+        &self,
+        at: Option<Moment>,
+        deadline: Monotonic,
+    ) -> Result<(StateView, Option<LogId>), ReadError> {
         match at {
             None => Ok((self.view()?, None)),
-            Some(at) => self.as_of(at, self.read_deadline()).await.map(|(view, at)| (view, Some(at))),
+            Some(at) => self.as_of(at, deadline).await.map(|(view, at)| (view, Some(at))),
         }
     }
 }

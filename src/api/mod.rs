@@ -9,6 +9,8 @@
 //! **Eventual reads** do not involve the actor. The handle reads the newest applied view, once the node has recovered.
 //!
 //! Each replica of a Raft group has such an actor. `groups` finds the group for a request, and combines several.
+//! A protocol needs only [`Groups`]: [`submit`](Groups::submit), [`entry`](Groups::entry),
+//! [`entries`](Groups::entries), [`namespaces`](Groups::namespaces) and [`watch`](Groups::watch).
 //!
 //! `backend` defines the layers below. Their types are used directly, and re-exported here if users of this module
 //! need them.
@@ -47,7 +49,8 @@ pub use cluster::{
 };
 pub use fresh::Freshness;
 pub use groups::{
-    Found, GroupView, GroupWatcher, Groups, OpenState, Pending, Readied, ResourcePage, ResourceQuery, SentState, Wanted,
+    EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, OpenState, Pending, Readied, ResourcePage,
+    ResourceQuery, SentState, Submission, SubmitError, Wanted,
 };
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};

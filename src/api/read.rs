@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::Wanted;
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
 use crate::audit::{AuditError, AuditRecord, Verification};
-use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
@@ -139,7 +139,7 @@ impl ApiHandle {
         Ok(ReadAnswer { applied: view.applied(), value })
     }
 
-    /// A page of the namespaces that begin with `prefix` and that `grants` allow to read. See [`ApiHandle::list`].
+    /// An eventual read of [`Groups::namespaces`](super::Groups::namespaces), converted by `shape`.
     pub async fn namespaces<T: Send + 'static>(
         &self,
         prefix: &str,
@@ -147,27 +147,11 @@ impl ApiHandle {
         page: PageRequest<'_>,
         shape: impl Fn(NamespacesAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        let query = Query::Namespaces { prefix }.encode();
-        let (view, at, after) = match self.open_cursor(page.cursor, &query)? {
-            None => (self.view()?, None, None),
-            Some(cursor) => {
-                let view = self.view_of_page(&cursor).await?;
-                let Position::AfterNamespace(namespace) = cursor.position else { return Err(ReadError::InvalidCursor) };
-                (view, Some(cursor.revision), Some(namespace))
-            }
-        };
-        let (prefix, limit) = (prefix.to_owned(), page.limit);
-        let page = self.look(&view, move |view| {
-            let at_index = at.map(|at| at.index);
-            let found = view.namespaces((&prefix, &grants), after.as_ref(), limit, PAGE_ITEMS_BYTES.get(), at_index)?;
-            let revision = at.or(view.applied());
-            let last = found.namespaces.last().filter(|_| found.more);
-            let next = last.map(|last| Position::AfterNamespace(last.path.clone()));
-            let next_cursor = Cursor::of_next_page(view, revision, next, &query)?;
-            let changed = list_changed(view, None, at)?;
-            Ok(shape(NamespacesAnswer { namespaces: found.namespaces, revision, changed, next_cursor }))
-        });
-        Ok(ReadAnswer { applied: view.applied(), value: page.await? })
+        let groups = self.groups();
+        let (revisions, namespaces, next_cursor) = groups.namespaces(prefix, grants, page, &Wanted::default()).await?;
+        let ReadAnswer { applied, value: changed } = groups.namespaces_changed(&revisions).await?;
+        let revision = revisions.get(GroupId::MAIN);
+        Ok(ReadAnswer { applied, value: shape(NamespacesAnswer { namespaces, revision, changed, next_cursor }) })
     }
 
     /// A page of the audit events of one namespace, or of all namespaces that `grants` allow to read. Events never

@@ -50,7 +50,7 @@ pub(super) struct Import {
     /// prefix. Requires a file without invalid entries.
     #[arg(long)]
     prune: bool,
-    /// Print the changes without making them.
+    /// Print the changes without making them. Fails if a policy or a quota would refuse them.
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -107,7 +107,9 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
         if *dry_run {
             let line = |change: &Change| outcome_line(format, change.expected, change.op.name());
             changes.iter().for_each(|change| report.print(&line(change)));
-            output::note(&format!("dry run: {}", summary(changes.len(), unchanged)));
+            let summary = summary(changes.len(), unchanged);
+            rehearse(&review.writer(client), changes, review.propose.is_some()).await?;
+            output::note(&format!("dry run: {summary}"));
         } else if let Some(reason) = review.propose.as_ref().filter(|_| !changes.is_empty()) {
             let compare = changes.iter().filter_map(|change| change.condition.clone()).collect();
             let ops = changes.into_iter().map(|change| change.op).collect();
@@ -156,6 +158,29 @@ fn line(format: Format, action: &str, (namespace, key): (&str, &str)) -> String 
         Format::Text => format!("{action}\t{namespace}\t{key}\n"),
     }
 }
+
+/// Lets the cluster check each transaction against the current state: policies, schemas and quotas.
+async fn rehearse(client: &Client, changes: Vec<Change>, is_draft: bool) -> Result<(), Failure> {
+    let mut txns = batches(changes);
+    while let Some(txn) = txns.pop() {
+        let Err(error) = client.dry_run(&txn).await else { continue };
+        match error.slug() {
+            Some(Slug::DifferentGroups) => txns.extend(by_namespace(txn).into_values()),
+            Some(Slug::PreconditionFailed) => {}
+            Some(Slug::ChangeRequired) if is_draft => {}
+            Some(Slug::ChangeRequired) => return Err(Failure::from(error).advise(PROPOSE)),
+            Some(Slug::SchemaViolation | Slug::QuotaExceeded) => return Err(error.into()),
+            // A reader can compare, and so can the clients of older clusters.
+            _ => {
+                output::note(&format!("policies and quotas were not checked: {error}"));
+                break;
+            }
+        }
+    }
+    Ok(())
+}
+
+const PROPOSE: &str = "Add --propose REASON to create a draft for review";
 
 /// Applies all changes, and returns their number. The error says how many were made.
 async fn apply(

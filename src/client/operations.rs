@@ -107,6 +107,11 @@ impl Client {
         self.txn_at(path, txn).await
     }
 
+    /// Makes all checks of [`Client::restore`], and writes nothing.
+    pub async fn dry_run(&self, txn: &TxnRequest) -> Result<TxnAnswer, Error> {
+        self.txn_at("/api/v1/txn?dryRun=true&duplicates=true", txn).await
+    }
+
     async fn txn_at(&self, path: &str, txn: &TxnRequest) -> Result<TxnAnswer, Error> {
         Ok(self.put(Call::write(Method::POST, path.to_owned(), json(txn))).await?.now)
     }

@@ -8,8 +8,8 @@ use super::endpoint::{Access, Endpoint, answer, json, reads};
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
 use super::{HttpState, session, shape};
-use crate::api::{ReadAnswer, Verification};
-use crate::base::{GroupId, VersionVector};
+use crate::api::Verification;
+use crate::base::GroupId;
 use crate::host::Work;
 use crate::model::{Namespace, Role};
 use crate::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
@@ -103,13 +103,7 @@ pub(super) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
     let (page, grants) = (call.query.page()?, call.caller().grants.clone());
-    let (revisions, value, until) = if state.groups().splits() == 0 {
-        let ReadAnswer { applied, value } = state.api().audit(namespace, grants, page).await?;
-        (VersionVector::from_iter(applied), value, None)
-    } else {
-        let (revisions, value, until) = state.groups().audit(namespace, grants, page, &call.wanted).await?;
-        (revisions, value, Some(until))
-    };
+    let (revisions, value, until) = state.groups().events(namespace, grants, page, &call.wanted).await?;
     let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
     let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.

@@ -125,7 +125,18 @@ pub(super) async fn reach(
     let began = state.host().clock.now();
     let reached = state.api().fresh(freshness).await;
     context.progress.waited(state.host().clock.now().since(began));
-    let problem = match reached.map_err(Problem::from) {
+    or_redirect(state, reached.map_err(Problem::from), redirect, query, context)
+}
+
+/// Turns `version-not-reached` into a redirect to the leader, if the client asked for that.
+pub(super) fn or_redirect<T>(
+    state: &HttpState,
+    outcome: Result<T, Problem>,
+    redirect: bool,
+    query: &Query,
+    context: &Context,
+) -> Result<T, Problem> {
+    let problem = match outcome {
         Err(problem) if redirect && problem.slug == Slug::VersionNotReached => problem,
         other => return other,
     };

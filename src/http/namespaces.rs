@@ -10,7 +10,6 @@ use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
 use super::write::write;
 use super::{HttpState, body, conditional, session, shape};
-use crate::api::NamespacesAnswer;
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
 use crate::model::{Op, Outcome, Role};
@@ -65,29 +64,18 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (page, grants) = (call.query.page()?, call.caller().grants.clone());
     let prefix = call.query.get("prefix").unwrap_or_default();
-    let limit = page.limit;
-    if state.groups().splits() > 0 {
-        let (revisions, found, next_cursor) = state.groups().namespaces(prefix, grants, page, &call.wanted).await?;
-        let (items, pagination) =
-            (found.into_iter().map(shape::namespace).collect(), shape::pagination(limit, next_cursor));
-        let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
-        let (etag, version) =
-            (shape::content_etag(&(&list.items, list.pagination.has_more)), revisions.get(GroupId::MAIN));
-        let response = conditional::read(&call.headers, etag, version, || shape::json(StatusCode::OK, version, &list))?;
-        return Ok(session::showing(response, revisions));
-    }
-    let page_of = move |answer: NamespacesAnswer| {
-        let list = NamespaceList {
-            items: answer.namespaces.into_iter().map(shape::namespace).collect(),
-            revision: answer.revision.map(|revision| revision.to_string()),
-            pagination: shape::pagination(limit, answer.next_cursor),
-        };
-        (answer.changed, shape::to_json(&list))
+    let (revisions, found, next_cursor) = state.groups().namespaces(prefix, grants, page, &call.wanted).await?;
+    let (items, pagination) =
+        (found.into_iter().map(shape::namespace).collect(), shape::pagination(page.limit, next_cursor));
+    let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
+    let (changed, shown) = (state.groups().namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));
+    let version = changed.value.and(page.cursor).and(changed.applied).or(shown);
+    let etag = match changed.value {
+        Some(changed) => shape::filtered_list_etag(Some(changed), &call.caller().grants),
+        None => shape::content_etag(&(&list.items, list.pagination.has_more)),
     };
-    let answer = state.api().namespaces(prefix, grants, page, page_of).await?;
-    let (changed, list) = answer.value;
-    let etag = shape::filtered_list_etag(changed, &call.caller().grants);
-    conditional::read(&call.headers, etag, answer.applied, || shape::json_bytes(StatusCode::OK, answer.applied, list))
+    let response = conditional::read(&call.headers, etag, version, || shape::json(StatusCode::OK, version, &list))?;
+    Ok(session::showing(response, revisions))
 }
 
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {

@@ -52,16 +52,13 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    if state.groups().splits() > 0 {
-        let (revisions, quotas) = state.groups().quotas(call.caller().grants.clone(), &call.wanted).await?;
-        let list =
-            QuotaList { items: quotas.into_iter().map(of_wire).collect(), revision: Some(revisions.to_string()) };
-        return Ok(session::showing(shape::json(StatusCode::OK, revisions.get(GroupId::MAIN), &list), revisions));
-    }
-    let found = state.api().quotas(call.caller().grants.clone()).await?;
-    let items = found.value.into_iter().map(of_wire).collect();
-    let list = QuotaList { items, revision: found.applied.map(|applied| applied.to_string()) };
-    Ok(shape::json(StatusCode::OK, found.applied, &list))
+    let (revisions, quotas) = state.groups().quotas(call.caller().grants.clone(), &call.wanted).await?;
+    let version = revisions.get(GroupId::MAIN);
+    let list = QuotaList {
+        items: quotas.into_iter().map(of_wire).collect(),
+        revision: version.map(|_| revisions.to_string()),
+    };
+    Ok(session::showing(shape::json(StatusCode::OK, version, &list), revisions))
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {

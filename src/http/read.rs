@@ -4,7 +4,6 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 
 use super::admit::Call;
-use super::auth::Proof;
 use super::endpoint::{Access, Effect, Endpoint};
 use super::problem::Problem;
 use super::query::Query;
@@ -33,7 +32,7 @@ pub(super) fn freshness<'a>(
     Ok(freshness)
 }
 
-/// Serves a read. It is repeated if a split was applied in the meantime, because it may have seen sealed rows.
+/// Serves a read.
 pub(super) async fn serve(
     endpoint: &Endpoint,
     state: &HttpState,
@@ -42,41 +41,34 @@ pub(super) async fn serve(
 ) -> Result<Response, Problem> {
     let groups = state.groups();
     groups.learn(&call.wanted.versions, call.wanted.timeout).await?;
-    loop {
-        let splits = groups.splits();
-        let outcome = if splits == 0 {
-            on_replica(endpoint, state.clone(), call.again(), redirect).await
-        } else {
-            Box::pin(route(endpoint, state, call.again(), redirect)).await
-        };
-        // A watch follows splits by itself.
-        if groups.splits() == splits || endpoint.path == WATCH {
-            return outcome;
-        }
+    // A watch follows splits by itself.
+    if endpoint.path == WATCH {
+        return route(endpoint, state, call, redirect).await;
     }
+    groups.between_splits(move || route(endpoint, state, call.again(), redirect)).await
 }
 
 async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
     let groups = state.groups();
-    let group = if is_routed(endpoint) { groups.registry().routes.group_of(&call.namespace()?) } else { GroupId::MAIN };
-    if group == GroupId::MAIN && !endpoint.spans_groups {
+    let has_cluster_key = call.caller.as_ref().is_some_and(|caller| caller.has_key_in_cluster());
+    if endpoint.spans_groups {
+        // The handler asks the quorum of each group.
+        let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
+        let of_main = Freshness { linearizable: call.wanted.linearizable && has_cluster_key, ..of_main };
+        consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
+        let (query, context) = (call.query.clone(), call.context.clone());
+        let outcome = (endpoint.handler)(state.clone(), call).await;
+        return consistency::or_redirect(state, outcome, redirect, &query, &context);
+    }
+    let group = if is_routed(endpoint) { groups.group_of(&call.namespace()?) } else { GroupId::MAIN };
+    if group == GroupId::MAIN {
         return on_replica(endpoint, state.clone(), call, redirect).await;
     }
-    // The routes and the API keys are in group 0. So is a version from before the split, which a restore may have lost.
-    let Wanted { versions, timeout, linearizable } = &call.wanted;
-    let has_cluster_key = call.caller.as_ref().is_some_and(|caller| matches!(caller.proof, Proof::KeyInCluster { .. }));
-    let needs_main = has_cluster_key || endpoint.spans_groups || versions.get(group).is_none();
-    let of_main = Freshness {
-        min_version: versions.get(GroupId::MAIN).filter(|_| needs_main),
-        linearizable: *linearizable && has_cluster_key,
-        timeout: *timeout,
-        ..Freshness::default()
-    };
+    let of_main = call.wanted.of_main(group, has_cluster_key);
     consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
     match groups.local(group) {
-        _ if endpoint.spans_groups => (endpoint.handler)(state.clone(), call).await,
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
-        None => relay::send(state, group, call).await,
+        None => Box::pin(relay::send(state, group, call)).await,
     }
 }
 

@@ -59,16 +59,13 @@ pub(super) fn add(state: &HttpState, mut session: SessionToken, mut response: Re
     response
 }
 
-/// Gives a write a later time than its session.
-pub(super) async fn order_write(state: &HttpState, headers: &HeaderMap) -> Result<(), Problem> {
-    let session = given(headers)?;
-    if session.versions.is_empty() || Box::pin(state.groups().order_after(&session)).await? {
-        return Ok(());
-    }
+/// Refuses a write whose session has a time that no node has reached.
+pub(super) fn ahead(headers: &HeaderMap) -> Problem {
+    let session = given(headers).unwrap_or_default();
     let detail = format!(
         "nothing was written: the time in X-Confman-Session, {}, is more than a minute ahead of this cluster. Begin a \
          new session without the header",
         session.time
     );
-    Err(Problem::invalid(detail).member("session", session.to_string()))
+    Problem::invalid(detail).member("session", session.to_string())
 }

@@ -11,11 +11,11 @@ use super::openapi::forms;
 use super::problem::Problem;
 use super::query::{HOP, Query};
 use super::{HttpState, conditional, denial, quotas, session};
-use crate::api::{LeaderRequest, OnFollower, WriteError};
+use crate::api::{LeaderRequest, OnFollower, Submission, SubmitError, WriteError};
 use crate::base::GroupId;
 use crate::base::limits::limits;
 use crate::config::FollowerWrites;
-use crate::model::{Applied, Clearance, Fingerprint, IdempotencyKey, Once, Op, Outcome, Write};
+use crate::model::{Applied, IdempotencyKey, Op, Outcome};
 use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -59,12 +59,13 @@ pub(super) fn note(what: &str, text: String) -> Result<String, Problem> {
 }
 
 /// Parses `dryRun` and `override`. Endpoints without them have refused them before.
-fn clearance(context: &Context) -> Result<Option<Box<Clearance>>, Problem> {
-    let Some(raw) = context.uri.query() else { return Ok(None) };
+fn clearance(context: &Context, submission: &mut Submission) -> Result<(), Problem> {
+    let Some(raw) = context.uri.query() else { return Ok(()) };
     let query = Query::parse(Some(raw), &[DRY_RUN.name, OVERRIDE.name, HOP.name, "duplicates", "force"])?;
-    let override_reason = query.get(OVERRIDE.name).map(|reason| note("override", reason.to_owned())).transpose()?;
-    let clearance = Clearance { override_reason, is_dry_run: query.is_true(DRY_RUN.name)?, checked: None };
-    Ok((clearance != Clearance::default()).then(|| Box::new(clearance)))
+    submission.override_reason =
+        query.get(OVERRIDE.name).map(|reason| note("override", reason.to_owned())).transpose()?;
+    submission.is_dry_run = query.is_true(DRY_RUN.name)?;
+    Ok(())
 }
 
 /// The maximum number of redirects of a request. More of them indicate a loop, or an election that does not end.
@@ -82,37 +83,22 @@ pub(super) async fn write(
 ) -> Result<Applied, Problem> {
     let (request_id, on_follower) = (context.request_id.clone(), on_follower(state, headers));
     let caller = caller.expect("a write is on no open route");
-    caller.grants.require_op(&op).map_err(|missing| caller.forbidden(&missing))?;
-    let condition = conditional::of_write(headers)?;
-    let op_bytes = op.value_bytes();
-    let clearance = clearance(&context)?;
-    let is_dry_run = clearance.as_ref().is_some_and(|clearance| clearance.is_dry_run);
-    let (once, op) = match idempotency_key(headers)?.filter(|_| !is_dry_run) {
-        Some(key) => {
-            let (condition, reason) = (condition.clone(), clearance.as_ref().and_then(|it| it.override_reason.clone()));
-            // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
-            let once = move || {
-                let plain = Fingerprint::of(&op, &condition);
-                let fingerprint = reason.map_or(plain, |reason| plain.overriding(&reason));
-                (Some(Box::new(Once { key, fingerprint })), op)
-            };
-            state.host().compute(op_bytes, once).await
-        }
-        None => (None, op),
-    };
-    let is_once = once.is_some();
-    let (actor, credential) = (caller.principal.clone(), caller.credential().map(Box::new));
-    let operation = Write { op, condition, once, credential, clearance };
-    let request = LeaderRequest { operation, actor, request_id, on_follower, trace: context.trace };
-    session::order_write(state, headers).await?;
+    let submission = Submission::new(op, &caller.grants, caller.credential());
+    let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
+    submission.condition = conditional::of_write(headers)?;
+    clearance(&context, &mut submission)?;
+    (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
+    let (is_once, actor) = (submission.is_once(), caller.principal.clone());
+    let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
-    let applied = state.groups().write(request).await.map_err(|error| match error {
-        WriteError::OutcomeUnknown if is_once => Problem::new(
+    let applied = state.groups().submit(request).await.map_err(|error| match error {
+        SubmitError::SessionAhead => session::ahead(headers),
+        SubmitError::Write(WriteError::OutcomeUnknown) if is_once => Problem::new(
             Slug::OutcomeUnknown,
             "the outcome of the write is unknown: repeat the same request with the same Idempotency-Key, to any node. \
              It is applied once, and the response has its result",
         ),
-        error => or_redirect(error, &context, hop),
+        SubmitError::Write(error) => or_redirect(error, &context, hop),
     })?;
     context.progress.written(applied.revision);
     match applied.outcome {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `mod` | the order in which a node starts |
 //! | `storage` | opens store, log and snapshots, and checks that they match |
+//! | `replica` | starts the actors of a replica, in any group |
 //! | `restore` | creates a new cluster from a backup |
 //! | `salvage` | makes a backup from the data directories of stopped nodes |
 //! | `identity` | the cluster and the node that a data directory belongs to |
@@ -28,6 +29,7 @@ mod duties;
 mod groups;
 mod guard;
 pub mod identity;
+mod replica;
 pub mod restore;
 #[cfg(test)]
 mod restore_tests;
@@ -50,8 +52,8 @@ use futures_util::future::{join, join_all};
 use openraft::AsyncRuntime;
 use tracing::Instrument;
 
-use self::duties::Duties;
-use crate::api::{self, ApiHandle};
+use self::replica::{Replica, Surroundings};
+use crate::api::ApiHandle;
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
@@ -62,7 +64,7 @@ use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
 use crate::log::LogError;
 use crate::oidc::IdentityProvider;
 use crate::peer::{self, PeerHandle};
-use crate::raft::{self, GroupStorage, Member, RaftHandle, RaftSettings};
+use crate::raft::{Member, RaftHandle};
 
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
@@ -161,30 +163,17 @@ impl Node {
         stores.wal.register(metrics);
         peers.register(metrics);
 
-        let settings = RaftSettings {
-            cluster: config.cluster.clone(),
-            node: config.node,
-            group,
-            raft: config.raft.clone(),
-            storage: config.storage.clone(),
-            votes_from: None,
-            is_newborn: false,
-        };
         let upto = stores.wal.committed().map(|committed| committed.index);
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
-        let (raft, server) =
-            raft::start::<R>(&host, settings, stores.clone(), peers.clone()).await.map_err(StartError::Raft)?;
+        let surroundings = Surroundings { config: &config, peers: &peers, traces: startup.traces(), joining: None };
+        let Replica { api, raft, server, audit, .. } = Replica::start::<R>(&host, stores.clone(), surroundings).await?;
+        if let Some(receivers) = &startup.receivers {
+            api.groups().set_receivers(receivers.clone());
+        }
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
-
-        let audit = AuditHandle::start(&host, group, stores.apply.views());
-        let api = start_api(&host, &config, &stores, &raft, &audit, &peers);
-        api.groups().listen_to(&stores.apply);
         api.register(metrics);
-        if let (Some(traces), Some(config)) = (startup.traces(), &config.monitoring.traces) {
-            api.export_traces(traces, config.sample_percent);
-        }
         service.bind_api(api.clone());
         host.spawn("state-comparison", api.clone().watch_states());
         let replicas = service.replicas.clone();
@@ -226,12 +215,6 @@ impl Node {
             wakeups,
         };
         host.spawn("addresses", updater.run());
-        if let Some(receivers) = &startup.receivers {
-            api.groups().set_receivers(receivers.clone());
-        }
-        let (apply, main) = (stores.apply.clone(), stores.apply.clone());
-        Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups: api.groups(), main }
-            .start(&config);
         let initializing =
             bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
         host.spawn("initialization", initializing);
@@ -289,36 +272,6 @@ async fn stop_replica(host: &Host, api: &ApiHandle, raft: &RaftHandle, apply: &A
     if let Some(Err(error)) = host.until(deadline, apply.persist(host)).await {
         tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
     }
-}
-
-/// Starts the API actor of a replica.
-fn start_api(
-    host: &Host,
-    config: &NodeConfig,
-    stores: &GroupStorage,
-    raft: &RaftHandle,
-    audit: &AuditHandle,
-    peers: &PeerHandle,
-) -> ApiHandle {
-    let group = stores.apply.group();
-    let who = api::Identity {
-        cluster: config.cluster.clone(),
-        node: config.node,
-        group,
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-        unencrypted: config.unencrypted(),
-    };
-    let backend = api::Backend {
-        consensus: Arc::new(raft.clone()),
-        status: raft.subscribe(),
-        state: Arc::new(stores.apply.clone()),
-        audit: audit.clone(),
-        open_backup: backup::opener(host, stores, config.storage.reserve_bytes),
-        peers: Arc::new(peers.clone()),
-    };
-    let api = ApiHandle::start(host, &config.requests, who, backend);
-    api.set_backup_at(backup::opener_at(host, stores, config.storage.reserve_bytes));
-    api
 }
 
 /// Runs `transfer` when `finish` has ended, or after [`FINISH_TIMEOUT`]. Returns when both have ended, so that each

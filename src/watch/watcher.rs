@@ -1,5 +1,5 @@
 use std::collections::VecDeque;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 
 use tokio::sync::Notify;
@@ -58,16 +58,12 @@ impl Watcher {
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, Ended> {
         let mut is_late = false;
         loop {
-            let woken = self.woken.clone();
-            let mut woken = pin!(woken.notified());
-            // From here on, no change after the lookup is missed.
-            woken.as_mut().enable();
-            match self.lookup()? {
-                Lookup::Found(revision) => return Ok(Some(revision)),
+            match self.step()? {
+                Step::Found(revision) => return Ok(Some(revision)),
                 _ if is_late => return Ok(None),
-                Lookup::ReadStore => self.read_store().await?,
-                // One more lookup, which advances the position.
-                _ => is_late = self.hub.host.until(deadline, woken).await.is_none(),
+                Step::ReadStore => self.read_store().await?,
+                // One more step, which advances the position.
+                Step::Wait(woken) => is_late = self.hub.host.until(deadline, woken).await.is_none(),
             }
             is_late |= self.hub.host.clock.now() >= deadline;
         }
@@ -84,6 +80,7 @@ impl Watcher {
     /// [`Watcher::next`] without waiting, for a caller that has several watchers.
     pub fn step(&mut self) -> Result<Step, Ended> {
         let mut woken = Box::pin(self.woken.clone().notified_owned());
+        // From here on, no change after the lookup is missed.
         woken.as_mut().enable();
         Ok(match self.lookup()? {
             Lookup::Found(revision) => Step::Found(revision),

@@ -199,6 +199,15 @@ fn a_schema_holds_on_every_way_in() {
     refused(admin.send("PUT config/app/web.port?dryRun=true", number("80")), 409, "quota-exceeded");
     assert_eq!(admin.get("config/app")["items"], json!([good]), "nothing else was written");
 
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("app.env");
+    std::fs::write(&file, "db.port=none\n").expect("a file");
+    let output = run_with(&binary(), &cluster, &format!("import {} --namespace app --dry-run", file.display()));
+    assert!(
+        output.status.code() == Some(3) && String::from_utf8_lossy(&output.stderr).contains("db.port"),
+        "{output:?}"
+    );
+
     admin.ask("DELETE policies/app").expect(204);
     admin.send("PUT config/app/db.port", json!({ "value": "none" })).expect(200);
     admin.verify_audit();

@@ -94,6 +94,27 @@ impl ApiHandle {
 }
 
 impl Groups {
+    /// A page of the audit log. After the first split it is that of [`Groups::audit`], with its log time. One log alone is
+    /// complete without that time, and so can be read without a leader.
+    pub async fn events(
+        &self,
+        namespace: Option<Namespace>,
+        grants: Arc<Grants>,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), ReadError> {
+        self.between_splits(|| async {
+            if self.splits() > 0 {
+                let (revisions, answer, until) = self.audit(namespace.clone(), grants.clone(), page, wanted).await?;
+                return Ok((revisions, answer, Some(until)));
+            }
+            self.main.fresh(&wanted.of(GroupId::MAIN)).await?;
+            let found = self.main.audit(namespace.clone(), grants.clone(), page).await?;
+            Ok((VersionVector::from_iter(found.applied), found.value, None))
+        })
+        .await
+    }
+
     /// Like [`ApiHandle::audit`]. Also returns the log time up to which the pages are complete: no group will add an
     /// event with that time or an earlier one.
     pub async fn audit(

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::replica::Question;
 use super::{Groups, Wanted};
 use crate::api::cursor::{Cursor, Position, Query};
-use crate::api::{ApiHandle, Filter, Moment, PageRequest, ReadError};
+use crate::api::{ApiHandle, Filter, Moment, PageRequest, ReadAnswer, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::{NamespacePage, namespace_bytes};
@@ -60,8 +60,35 @@ impl Groups {
         Ok(times.await?.into_iter().max().unwrap_or_default())
     }
 
-    /// Like [`ApiHandle::namespaces`]. Returns the revisions that all pages show, the page, and the next cursor.
+    /// A page of the namespaces that begin with `prefix` and that `grants` allow to read. Returns the revisions that all
+    /// pages show, the page, and the next cursor.
     pub async fn namespaces(
+        &self,
+        prefix: &str,
+        grants: Arc<Grants>,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
+        self.between_splits(|| self.read_namespaces(prefix, grants.clone(), page, wanted)).await
+    }
+
+    /// The revision that last changed such a page, or a later one. `None` after a split: no single revision tells that.
+    pub async fn namespaces_changed(&self, shown: &VersionVector) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
+        let (view, shown) = (self.main.view()?, shown.get(GroupId::MAIN).unwrap_or_default());
+        let changed = self.main.look(&view, |view| Ok(view.list_changed(None)?)).await?;
+        let value = view.registry().groups.is_empty().then(|| changed.unwrap_or_default().min(shown));
+        Ok(ReadAnswer { applied: view.applied(), value })
+    }
+
+    /// The newest moment that all these groups can show. Before the first split it needs no log time, and so no leader.
+    async fn common_moment(&self, groups: &[GroupId], wanted: &Wanted) -> Result<Moment, ReadError> {
+        match self.splits() {
+            0 => self.head(GroupId::MAIN, wanted).await.map(Moment::Revision),
+            _ => self.last_change(groups, wanted).await.map(Moment::Time),
+        }
+    }
+
+    async fn read_namespaces(
         &self,
         prefix: &str,
         grants: Arc<Grants>,
@@ -70,7 +97,7 @@ impl Groups {
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
         let (query, groups) = (Query::Namespaces { prefix }.encode(), self.listed_groups(prefix, &grants));
         let (at, after) = match self.main.open_cursor(page.cursor, &query)? {
-            None => (Moment::Time(self.last_change(&groups, wanted).await?), None),
+            None => (self.common_moment(&groups, wanted).await?, None),
             // From before the first split.
             Some(Cursor { revision, position: Position::AfterNamespace(after) }) => {
                 (Moment::Revision(revision), Some(after))
@@ -106,8 +133,9 @@ impl Groups {
         grants: Arc<Grants>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<QuotaState>), ReadError> {
-        let shares: Vec<(Option<LogId>, Vec<QuotaState>)> =
-            self.ask_all(&self.listed_groups("", &grants), wanted, &Question::Quotas(grants)).await?;
+        let question = Question::Quotas(grants.clone());
+        let ask = || async { self.ask_all(&self.listed_groups("", &grants), wanted, &question).await };
+        let shares: Vec<(Option<LogId>, Vec<QuotaState>)> = self.between_splits(ask).await?;
         let revisions = shares.iter().filter_map(|(applied, _)| *applied).collect();
         let mut quotas = Vec::from_iter(shares.into_iter().flat_map(|(_, quotas)| quotas));
         quotas.sort_by(|one, other| one.prefix.cmp(&other.prefix));

@@ -4,7 +4,8 @@
 //! | file | content |
 //! |---|---|
 //! | here | the replicas on this node, and how new a read must be in each group |
-//! | `write` | routes writes, and orders them in time |
+//! | `submit`, `write` | the writes of clients; routes writes, and orders them in time |
+//! | `read` | reads of one namespace |
 //! | `gateway` | asks a replica, on whichever node |
 //! | `replica` | the questions, and how a replica answers them |
 //! | `streams` | answers that are longer than a frame |
@@ -21,11 +22,13 @@ mod changes;
 mod gateway;
 mod hooks;
 mod lists;
+mod read;
 mod replica;
 mod resources;
 mod state;
 mod status;
 mod streams;
+mod submit;
 mod watcher;
 mod write;
 
@@ -49,9 +52,11 @@ use crate::model::Registry;
 use crate::watch::Hub;
 
 pub use hooks::Pending;
+pub use read::{EntryPage, EntryQuery};
 pub use resources::{Found, ResourcePage, ResourceQuery};
 pub use state::{OpenState, SentState};
 pub use status::GroupView;
+pub use submit::{Submission, SubmitError};
 pub use watcher::GroupWatcher;
 
 /// The groups of a cluster. Cheap to clone.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::audit::AuditQuery;
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
-use super::{Groups, Readied, ResourceQuery};
+use super::{EntryQuery, Groups, Readied, ResourceQuery};
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
@@ -89,6 +89,8 @@ pub(super) enum Question {
     Violations { prefix: Namespace, schemas: BTreeMap<String, String>, from: Bytes },
     /// The number of revisions after this one that a hook has to deliver.
     Lag(EventFilter, LogId),
+    /// [`EntryPage`](super::EntryPage).
+    Entries(EntryQuery),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -199,6 +201,7 @@ impl Groups {
                 forward::encode(&api.check_entries(prefix, schemas, from).await?)
             }
             Question::Lag(filter, position) => forward::encode(&api.lag(filter, position).await?),
+            Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),
             Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),
         };

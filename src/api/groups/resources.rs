@@ -172,13 +172,7 @@ impl Groups {
         query: &ResourceQuery,
         wanted: &Wanted,
     ) -> Result<(VersionVector, ResourcePage), ReadError> {
-        loop {
-            let splits = self.splits();
-            let read = self.read_resources(query, wanted).await?;
-            if self.splits() == splits {
-                return Ok(read);
-            }
-        }
+        self.between_splits(|| self.read_resources(query, wanted)).await
     }
 
     async fn read_resources(

@@ -78,16 +78,6 @@ impl Groups {
             from,
             next_check: self.host().clock.now().after(CHECK_INTERVAL.get()),
         };
-        if registry.groups.is_empty() {
-            let ReadAnswer { applied, value: watcher } = self.main.watch(in_main, filter).await?;
-            watch.parts.push_back(Part {
-                group: GroupId::MAIN,
-                position: watcher.position(),
-                state: PartState::Idle(watcher),
-            });
-            watch.follow_splits();
-            return Ok(ReadAnswer { applied, value: watch });
-        }
         for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
             let inherited = in_main.filter(|position| registry.is_in_history(group, *position));
             let named = watch.from.get(group).map(|position| registry.resolve(position));
@@ -129,7 +119,9 @@ impl Groups {
                 };
             }
         }
-        Ok(ReadAnswer { applied: watch.position().iter().next(), value: watch })
+        let first = watch.position().iter().next();
+        let of_main = self.main.view()?.applied().filter(|_| watch.concerns(GroupId::MAIN));
+        Ok(ReadAnswer { applied: of_main.or(first), value: watch })
     }
 }
 
@@ -158,17 +150,6 @@ impl GroupWatcher {
         let mut is_late = false;
         loop {
             let mut split = pin!(self.groups.table().split_applied.clone().notified_owned());
-            if self.groups.splits() == 0
-                && let Some(Part { state: PartState::Idle(watcher), position, .. }) = self.parts.front_mut()
-            {
-                let next = match select(pin!(watcher.next(deadline)), split).await {
-                    Either::Left((next, _)) => next,
-                    Either::Right(_) => continue,
-                };
-                *position = watcher.position();
-                self.follow_splits();
-                return Ok(next?);
-            }
             let mut wakeups = Vec::new();
             if let Some(revision) = self.step(&mut wakeups)? {
                 return Ok(Some(revision));

@@ -80,6 +80,9 @@ pub(super) struct Arguments {
     /// eventual: the state of the node that responds. linearizable: the latest state, confirmed by a quorum.
     #[arg(long, value_name = "MODE", value_enum, default_value = "eventual")]
     consistency: Mode,
+    /// Create the temporary namespace below this one, so that its policies and quotas apply.
+    #[arg(long, value_name = "NAMESPACE")]
+    below: Option<String>,
     /// Show the processor time, memory and disk writes of these processes on this machine, such as the nodes (Linux).
     #[arg(long, value_name = "PID", value_delimiter = ',')]
     processes: Vec<u32>,
@@ -195,7 +198,11 @@ impl Arguments {
             leader,
             tls,
             credentials,
-            namespace: format!("bench-{}", secrets::name()?),
+            namespace: format!(
+                "{}bench-{}",
+                self.below.as_ref().map_or_else(String::new, |it| format!("{it}/")),
+                secrets::name()?
+            ),
             consistency: self.consistency.name(),
             value_bytes: self.value_size as usize,
         })

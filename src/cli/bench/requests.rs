@@ -29,7 +29,7 @@ impl Requests {
     /// `credentials` is a header, or empty. `query` is that of reads.
     pub fn new(authority: &str, credentials: &str, namespace: &str, query: &str, value_bytes: usize) -> Requests {
         let headers = format!("HTTP/1.1\r\nHost: {authority}\r\n{credentials}");
-        let path = format!("/api/v1/config/{namespace}");
+        let path = format!("/api/v1/config/{}", namespace.replace('/', "%2F"));
         let (first, prefix) = (key(0), &key(0)[..1 + DIGITS - LISTED_DIGITS]);
         let (body_begin, body_end) = (r#"{"value":""#, r#""}"#);
         let length = body_begin.len() + value_bytes + body_end.len();

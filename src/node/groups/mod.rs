@@ -25,7 +25,8 @@ use openraft::AsyncRuntime;
 use rand::RngExt;
 use tracing::Instrument;
 
-use crate::api::{ApiHandle, Groups, LeaderRequest, OnFollower};
+use super::replica::Replica;
+use crate::api::{Groups, LeaderRequest, OnFollower};
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, RequestId};
@@ -33,7 +34,7 @@ use crate::config::NodeConfig;
 use crate::host::{Host, Traces};
 use crate::model::{Applied, GroupOp, Op, Outcome, Write};
 use crate::peer::PeerHandle;
-use crate::raft::{GroupStorage, RaftHandle, RaftServer};
+use crate::raft::RaftHandle;
 
 pub use record::ReplicaRecord;
 pub(super) use scope::Scope;
@@ -53,14 +54,6 @@ pub(super) struct Context {
     pub peers: PeerHandle,
     pub replicas: Replicas,
     pub traces: Option<Arc<dyn Traces>>,
-}
-
-/// A running replica.
-pub(super) struct Replica {
-    pub api: ApiHandle,
-    pub raft: RaftHandle,
-    pub server: RaftServer,
-    pub storage: GroupStorage,
 }
 
 /// The running replicas of a node. Cheap to clone.

@@ -9,15 +9,14 @@ use openraft::AsyncRuntime;
 
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
 use crate::api::Readied;
-use crate::audit::AuditHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Term};
 use crate::log::{LOG_DIR, LogError};
 use crate::model::GroupState;
-use crate::node::duties::Duties;
-use crate::node::{StartError, start_api, storage};
+use crate::node::replica::{Joining, Surroundings};
+use crate::node::{StartError, storage};
 use crate::raft;
-use crate::raft::{GroupStorage, RaftHandle, RaftRole, RaftSettings};
+use crate::raft::{GroupStorage, RaftHandle, RaftRole};
 
 limits! {
     /// The pause after a copy has failed, and while the disk is full.
@@ -265,30 +264,13 @@ impl Keeper {
     }
 
     async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
-        let (Context { config, groups, peers, traces, .. }, group) = (&*self.context, self.group);
-        let (host, storage) = (&opened.scope.host, opened.storage.clone());
-        groups.listen_to(&storage.apply);
-        let settings = RaftSettings {
-            cluster: config.cluster.clone(),
-            node: config.node,
-            group,
-            raft: config.raft.clone(),
-            storage: config.storage.clone(),
-            votes_from: Some(opened.votes_from),
-            is_newborn: opened.is_newborn,
-        };
-        let (raft, server) =
-            raft::start::<R>(host, settings, storage.clone(), peers.clone()).await.map_err(StartError::Raft)?;
-        raft.share_heartbeats().await;
-        let audit = AuditHandle::start(host, group, storage.apply.views());
-        let api = start_api(host, config, &storage, &raft, &audit, peers);
-        if let (Some(traces), Some(config)) = (traces, &config.monitoring.traces) {
-            api.export_traces(traces.clone(), config.sample_percent);
-        }
-        let (apply, groups, main) = (storage.apply.clone(), groups.clone(), self.context.main.clone());
-        Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups, main }.start(config);
-        host.spawn("placement", placement::run(self.context.clone(), group, raft.clone()));
-        Ok(Replica { api, raft, server, storage })
+        let (context @ Context { config, peers, traces, .. }, host) = (&*self.context, &opened.scope.host);
+        let joining = Some(Joining { context, votes_from: opened.votes_from, is_newborn: opened.is_newborn });
+        let surroundings = Surroundings { config, peers, traces: traces.clone(), joining };
+        let replica = Replica::start::<R>(host, opened.storage.clone(), surroundings).await?;
+        replica.raft.share_heartbeats().await;
+        host.spawn("placement", placement::run(self.context.clone(), self.group, replica.raft.clone()));
+        Ok(replica)
     }
 
     /// The groups take turns among the voters, so their first leaders are spread over the nodes.
