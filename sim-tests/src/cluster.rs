@@ -12,7 +12,7 @@ use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
-use confman::host::{BoxFuture, Host, Row, Span};
+use confman::host::{BoxFuture, Host, Receivers, Row, Span};
 use confman::raft::Member;
 use sha2::{Digest, Sha256};
 
@@ -129,7 +129,12 @@ impl Membership {
 /// Starts the nodes of a cluster.
 pub trait NodeFactory: Send + Sync {
     /// Starts a node on this host. Fails with the reason if the node does not start.
-    fn start(&self, host: Host, config: NodeConfig) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>>;
+    fn start(
+        &self,
+        host: Host,
+        receivers: Arc<dyn Receivers>,
+        config: NodeConfig,
+    ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>>;
 
     /// An observer of the frames between nodes that reports their votes.
     fn vote_tap(&self, votes: VoteTap) -> Option<Arc<dyn FrameTap>>;
@@ -330,7 +335,7 @@ impl Cluster {
 
     fn boot(&self, node: u64) {
         let (process, host) = self.0.world.boot(node);
-        let starting = self.0.factory.start(host, self.node_config(node));
+        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), self.node_config(node));
         let (cluster, started) = (self.clone(), process.clone());
         process.tasks().spawn(Caused::new(async move {
             let process = started;
@@ -359,7 +364,8 @@ impl Cluster {
         (config.peer.listen, config.peer.address) = (address.clone(), address);
         change(&mut config);
         let (process, host) = self.0.world.boot(COPIES);
-        let starting = process.tasks().spawn(Caused::new(Guarded::new(self.0.factory.start(host, config))));
+        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), config);
+        let starting = process.tasks().spawn(Caused::new(Guarded::new(starting)));
         starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| format!("{PANICKED}: {what}"))?
     }
 

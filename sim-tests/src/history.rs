@@ -74,7 +74,8 @@ impl History {
         let mut inner = self.lock();
         let exchange = &mut inner.exchanges[number];
         exchange.response = Some((elapsed(), response.clone()));
-        let is_acknowledged = exchange.request.op.is_write() && response.status().is_success();
+        let is_acknowledged =
+            exchange.request.op.is_write() && !exchange.request.is_dry_run && response.status().is_success();
         if let Some(revision) = version_of(response).filter(|_| is_acknowledged) {
             inner.acknowledged.push(revision);
             self.laws.acknowledged(revision);

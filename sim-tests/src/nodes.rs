@@ -9,7 +9,7 @@ use bytes::Bytes;
 use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use confman::config::{ApiKey, NodeConfig};
-use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
+use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
 use confman::keys::{Space, StateView, changes, namespace_changes};
 use confman::metrics::Metrics;
 use confman::node::{Node, Startup};
@@ -35,11 +35,17 @@ const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
 pub struct RealNodes;
 
 impl NodeFactory for RealNodes {
-    fn start(&self, host: Host, config: NodeConfig) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
+    fn start(
+        &self,
+        host: Host,
+        receivers: Arc<dyn Receivers>,
+        config: NodeConfig,
+    ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
         Box::pin(async move {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
+            let startup = startup.with_receivers(receivers);
             let node =
                 Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
             let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());

@@ -23,6 +23,7 @@ use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
 use crate::host::lifeline::SimLifeline;
 use crate::host::net::{Net, NetSettings, SimNet};
 use crate::host::points::Points;
+use crate::host::receivers::Inbox;
 use crate::host::spawn::SimSpawn;
 use crate::host::store::{Shelf, SimStores, TakenStores};
 use crate::host::workers::SimWorkers;
@@ -95,6 +96,8 @@ pub struct World {
     pub net: Net,
     /// The calls of the nodes at which faults can start.
     pub points: Points,
+    /// The receivers of hooks.
+    pub inbox: Inbox,
     machines: Mutex<BTreeMap<u64, Machine>>,
     deaths: Mutex<Vec<Death>>,
     /// Each node that has made a group from the rows of group 0, with its log line.
@@ -128,6 +131,7 @@ impl World {
             seed,
             net: Net::new(net, seed, trace.clone()),
             points: Points::default(),
+            inbox: Inbox::new(seed),
             trace,
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
             deaths: Mutex::default(),

@@ -20,7 +20,7 @@ use crate::laws::{Laws, clients};
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
-use crate::workload::{Draw, Drawn, Memory, Session, WATCH, key_name};
+use crate::workload::{Draw, Drawn, Memory, REVIEWER, Session, WATCH, key_name};
 
 /// A write with an idempotency key is sent at most this often, each time after a pause up to `AGAIN_WITHIN_MS`.
 const ATTEMPTS_MAX: usize = 4;
@@ -93,6 +93,26 @@ impl Team {
             let drawn = Draw { rng, workload, memory: &self.memory(), id: "first", name }.request("createKey");
             let told = drawn.plain.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
             told.iter().for_each(|told| self.memory().learn(&drawn.name, told));
+        }
+        if workload.has_reviews() {
+            self.prepares_reviews(node).await;
+        }
+    }
+
+    /// Creates two API keys that may approve, hooks and policies. This fails in a cluster that is not upgraded yet.
+    async fn prepares_reviews(&self, node: u64) {
+        let (workload, rng) = (&self.workload, &mut self.rng("first/reviews"));
+        for (number, namespace) in NAMESPACES[..2].iter().enumerate() {
+            let key = json!({ "name": format!("{REVIEWER}{number}"), "grants": [{ "role": "publisher" }] });
+            let (id, name) = (&format!("first{number}"), ((*namespace).to_owned(), String::new()));
+            let mut all = vec![Plain::post("/api/v1/keys", Some(key))];
+            for kind in ["setHook", "setPolicy"].into_iter().filter(|kind| workload.mix.contains_key(*kind)) {
+                all.push(Draw { rng, workload, memory: &self.memory(), id, name: name.clone() }.request(kind).plain);
+            }
+            for plain in all {
+                let told = plain.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
+                told.iter().for_each(|told| self.memory().learn(&name, told));
+            }
         }
     }
 }
@@ -212,7 +232,8 @@ impl Client {
                 );
             }
             let told = told.ok().filter(|told| !told.status.is_server_error());
-            if let Some(told) = &told {
+            // The rows and times of a dry run do not exist.
+            if let Some(told) = told.as_ref().filter(|_| !plain.path.contains("dryRun=")) {
                 self.session.learn(told);
                 team.memory().learn(&drawn.name, told);
                 let is_cached = count == 1 && plain.method == Method::GET && told.status == 200;

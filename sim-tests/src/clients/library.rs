@@ -73,6 +73,9 @@ impl Library {
     /// a result. `None` if the library has no such operation.
     pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain) -> Option<Option<Answered>> {
         let request = model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).filter(model::Request::is_valid)?;
+        if request.is_dry_run || request.override_reason.is_some() {
+            return None;
+        }
         let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
         Some(match &request.op {
             Op::Write(write) => self.write(&client, id, write, plain).await?,

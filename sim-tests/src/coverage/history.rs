@@ -1,8 +1,12 @@
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use confman::base::GroupId;
 
 use super::Point;
 use crate::history::{Answered, Exchange};
-use crate::model::{Moment, Op, Read, Write};
+use crate::host::receivers::Message;
+use crate::model::{Moment, Op, Read, Step, Write};
 use crate::trace::Trace;
 
 /// Counts a request by its response, and reports the coverage points that they show.
@@ -30,6 +34,16 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         (.., "idempotency-mismatch") => Point::KeyOfAnotherRequest,
         (.., "compacted") => Point::AskedBelowTheFloor,
         (.., "version-unknown") => Point::VersionUnknown,
+        (.., "change-required") => Point::ChangeRequired,
+        (.., "schema-violation") => Point::SchemaViolated,
+        (.., "approval-missing") => Point::ApprovalMissing,
+        (.., "change-stale") => Point::ChangeStale,
+        (_, 200..300, _) if request.is_dry_run => Point::DryRunPassed,
+        (Op::Write(Write::Step(_, Step::Publish(_))), 200, _) if told.body["approvalsNeeded"] != 0 => {
+            Point::PublishedWithApprovals
+        }
+        (Op::Write(Write::Step(_, Step::Publish(_) | Step::Approve(_))), 412, _) => Point::OldDigest,
+        (Op::Write(Write::Step(_, Step::Revert)), 201, _) => Point::RevertDrafted,
         (Op::Write(_), 401, _) => Point::WriteWithoutSecret,
         (Op::Write(Write::Txn { .. }), 412, _) => Point::TxnCompareFailed,
         (Op::Write(_), 412, _) => Point::ConditionFailed,
@@ -49,4 +63,26 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         }
         _ => return,
     });
+}
+
+/// Reports the coverage points of timers and hooks. `actions` are those of the audit log, each with its actor.
+pub fn of_reviews<'a>(trace: &Trace, actions: impl Iterator<Item = (&'a str, &'a str)>, messages: &[Message]) {
+    for (action, _) in actions.filter(|(_, actor)| *actor == "confman") {
+        trace.sometimes(match action {
+            "change.publish" => Point::TimerPublished,
+            "change.revert" => Point::TimerReverted,
+            "change.publish-failed" | "change.revert-failed" => Point::TimerFailed,
+            _ => continue,
+        });
+    }
+    let mut accepted = BTreeSet::new();
+    for message in messages.iter().filter(|message| message.is_accepted) {
+        trace.count("messages of hooks accepted");
+        if !accepted.insert(&message.id) {
+            trace.sometimes(Point::MessageRepeated);
+        }
+    }
+    if messages.iter().any(|message| !message.is_accepted && message.revision().group() != GroupId::MAIN) {
+        trace.sometimes(Point::HookLaggedAfterSplit);
+    }
 }

@@ -11,7 +11,7 @@ mod lines;
 pub mod sites;
 mod watcher;
 
-pub use history::of_exchange;
+pub use history::{of_exchange, of_reviews};
 pub use lines::of_log_line;
 pub use watcher::Watcher;
 
@@ -195,4 +195,32 @@ points! {
     SlowWrite = "a write was acknowledged after more than a second",
     /// A value of at least 20 kB was acknowledged.
     LargeValue = "a value of twenty kilobytes was written",
+    /// A policy refused a direct write, because it requires approvals.
+    ChangeRequired = "a write needed a change request",
+    /// A schema refused a value.
+    SchemaViolated = "a schema refused a value",
+    /// A dry run reported a success.
+    DryRunPassed = "a dry run passed",
+    /// A change request was published or scheduled with the approvals that a policy requires.
+    PublishedWithApprovals = "a change was published with approvals",
+    /// A change request had too few approvals.
+    ApprovalMissing = "a change lacked approvals",
+    /// A step named the digest from before an edit.
+    OldDigest = "a step had an old digest",
+    /// An entry of a change request had changed.
+    ChangeStale = "a change was stale",
+    /// A revert needed approvals, and created a draft.
+    RevertDrafted = "a revert became a draft",
+    /// The leader published a scheduled change request.
+    TimerPublished = "a timer published a change",
+    /// The leader reverted an unconfirmed change request.
+    TimerReverted = "a timer reverted a change",
+    /// A timer could not publish or revert its change request.
+    TimerFailed = "a timer could not do its work",
+    /// A policy or an open change request was in the way of a split.
+    SplitMetReview = "a split would have cut a policy or a change",
+    /// A receiver got a message that it had accepted before.
+    MessageRepeated = "a hook repeated a message",
+    /// A receiver refused a message of a group other than group 0.
+    HookLaggedAfterSplit = "a hook lagged after a split",
 }

@@ -21,6 +21,8 @@ struct Inner {
     drifts_ppm: BTreeMap<u64, i64>,
     /// The time of the last change of the drift: true time, and time of the machine.
     since: (Duration, Duration),
+    /// See [`ClockSkew::latest`].
+    latest: WallTime,
 }
 
 /// The wall clock at the start of a simulation: 2026-01-01 00:00:00 UTC.
@@ -29,6 +31,11 @@ const WALL_AT_BEGINNING_MS: i64 = 1_767_225_600_000;
 impl ClockSkew {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.0.lock().expect("no panic under this lock")
+    }
+
+    /// The latest time that the wall clock has shown to anybody.
+    pub fn latest(&self) -> WallTime {
+        self.lock().latest
     }
 
     /// Adds an offset to the wall clock, until [`mend`](Self::mend) is called with the same cause.
@@ -90,10 +97,12 @@ impl Clock for SimClock {
     }
 
     fn wall(&self) -> WallTime {
-        let skew = self.0.lock();
+        let mut skew = self.0.lock();
         let since = skew.local(elapsed()).as_millis() as i64;
         let at = WALL_AT_BEGINNING_MS + since + skew.steps_ms.values().sum::<i64>();
-        WallTime(u64::try_from(at).unwrap_or(0))
+        let now = WallTime(u64::try_from(at).unwrap_or(0));
+        skew.latest = skew.latest.max(now);
+        now
     }
 
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()> {

@@ -6,6 +6,7 @@ pub mod files;
 pub mod lifeline;
 pub mod net;
 pub mod points;
+pub mod receivers;
 pub mod spawn;
 pub mod store;
 pub mod workers;

@@ -1,7 +1,8 @@
 use super::{
-    audit, clients, clocks, cut_off, damage, deaths, durable, emptied, expiry, failover, handover, leaders, leftovers,
-    linearizable, links, members, mistakes, progress, prompt, quorum, read_index, renames, reports, rest, restored,
-    rows, secrets, served, sessions, state, stopped, strangers, tickets, traces, upgrade, votes, waiting,
+    audit, clients, clocks, cut_off, damage, deaths, durable, emptied, expiry, failover, handover, hooks, leaders,
+    leftovers, linearizable, links, members, mistakes, progress, prompt, quorum, read_index, renames, reports, rest,
+    restored, rows, secrets, served, sessions, state, stopped, strangers, tickets, timers, traces, upgrade, votes,
+    waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -18,6 +19,7 @@ pub fn expected(law: &'static str) -> &'static str {
         expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
+        hooks::NAME => "A hook gets each event that it matches at least once, after the earlier ones.",
         leaders::NAME => "A term has at most one leader.",
         leftovers::NAME => "A node removes the files, log entries, watches and tasks that it no longer needs.",
         linearizable::NAME => "The operations on an entry have an order that explains all responses, in real time.",
@@ -46,6 +48,7 @@ pub fn expected(law: &'static str) -> &'static str {
         }
         strangers::NAME => "A node with a copy of the data of a running member is refused.",
         tickets::NAME => "A ticket admits one watch, at any node.",
+        timers::NAME => "A timer fires when the clocks of a majority have reached its time, and not before.",
         traces::NAME => "The trace of a write has all its steps, and other requests have no spans.",
         upgrade::EARLY => {
             "The cluster uses new formats after all members have run the new version for the configured time."

@@ -1,6 +1,6 @@
 //! Checks all responses of a run: against the model, and for linearizability.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,10 +8,12 @@ use confman::base::{GroupId, LogId};
 use confman::model::Registry;
 
 use super::linearizable::{self, Registers};
-use super::{Laws, clients, restored};
+use super::timers::{self, Timeline};
+use super::{Laws, clients, hooks, restored};
 use crate::coverage;
 use crate::history::{Answered, Exchange, History};
-use crate::model::{self, Logs, Model, Restored};
+use crate::host::receivers::Message;
+use crate::model::{self, Audited, Logs, Model, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
@@ -30,8 +32,10 @@ pub struct Ending {
     pub registry: Arc<Registry>,
     /// The last entry of each group.
     pub heads: BTreeMap<GroupId, LogId>,
-    /// The revisions in its audit log.
-    pub audited: BTreeSet<LogId>,
+    pub audited: Audited,
+    /// All that the receivers of hooks have got.
+    pub messages: Vec<Message>,
+    pub timeline: Timeline,
     pub restored: Option<Restored>,
 }
 
@@ -78,6 +82,10 @@ impl Laws {
                 note(clients::LIBRARY, last, model.judge_not_executed(operation));
             }
             note(restored::NAME, None, ending.restored.map_or(Ok(()), |restored| model.judge_restored(&restored)));
+            note(hooks::NAME, None, hooks::check_senders(&ending.messages));
+            note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
+            note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
+            coverage::of_reviews(trace, model.actions(), &ending.messages);
         }
         match registers.check() {
             Ok(searched) => searched.into_iter().for_each(|searched| trace.count(searched.count())),

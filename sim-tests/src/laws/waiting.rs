@@ -40,8 +40,10 @@ impl Needs {
             let is_of_entries = path.starts_with("/api/v1/config/") || path == "/api/v1/txn";
             // A repeated write has the version of its first attempt, and needs a later entry.
             let may_be_repeated = request.headers().contains_key("idempotency-key");
+            // A dry run needs a read index.
+            let is_dry_run = query.contains("dryRun=");
             return version
-                .filter(|_| is_of_entries && !may_be_repeated && !status.is_server_error())
+                .filter(|_| is_of_entries && !may_be_repeated && !is_dry_run && !status.is_server_error())
                 .map(Needs::Proposed);
         }
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();

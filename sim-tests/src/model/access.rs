@@ -10,6 +10,7 @@ use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
 use crate::history::{Answered, Exchange};
+use crate::host::receivers::is_allowed;
 
 /// The principal of [`Credential::Admin`].
 const ADMIN: &str = "simulated@client";
@@ -57,6 +58,11 @@ impl Caller {
 
     pub fn manages(&self, key: &Value) -> bool {
         key["grants"].as_array().into_iter().flatten().all(|grant| self.has(Role::Admin, Some(text(&grant["prefix"]))))
+    }
+
+    /// A node that writes by itself.
+    pub fn leader() -> Caller {
+        Caller { principal: "confman".to_owned(), grants: vec![(Role::Admin, String::new())] }
     }
 }
 
@@ -132,6 +138,10 @@ impl Secrets {
             (!request.is_valid(), (400, "invalid-request")),
             (op.is_too_large(), (413, "payload-too-large")),
             (!op.has_valid_values(), (422, "invalid-value")),
+            (
+                matches!(op, Op::Write(Write::SetHook(_, it)) if !is_allowed(text(&it["url"]))),
+                (422, "hook-not-allowed"),
+            ),
         ];
         all.into_iter().filter_map(|(applies, refusal)| applies.then_some(refusal)).collect()
     }
@@ -150,8 +160,8 @@ impl Model {
             required.push((401, "unauthorized"));
         }
 
-        let is_txn = matches!(request.op, Op::Write(Write::Txn { .. }));
-        let needs_upgrade = request.op.level() > 1 || (secret.is_some() && request.op.is_write());
+        let is_txn = request.op.txn().is_some();
+        let needs_upgrade = request.level() > 1 || (secret.is_some() && request.op.is_write());
         let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch is such a parameter.

@@ -17,8 +17,21 @@ use super::request::Read;
 use super::state::{Change, Cut, Id, State, text};
 
 /// The members of an event that its hash covers.
-const HASHED: [&str; 10] =
-    ["action", "actor", "id", "key", "namespace", "newDigest", "oldDigest", "requestId", "revision", "timestamp"];
+const HASHED: [&str; 13] = [
+    "action",
+    "actor",
+    "change",
+    "detail",
+    "id",
+    "key",
+    "namespace",
+    "newDigest",
+    "oldDigest",
+    "override",
+    "requestId",
+    "revision",
+    "timestamp",
+];
 
 /// The events, as a node shows them.
 #[derive(Clone, Copy)]
@@ -37,10 +50,10 @@ impl Audit<'_> {
 
     pub fn event(&self, number: usize) -> Value {
         let change = &self.state.changes[number];
-        let Change { stamp, action, namespace, id, before, after } = change;
+        let Change { stamp, action, namespace, id, before, after, notes } = change;
         let key = match id {
-            Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) => Some(key),
-            Id::Namespace(_) | Id::Quota(_) => None,
+            Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) | Id::Hook(key) => Some(key),
+            Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) => None,
         };
         let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == stamp.at).count();
         let hash = |number| variable(format_args!("hash {number}"));
@@ -59,6 +72,10 @@ impl Audit<'_> {
         });
         event["oldValue"] = self.value(change, before, Some(stamp.at));
         event["newValue"] = self.value(change, after, replaced_at);
+        notes.iter().for_each(|(member, value)| event[member] = value.clone());
+        if let Id::Change(_) = id {
+            event["oldDigest"] = Value::Null;
+        }
         if let Id::Group(_) = id {
             (event["actor"], event["requestId"], event["newDigest"]) = (any(), any(), any());
         }
@@ -87,6 +104,9 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
         Id::Namespace(_) => format!("{} {}", row["description"], row["owner"]),
         Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
         Id::Key(_) | Id::Group(_) => describe(row),
+        Id::Policy(_) => format!("{} {} {}", row["approvals"], row["selfApproval"], row["schemas"]),
+        Id::Hook(_) => format!("{} {} {} {}", row["namespace"], row["actions"], row["format"], row["values"]),
+        Id::Change(_) => return Some(row["digest"].clone()),
     };
     Some(variable(format_args!("digest {content}")))
 }

@@ -17,6 +17,16 @@ pub struct Logged {
     /// The time of the leader.
     pub stamp: WallTime,
     pub does: Does,
+    pub checked: Option<Box<Checked>>,
+}
+
+/// What the leader says that it has checked against schemas. The model finds the violations itself.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Checked {
+    /// The revisions of the policies, by their prefixes.
+    pub policies: BTreeMap<String, LogId>,
+    /// The revision of the row that the values are from, if the request does not contain them.
+    pub source: Option<LogId>,
 }
 
 /// See [`Logged`].
@@ -33,6 +43,12 @@ pub enum Does {
     Prepare(Vec<String>),
     /// Ends the copying for this group.
     Born(GroupId),
+    /// The leader fires the timer of a change request, because the clocks of a majority have passed `agreed`.
+    Fire {
+        change: String,
+        agreed: WallTime,
+        request: String,
+    },
 }
 
 /// The oldest index of the history is between these two. They differ after a split may have begun, which stops the

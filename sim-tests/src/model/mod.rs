@@ -5,13 +5,14 @@
 //!
 //! | file | purpose |
 //! |---|---|
-//! | `request.rs`, `parse.rs` | requests as plain data, and their forms in HTTP |
+//! | `request.rs`, `parse.rs`, `rules.rs` | requests as plain data, their forms in HTTP, and their limits |
 //! | `logs.rs` | the committed entries of all groups, and the limits of their histories |
 //! | `state.rs` | all changes, and the rows at any revision |
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `reads.rs`, `pages.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reviews/` | change requests, policies and hooks |
 
 mod access;
 mod audit;
@@ -23,6 +24,8 @@ mod reads;
 mod real_time;
 mod replay;
 mod request;
+mod reviews;
+mod rules;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -32,17 +35,18 @@ mod writes;
 use std::collections::BTreeSet;
 
 use access::Secrets;
-use confman::base::LogId;
-pub use logs::{Does, Logged, Logs};
+use confman::base::{LogId, WallTime};
+pub use logs::{Checked, Does, Logged, Logs};
 pub use pages::pages_may_end_early;
 use pages::{Copies, Cursors};
 pub use parse::parse;
 pub use pattern::shorten;
 use pattern::{Variables, brief};
 use reads::Reading;
-use real_time::Shown;
+use real_time::{Bound, Shown};
+pub use replay::Audited;
 use replay::Executions;
-pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Write, is_within};
+pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
 use serde_json::{Value, json};
 use state::{Cut, State};
 
@@ -82,6 +86,9 @@ pub struct Restored {
     pub events: Vec<Value>,
     /// Sorted by namespace and key.
     pub entries: Vec<Value>,
+    /// As their lists have them.
+    pub changes: Vec<Value>,
+    pub hooks: Vec<Value>,
 }
 
 /// A response. A problem may have more members.
@@ -95,6 +102,14 @@ struct Expected {
 impl Expected {
     /// The status of any refusal.
     const REFUSED: u16 = 0;
+    /// Any refusal, which may or may not be kept for its idempotency key.
+    const UNSURE: u16 = 1;
+    /// The values were not checked against the current schemas. The log entry decides nothing.
+    const UNCHECKED: u16 = 2;
+
+    fn unsure() -> Expected {
+        Expected { status: Expected::UNSURE, ..Expected::absent() }
+    }
 
     fn ok(body: Value) -> Expected {
         Expected { status: 200, body, etag: None }
@@ -114,7 +129,7 @@ impl Expected {
     }
 
     fn check(&self, request: &Request, told: &Answered, variables: &mut Variables) -> Result<(), String> {
-        if self.status == Expected::REFUSED {
+        if [Expected::REFUSED, Expected::UNSURE].contains(&self.status) {
             return if told.status.is_client_error() { Ok(()) } else { Err("it must be refused".to_owned()) };
         }
         if self.status != told.status {
@@ -153,6 +168,16 @@ impl Model {
         self.executions.effect_of(&exchange.id).is_some()
     }
 
+    /// The log entries at which timers have fired, each with the time of its timer.
+    pub fn fired(&self) -> &[(LogId, WallTime)] {
+        &self.executions.fired
+    }
+
+    /// The actions of all audit events, each with its actor.
+    pub fn actions(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.state.changes.iter().map(|change| (change.action, change.stamp.actor.as_str()))
+    }
+
     /// Checks that no attempt of an operation has changed anything.
     pub fn judge_not_executed(&self, operation: &str) -> Result<(), String> {
         match self.executions.effect_of_operation(operation) {
@@ -179,7 +204,8 @@ impl Model {
         let events = Value::from_iter(events.map(|(_, number)| audit.event(number)));
         self.learned.variables.check("its audit log", &events, &shown.into())?;
         let entries = Value::from_iter(self.state.entries("", &cut).map(|(_, row)| row.clone()));
-        self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())
+        self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())?;
+        self.check_suspended(restored, &cut)
     }
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
@@ -188,13 +214,18 @@ impl Model {
             return Ok(());
         }
         let bounds = self.shown.bounds(&self.logs, exchange, told);
-        if told.is_unavailable() || self.is_refused(exchange, told, &bounds)? {
+        if told.is_unavailable() || self.needs_no_entry(exchange, told) || self.is_refused(exchange, told, &bounds)? {
             return match self.executions.effect_of(&exchange.id) {
                 Some(at) => Err(format!("it is refused, but has taken effect at {at}")),
                 None => Ok(()),
             };
         }
         real_time::check_session(&self.state, request, told)?;
+        let is_newer =
+            |bound: &&Bound| told.version.is_some_and(|it| it.group() == bound.version.group() && it < bound.version);
+        if let Some(Bound { version, because }) = bounds.iter().find(is_newer).filter(|_| request.is_dry_run) {
+            return Err(format!("it must include {version}, {because}"));
+        }
         let Op::Read(read) = &request.op else { return self.executions.check(exchange, told) };
         let Model { logs, state, secrets, shown, learned, .. } = self;
         let caller = secrets.caller(&request.credential).expect("it is refused otherwise");

@@ -6,8 +6,10 @@ use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::real_time::session;
-use super::request::{Condition, Content, Credential, Filter, Moment, Name, Op, Read, Request, Role, Write};
-use super::state::text;
+use super::request::{
+    Condition, Content, Credential, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write,
+};
+use super::state::{Id, text};
 use crate::cluster::ADMIN_KEY;
 use crate::history::versions;
 
@@ -58,6 +60,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         cursor: http.parameter("cursor").map(str::to_owned),
         is_misspelt: http.parameter("typo").is_some() || http.body.get("typo").is_some(),
         is_head: request.method() == "HEAD",
+        is_dry_run: http.parameter("dryRun") == Some("true"),
+        override_reason: http.parameter("override").map(str::to_owned),
     })
 }
 
@@ -67,20 +71,22 @@ impl Http<'_> {
         let string = |member: &str| body[member].as_str().map(str::to_owned);
         let all = |member: &str| body[member].as_array().into_iter().flatten();
         let name = |of: &Value| (text(&of["namespace"]).to_owned(), text(&of["key"]).to_owned());
+        let compare = || all("compare").map(|it| (name(it), text(&it["revision"]).parse().ok())).collect();
+        let op =
+            |op: &Value| op.get("set").map_or_else(|| (name(&op["delete"]), None), |it| (name(it), Some(content(it))));
+        let ops = || all("ops").map(op).collect();
+        let draft = || {
+            let (publish_at, confirm_within) = (string("publishAt"), string("confirmWithin"));
+            Some(Draft { reason: string("reason")?, compare: compare(), ops: ops(), publish_at, confirm_within })
+        };
+        let or = |member: &str, default: Value| body.get(member).cloned().unwrap_or(default);
         Some(match (method, resource, parts) {
             ("PUT", "config", [namespace, key]) => Write::Set(named(namespace, key), content(body), condition),
             ("DELETE", "config", [namespace, key]) => Write::Delete(named(namespace, key), condition),
             ("POST", "config", [namespace, key, "rollback"]) => {
                 Write::RollBack(named(namespace, key), string("revision")?.parse().ok()?, condition)
             }
-            ("POST", "txn", []) => Write::Txn {
-                compare: all("compare").map(|it| (name(it), text(&it["revision"]).parse().ok())).collect(),
-                ops: all("ops")
-                    .map(|op| {
-                        op.get("set").map_or_else(|| (name(&op["delete"]), None), |it| (name(it), Some(content(it))))
-                    })
-                    .collect(),
-            },
+            ("POST", "txn", []) => Write::Txn { compare: compare(), ops: ops() },
             ("PUT", "namespaces", [path]) => {
                 let (description, owner) = (string("description")?, string("owner")?);
                 Write::SetNamespace { path: (*path).to_owned(), description, owner, condition }
@@ -104,6 +110,41 @@ impl Http<'_> {
                 Write::RotateKey { name: (*name).to_owned(), keep_old }
             }
             ("DELETE", "keys", [name]) => Write::RevokeKey((*name).to_owned()),
+            ("POST", "changes", []) => Write::Propose(draft()?),
+            ("PUT", "changes", [id]) => Write::Step((*id).to_owned(), Step::Edit(draft()?)),
+            ("POST", "changes", [id, step]) => {
+                let step = match *step {
+                    "approve" => Step::Approve(string("digest")?),
+                    "publish" => Step::Publish(string("digest")?),
+                    "confirm" => Step::Confirm,
+                    "revert" => Step::Revert,
+                    "reject" => Step::Reject,
+                    "comments" => Step::Comment(string("text")?),
+                    _ => return None,
+                };
+                Write::Step((*id).to_owned(), step)
+            }
+            ("PUT", "policies", [path]) => {
+                let policy = json!({
+                    "approvals": or("approvals", json!(0)), "selfApproval": or("selfApproval", json!(false)),
+                    "schemas": or("schemas", json!({})),
+                });
+                Write::SetPolicy {
+                    path: (*path).to_owned(),
+                    policy,
+                    is_forced: self.parameter("force") == Some("true"),
+                }
+            }
+            ("DELETE", "policies", [path]) => Write::DeletePolicy((*path).to_owned()),
+            ("PUT", "hooks", [name]) => {
+                let hook = json!({
+                    "url": body["url"], "namespace": body["namespace"], "actions": or("actions", json!([])),
+                    "format": or("format", json!("json")), "values": or("values", json!(false)),
+                });
+                Write::SetHook((*name).to_owned(), hook)
+            }
+            ("DELETE", "hooks", [name]) => Write::DeleteHook((*name).to_owned()),
+            ("POST", "hooks", [name, "test"]) => Write::TestHook((*name).to_owned()),
             _ => return None,
         })
     }
@@ -142,6 +183,11 @@ impl Http<'_> {
             ("quotas", []) => Read::Quotas,
             ("keys", [name]) => Read::Key((*name).to_owned()),
             ("keys", []) => Read::Keys,
+            ("policies", [path, "check"]) => Read::Violations((*path).to_owned()),
+            (_, [name]) => Read::Resource(id_of(resource, name)?),
+            (_, []) => {
+                Read::Resources { first: id_of(resource, "")?, namespace: string("namespace"), state: string("state") }
+            }
             _ => return None,
         })
     }
@@ -170,7 +216,16 @@ fn named(namespace: &str, key: &str) -> Name {
     (namespace.to_owned(), key.to_owned())
 }
 
-fn content(of: &Value) -> Content {
+fn id_of(resource: &str, name: &str) -> Option<Id> {
+    match resource {
+        "changes" => Some(Id::Change(name.to_owned())),
+        "policies" => Some(Id::Policy(name.to_owned())),
+        "hooks" => Some(Id::Hook(name.to_owned())),
+        _ => None,
+    }
+}
+
+pub fn content(of: &Value) -> Content {
     Content {
         value: text(&of["value"]).to_owned(),
         value_type: of["type"].as_str().unwrap_or("string").to_owned(),

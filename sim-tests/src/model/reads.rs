@@ -37,7 +37,7 @@ impl<'a> Reading<'a> {
         if self.is_excused(read, group)? {
             return Ok(());
         }
-        if self.request.cursor.is_some() && self.continued().is_none() {
+        if self.has_foreign_cursor(read) {
             return Err("its cursor must be refused".to_owned());
         }
         if let Read::Watch { namespace, prefix, from } = read {
@@ -53,6 +53,9 @@ impl<'a> Reading<'a> {
         match read {
             Read::Audit(namespace) => self.check_audit(read, namespace.as_deref(), version),
             Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
+            Read::Resource(id) => self.check_resource(id, version),
+            Read::Resources { .. } => self.check_resources(read, version),
+            Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }
     }
@@ -107,7 +110,12 @@ impl<'a> Reading<'a> {
             return self.check_compacted(&told.body, needed).map(|()| true);
         }
         let is_foreign = moments.contains(&None) || matches!(read, Read::Watch { .. }) && self.logs.has_groups();
-        Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.continued().is_none())
+        Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.has_foreign_cursor(read))
+    }
+
+    /// Whether its cursor is of another query. That of a list of resources is only a name, and suits any query.
+    fn has_foreign_cursor(&self, read: &Read) -> bool {
+        self.request.cursor.is_some() && self.continued().is_none() && !matches!(read, Read::Resources { .. })
     }
 
     /// Checks that the history no longer has an index, as a problem says.
@@ -199,7 +207,7 @@ impl<'a> Reading<'a> {
                 let item = |(n, key, old, new)| Some(Item::new(n, Cow::Owned(difference(key, old, new)?)));
                 self.check_page(position, both.filter_map(item))
             }
-            Read::Watch { .. } | Read::Audit(_) | Read::Namespaces { .. } | Read::Quotas => unreachable!("{read:?}"),
+            _ => unreachable!("{read:?}"),
         }
     }
 
@@ -237,7 +245,7 @@ impl<'a> Reading<'a> {
         self.check_page(position, rows.map(|(number, row)| Item::new(number, Cow::Borrowed(row))))
     }
 
-    fn check_all(&mut self, expected: &Expected) -> Result<(), String> {
+    pub(super) fn check_all(&mut self, expected: &Expected) -> Result<(), String> {
         expected.check(self.request, self.told, &mut self.learned.variables)
     }
 

@@ -5,15 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
-use super::access::Secrets;
-use super::logs::{Does, Logs};
+use super::access::{Caller, Secrets};
+use super::logs::{Checked, Does, Logs};
 use super::pattern::Variables;
-use super::request::{Op, Write, is_within};
-use super::state::{Id, Stamp, State};
+use super::request::{Op, Request, Step, Write, is_within};
+use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
-use super::{Expected, Model, real_time};
-use crate::history::{Answered, Exchange};
+use super::{Expected, Model, real_time, reviews};
+use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
+
+/// The audit log of the cluster, by revision.
+pub type Audited = BTreeMap<LogId, Vec<Value>>;
 
 /// What became of the writes.
 #[derive(Default)]
@@ -24,21 +27,23 @@ pub struct Executions {
     effects: Lookup<String, LogId>,
     of_operations: Lookup<String, LogId>,
     pub level_raised: Option<LogId>,
+    /// See [`Model::fired`].
+    pub fired: Vec<(LogId, WallTime)>,
 }
 
 struct Replay<'a> {
     logs: &'a Logs,
-    audited: &'a BTreeSet<LogId>,
+    audited: &'a Audited,
     state: State,
     secrets: Secrets,
     executions: Executions,
     /// The first request and response, by principal and idempotency key. Each group has its own.
     receipts: BTreeMap<(String, String), Vec<Receipt<'a>>>,
-    /// The prefixes of all splits that were asked for so far.
-    splitting: Vec<&'a String>,
+    /// The prefixes of each split that was asked for so far.
+    splitting: Vec<&'a [String]>,
 }
 
-type Receipt<'a> = (LogId, &'a Write, Expected);
+type Receipt<'a> = (LogId, &'a Request, Expected);
 
 impl Executions {
     pub fn effect_of(&self, request: &str) -> Option<LogId> {
@@ -52,7 +57,10 @@ impl Executions {
     pub fn check(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let check = |(version, expected): &(LogId, Expected)| {
             expected.check(&exchange.request, told, &mut Variables::default())?;
-            let is_due = !matches!(told.slug(), "unauthorized" | "different-groups");
+            let is_of_hook = matches!(exchange.request.op, Op::Write(Write::SetHook(..))) && told.status == 403;
+            let is_due = !matches!(told.slug(), "unauthorized" | "different-groups")
+                && !is_of_hook
+                && expected.status != Expected::UNSURE;
             if is_due && told.version != Some(*version) {
                 Err(format!("its version must be {version}"))
             } else {
@@ -65,28 +73,42 @@ impl Executions {
 }
 
 impl Model {
-    /// Where the contract leaves a choice, `audited` tells whether a write has changed anything: it has the revisions
-    /// of the audit log. The error has the request that shows a violation.
+    /// Where the contract leaves a choice, `audited` tells whether a write has changed anything. It also has the ids
+    /// and digests of change requests. The error has the request that shows a violation.
     pub fn replay<'a>(
         logs: Logs,
         exchanges: &'a [Exchange],
-        audited: &BTreeSet<LogId>,
+        audited: &Audited,
     ) -> Result<Model, (Option<&'a Exchange>, String)> {
         let by_id: Lookup<&str, &Exchange> =
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
         let (state, secrets, executions, receipts, splitting) = Default::default();
         let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splitting };
         let mut born_at = BTreeMap::new();
+        let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
+        for exchange in exchanges.iter().filter(|exchange| exchange.request.is_dry_run) {
+            if let Some(version) = exchange.response.as_ref().and_then(|(_, response)| version_of(response)) {
+                dry_runs.entry(version).or_default().push(exchange);
+            }
+        }
         // No write of a group depends on one of another group after its split.
         for (group, entries) in &logs.entries {
             let mut time: WallTime = born_at.get(group).copied().unwrap_or_default();
             for (at, logged) in entries {
                 time = time.max(logged.stamp);
-                let stamp = |request: &str| Stamp { at: *at, time, actor: String::new(), request: request.to_owned() };
+                let stamp = |request: &str| Stamp {
+                    at: *at,
+                    time,
+                    actor: String::new(),
+                    request: request.to_owned(),
+                    is_dry_run: false,
+                };
+                let checked = logged.checked.as_deref();
                 if *group == GroupId::MAIN {
                     replay.secrets.expire(*at, time);
                     for born in logs.groups().skip(1).filter(|born| logs.birth(*born) == at.index.0) {
                         born_at.insert(born, time);
+                        reviews::check_split(&replay.state, &logs, *at).map_err(|what| (None, what))?;
                         replay.state.change(&stamp(""), "group.split", "", Id::Group(born.to_string()), None);
                     }
                 }
@@ -95,11 +117,15 @@ impl Model {
                         let exchange =
                             *by_id.get(id.as_str()).ok_or((None, format!("nobody has sent {id}, at {at}")))?;
                         let failed = |what| (Some(exchange), format!("{what}\n  {id}: {}", exchange.text));
-                        replay.execute(exchange, stamp(id)).map_err(failed)?;
+                        replay.execute(exchange, stamp(id), checked).map_err(failed)?;
                     }
+                    Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
                     Does::RaiseLevel => _ = replay.executions.level_raised.get_or_insert(*at),
-                    Does::Prepare(prefixes) => replay.splitting.extend(prefixes),
+                    Does::Prepare(prefixes) => replay.splitting.push(prefixes),
                     Does::Nothing | Does::Trim(_) | Does::Born(_) => {}
+                }
+                for exchange in dry_runs.get(at).into_iter().flatten() {
+                    replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });
                 }
             }
         }
@@ -110,13 +136,16 @@ impl Model {
 }
 
 impl<'a> Replay<'a> {
-    fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp) -> Result<(), String> {
+    fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, checked: Option<&Checked>) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
-        if request.op.level() > 1 && self.executions.level_raised.is_none() {
+        if request.level() > 1 && self.executions.level_raised.is_none() {
             return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }
-        let response = self.respond(exchange, write, &mut stamp);
+        if request.is_dry_run {
+            return Err(format!("a dry run is in the log, at {at}"));
+        }
+        let response = self.respond(exchange, write, &mut stamp, checked);
         self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
         if self.state.changes.len() == changes {
             return Ok(());
@@ -128,40 +157,108 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
+    /// Performs a write in the state that its response names, and undoes it.
+    fn dry_run(&mut self, exchange: &'a Exchange, mut stamp: Stamp) {
+        let (Op::Write(write), changes) = (&exchange.request.op, self.state.changes.len()) else { return };
+        let response = self.respond(exchange, write, &mut stamp, None);
+        self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
+        self.state.undo(changes);
+    }
+
+    fn fire(&mut self, change: &str, agreed: WallTime, stamp: Stamp, checked: Option<&Checked>) {
+        let (caller, at) = (&Caller::leader(), stamp.at);
+        let stamp = &Stamp { actor: caller.principal.clone(), ..stamp };
+        if self.home(change).is_some_and(|home| self.logs.owners(home, false, at) == [at.group()]) {
+            let due = self.writing(caller, stamp, checked).fire(change, agreed);
+            self.executions.fired.extend(due.map(|due| (at, due)));
+        }
+    }
+
+    /// The namespace with which a change request moves.
+    fn home(&self, change: &str) -> Option<&str> {
+        self.state.latest(&Id::Change(change.to_owned())).map(|change| text(&change["home"]))
+    }
+
+    fn writing<'w>(&'w mut self, caller: &'w Caller, stamp: &'w Stamp, checked: Option<&'w Checked>) -> Writing<'w> {
+        let Replay { state, logs, audited, splitting, .. } = self;
+        let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
+        let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
+        Writing { state, caller, stamp, floor, took_effect, events, checked, logs, splitting }
+    }
+
     /// `None` if the log entry decides nothing.
-    fn respond(&mut self, exchange: &'a Exchange, write: &'a Write, stamp: &mut Stamp) -> Option<(LogId, Expected)> {
+    fn respond(
+        &mut self,
+        exchange: &'a Exchange,
+        write: &'a Write,
+        stamp: &mut Stamp,
+        checked: Option<&Checked>,
+    ) -> Option<(LogId, Expected)> {
         let (request, at) = (&exchange.request, stamp.at);
-        let caller = self.secrets.caller(&request.credential).filter(|_| self.secrets.refusals(request).is_empty())?;
+        let caller =
+            self.secrets.caller(&request.credential).filter(|_| self.secrets.refusals(request).is_empty())?.clone();
         if at.group() == GroupId::MAIN && self.secrets.ended(&request.credential).is_some() {
             return Some((at, Expected::problem(401, "unauthorized")));
         }
         stamp.actor.clone_from(&caller.principal);
-        let receipt = request.idempotency_key.clone().map(|key| (caller.principal.clone(), key));
-        let mut earlier = receipt.iter().filter_map(|receipt| self.receipts.get(receipt)).flatten();
-        if let Some((first, same, expected)) = earlier.find(|it| self.logs.index_in(at.group(), it.0).is_some()) {
+        let took_effect = match &exchange.response {
+            Some((_, response)) if request.is_dry_run => response.status().is_success(),
+            _ => self.audited.contains_key(&at),
+        };
+        let receipt =
+            request.idempotency_key.clone().filter(|_| !request.is_dry_run).map(|key| (caller.principal.clone(), key));
+        let earlier = receipt.iter().filter_map(|receipt| self.receipts.get(receipt)).flatten();
+        let mut earlier = earlier.filter(|it| it.2.status != Expected::UNSURE || !took_effect);
+        if let Some((first, same, expected)) = earlier.rfind(|it| self.logs.index_in(at.group(), it.0).is_some()) {
+            let is_same = (&same.op, &same.override_reason) == (&request.op, &request.override_reason);
             let mismatch = (at, Expected::problem(422, "idempotency-mismatch"));
-            return Some(if *same == write { (*first, expected.clone()) } else { mismatch });
+            return Some(if is_same || expected.status == Expected::UNSURE {
+                (*first, expected.clone())
+            } else {
+                mismatch
+            });
         }
-        let is_quota = matches!(write, Write::SetQuota { .. });
-        let namespaces = if let Write::CreateKey { .. } = write { Vec::new() } else { request.op.namespaces() };
-        let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_quota, at)));
-        let is_cut = |prefix: &&String| **prefix != namespaces[0] && is_within(prefix, namespaces[0]);
-        let took_effect = self.audited.contains(&at);
-        if groups.len() > 1 || (is_quota && !took_effect && self.splitting.iter().any(is_cut)) {
-            return Some((at, Expected::problem(422, "different-groups")));
+        if let Err(refusal) = self.check_group(request, at, took_effect) {
+            return refusal.map(|refusal| (at, refusal));
         }
-        if groups.first().is_some_and(|group| *group != at.group()) {
+        let writing = Writing { took_effect, ..self.writing(&caller, stamp, checked) };
+        let expected = writing.write(write, request.override_reason.as_deref()).unwrap_or_else(|refusal| refusal);
+        if expected.status == Expected::UNCHECKED {
             return None;
-        }
-        let floor = self.logs.floor(at.group(), at.index.0);
-        let expected = Writing { state: &mut self.state, caller, stamp, floor, took_effect }.write(write);
-        if expected.status / 100 == 2 {
+        } else if expected.status / 100 == 2 {
             self.secrets.change(exchange, write, stamp, expected.body.get("apiKey").unwrap_or(&Value::Null));
         }
-        if let Some(receipt) = receipt {
-            self.receipts.entry(receipt).or_default().push((at, write, expected.clone()));
+        if let Some(receipt) = receipt.filter(|_| !text(&expected.body["type"]).ends_with("/different-groups")) {
+            self.receipts.entry(receipt).or_default().push((at, request, expected.clone()));
         }
         Some((at, expected))
+    }
+
+    /// Checks that a write is in the group of its namespaces. Fails without a response if another group decides.
+    fn check_group(&self, request: &Request, at: LogId, took_effect: bool) -> Result<(), Option<Expected>> {
+        let different = || Some(Expected::problem(422, "different-groups"));
+        let mut namespaces = request.op.namespaces();
+        match &request.op {
+            Op::Write(Write::CreateKey { .. } | Write::SetHook(..)) => namespaces.clear(),
+            // A change request that the model does not have yet is from a later group.
+            Op::Write(Write::Step(id, step)) => {
+                namespaces.push(self.home(id).ok_or_else(|| different().filter(|_| matches!(step, Step::Edit(_))))?)
+            }
+            _ => {}
+        }
+        let is_tree = matches!(request.op, Op::Write(Write::SetQuota { .. } | Write::SetPolicy { .. }));
+        // A dry run comes after the entry that it names.
+        let next = if request.is_dry_run { LogId { index: at.index.next(), ..at } } else { at };
+        let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_tree, next)));
+        let is_cut = |prefix: &String| *prefix != namespaces[0] && is_within(prefix, namespaces[0]);
+        if groups.len() > 1 || (is_tree && !took_effect && self.splitting.iter().copied().flatten().any(is_cut)) {
+            return Err(different());
+        }
+        let is_here = |group: &GroupId| match request.is_dry_run {
+            true => self.logs.index_in(*group, at).is_some(),
+            false => *group == at.group(),
+        };
+        if groups.iter().all(is_here) { Ok(()) } else { Err(None) }
     }
 }
 

@@ -1,10 +1,12 @@
-//! The requests of the REST API as plain data, and the rules that concern a request alone.
+//! The requests of the REST API as plain data.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
+
+use super::state::Id;
 
 /// An operation with the options that every operation has.
 #[derive(Clone, Debug)]
@@ -28,6 +30,9 @@ pub struct Request {
     pub is_misspelt: bool,
     /// `HEAD` instead of `GET`.
     pub is_head: bool,
+    pub is_dry_run: bool,
+    /// Why it writes without approvals.
+    pub override_reason: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -70,6 +75,43 @@ pub enum Write {
         keep_old: Duration,
     },
     RevokeKey(String),
+    /// Creates a change request.
+    Propose(Draft),
+    /// With the id of a change request.
+    Step(String, Step),
+    SetPolicy {
+        path: String,
+        /// With all members.
+        policy: Value,
+        is_forced: bool,
+    },
+    DeletePolicy(String),
+    /// The name, and the hook with all members.
+    SetHook(String, Value),
+    DeleteHook(String),
+    TestHook(String),
+}
+
+/// What the author of a change request writes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Draft {
+    pub reason: String,
+    pub compare: Vec<(Name, Option<LogId>)>,
+    pub ops: Vec<(Name, Option<Content>)>,
+    pub publish_at: Option<String>,
+    pub confirm_within: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Step {
+    Edit(Draft),
+    /// With a digest.
+    Approve(String),
+    Publish(String),
+    Confirm,
+    Revert,
+    Reject,
+    Comment(String),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -106,6 +148,16 @@ pub enum Read {
     Quotas,
     Key(String),
     Keys,
+    /// A change request, a policy or a hook.
+    Resource(Id),
+    /// All of one kind. `first` has an empty name. Only change requests have the filters.
+    Resources {
+        first: Id,
+        namespace: Option<String>,
+        state: Option<String>,
+    },
+    /// The values that a policy refuses.
+    Violations(String),
 }
 
 /// A state of the past.
@@ -184,155 +236,5 @@ impl<Tag: PartialEq> Condition<Tag> {
     pub fn holds(&self, current: Option<&Tag>) -> (bool, bool) {
         let matches = |tags: &Vec<Tag>| current.is_some_and(|current| tags.is_empty() || tags.contains(current));
         (self.one_of.as_ref().is_none_or(matches), !self.none_of.as_ref().is_some_and(matches))
-    }
-}
-
-impl Request {
-    /// Whether it is well-formed, and within the limits of the API.
-    pub fn is_valid(&self) -> bool {
-        let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
-        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && self.op.is_within_limits()
-    }
-}
-
-impl Read {
-    /// The states of the past that it names.
-    pub fn moments(&self) -> Vec<&Moment> {
-        match self {
-            Read::Entry { at, .. } | Read::List { filter: Filter { at, .. }, .. } | Read::File(Filter { at, .. }) => {
-                at.iter().collect()
-            }
-            Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
-            _ => Vec::new(),
-        }
-    }
-}
-
-impl Op {
-    pub fn is_write(&self) -> bool {
-        matches!(self, Op::Write(_))
-    }
-
-    /// Whether it can show several groups.
-    pub fn spans_groups(&self) -> bool {
-        matches!(self, Op::Read(Read::Audit(_) | Read::Watch { .. } | Read::Namespaces { .. } | Read::Quotas))
-    }
-
-    /// The role that it needs on each namespace. `None` is any namespace.
-    pub fn needs(&self) -> Vec<(Role, Option<&str>)> {
-        use {Read as R, Write as W};
-        match self {
-            Op::Write(write) => match write {
-                W::Set((path, _), ..) | W::Delete((path, _), _) | W::RollBack((path, _), ..) => {
-                    vec![(Role::Writer, Some(path))]
-                }
-                W::SetNamespace { path, .. } | W::DeleteNamespace(path, _) => vec![(Role::Writer, Some(path))],
-                W::Txn { compare, ops } => {
-                    let compared = compare.iter().map(|((path, _), _)| (Role::Reader, Some(path.as_str())));
-                    compared.chain(ops.iter().map(|((path, _), _)| (Role::Writer, Some(path.as_str())))).collect()
-                }
-                W::SetQuota { path, .. } | W::DeleteQuota(path) => {
-                    vec![(Role::Admin, Some(path.rsplit_once('/').map_or("", |(parent, _)| parent)))]
-                }
-                // Only an admin on everything chooses a principal.
-                W::CreateKey { principal: Some(_), .. } => vec![(Role::Admin, Some(""))],
-                W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
-                W::RotateKey { .. } | W::RevokeKey(_) => vec![(Role::Admin, None)],
-            },
-            Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
-            Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
-        }
-    }
-
-    /// The namespaces that it names.
-    pub fn namespaces(&self) -> Vec<&str> {
-        use {Read as R, Write as W};
-        match self {
-            Op::Write(W::SetNamespace { path, .. } | W::DeleteNamespace(path, _))
-            | Op::Write(W::SetQuota { path, .. } | W::DeleteQuota(path))
-            | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
-            | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
-            Op::Read(R::List { filter, .. } | R::File(filter)) => vec![&filter.namespace],
-            Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
-            _ => self.names().into_iter().map(|(path, _)| path.as_str()).collect(),
-        }
-    }
-
-    /// The entries that it names.
-    pub fn names(&self) -> Vec<&Name> {
-        use {Read as R, Write as W};
-        match self {
-            Op::Write(W::Set(name, ..) | W::Delete(name, _) | W::RollBack(name, ..))
-            | Op::Read(R::Entry { name, .. } | R::History(name)) => vec![name],
-            Op::Write(W::Txn { compare, ops }) => {
-                compare.iter().map(|(name, _)| name).chain(ops.iter().map(|(name, _)| name)).collect()
-            }
-            _ => Vec::new(),
-        }
-    }
-
-    fn contents(&self) -> Vec<&Content> {
-        match self {
-            Op::Write(Write::Set(_, content, _)) => vec![content],
-            Op::Write(Write::Txn { ops, .. }) => ops.iter().filter_map(|(_, content)| content.as_ref()).collect(),
-            _ => Vec::new(),
-        }
-    }
-
-    /// Clients draw only valid characters.
-    fn is_within_limits(&self) -> bool {
-        fn is_set<T>(items: &[(Name, T)]) -> bool {
-            items.len() <= 512 && BTreeSet::from_iter(items.iter().map(|(name, _)| name)).len() == items.len()
-        }
-        let is_path = |path: &&str| path.split('/').count() <= 8 && path.split('/').all(|part| part.len() <= 64);
-        let is_label = |(name, value): (&String, &String)| name.len() <= 64 && value.len() <= 128;
-        let mut labels = self.contents().into_iter().filter_map(|content| content.labels.as_ref());
-        self.namespaces().iter().all(is_path)
-            && self.names().iter().all(|(_, key)| key.len() <= 512)
-            && labels.all(|labels| labels.len() <= 16 && labels.iter().all(is_label))
-            && match self {
-                Op::Write(Write::Txn { compare, ops }) => !ops.is_empty() && is_set(ops) && is_set(compare),
-                Op::Write(Write::SetNamespace { owner, .. }) => !owner.is_empty(),
-                Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
-                _ => true,
-            }
-    }
-
-    pub fn is_too_large(&self) -> bool {
-        let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
-        description.len() > 4_096 || owner.len() > 256
-    }
-
-    /// Whether each value has its type. Clients draw YAML that is also JSON.
-    pub fn has_valid_values(&self) -> bool {
-        self.contents().iter().all(|content| {
-            match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
-                ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
-                (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
-            }
-        })
-    }
-
-    /// Whether it takes an idempotency key.
-    pub fn is_repeatable(&self) -> bool {
-        use Write as W;
-        let Op::Write(write) = self else { return false };
-        matches!(
-            write,
-            W::Set(..)
-                | W::Delete(..)
-                | W::RollBack(..)
-                | W::Txn { .. }
-                | W::SetNamespace { .. }
-                | W::DeleteNamespace(..)
-        )
-    }
-
-    /// The format level that a cluster needs for it.
-    pub fn level(&self) -> u8 {
-        let is_new = !self.is_repeatable()
-            || self.contents().iter().any(|content| content.labels.is_some())
-            || self.names().iter().any(|(_, key)| key.contains(['[', ']', '+', ',']) || key.starts_with('/'));
-        if is_new && matches!(self, Op::Write(_)) { 2 } else { 1 }
     }
 }

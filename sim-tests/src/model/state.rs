@@ -8,6 +8,7 @@ use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
 use super::logs::Logs;
+use super::pattern::any;
 use super::request::{Name, is_within};
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -15,6 +16,10 @@ pub enum Id {
     Entry(Name),
     Namespace(String),
     Quota(String),
+    Policy(String),
+    /// A change request.
+    Change(String),
+    Hook(String),
     Key(String),
     /// The number of a group. It has only the audit event of its split.
     Group(String),
@@ -27,6 +32,8 @@ pub struct Stamp {
     pub time: WallTime,
     pub actor: String,
     pub request: String,
+    /// The time of a dry run is that of a clock, which the model does not know.
+    pub is_dry_run: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -38,6 +45,8 @@ pub struct Change {
     pub id: Id,
     pub before: Option<Arc<Value>>,
     pub after: Option<Arc<Value>>,
+    /// Further members of its audit event.
+    pub notes: Vec<(&'static str, Value)>,
 }
 
 /// A state: the last index of each group. It has nothing of the groups that it does not name.
@@ -59,13 +68,14 @@ impl fmt::Display for Id {
         match self {
             Id::Entry((namespace, key)) => write!(f, "{namespace}/-/{key}"),
             Id::Namespace(name) | Id::Quota(name) | Id::Key(name) | Id::Group(name) => f.write_str(name),
+            Id::Policy(name) | Id::Change(name) | Id::Hook(name) => f.write_str(name),
         }
     }
 }
 
 impl Stamp {
     pub fn time(&self) -> Value {
-        self.time.to_string().into()
+        if self.is_dry_run { any() } else { self.time.to_string().into() }
     }
 }
 
@@ -138,7 +148,12 @@ impl State {
         }
         self.rows.entry(id.clone()).or_default().push(self.changes.len());
         let (stamp, namespace, after) = (stamp.clone(), namespace.to_owned(), after.map(Arc::new));
-        self.changes.push(Change { stamp, action, namespace, id, before, after });
+        self.changes.push(Change { stamp, action, namespace, id, before, after, notes: Vec::new() });
+    }
+
+    /// Adds a member to the audit events of the changes from this one on.
+    pub fn note(&mut self, first: usize, member: &'static str, value: Value) {
+        self.changes[first..].iter_mut().for_each(|change| change.notes.push((member, value.clone())));
     }
 
     /// Keeps only this many changes.

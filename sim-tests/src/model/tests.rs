@@ -1,3 +1,5 @@
+mod reviews;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +28,7 @@ struct Run {
     exchanges: Vec<Exchange>,
     log: Vec<(LogId, Logged)>,
     registry: Registry,
+    audited: Audited,
 }
 
 impl Run {
@@ -45,7 +48,7 @@ impl Run {
     }
 
     fn logs(mut self, at: LogId, does: Does) -> Run {
-        self.log.push((at, Logged { stamp: WallTime(at.index.0), does }));
+        self.log.push((at, Logged { stamp: WallTime(at.index.0), does, checked: None }));
         self
     }
 
@@ -89,7 +92,7 @@ impl Run {
     fn judge(&self) -> Result<(), String> {
         let of = |group| (group, self.log.iter().filter(|(id, _)| id.group() == group).cloned().collect());
         let logs = Logs::new(Arc::new(self.registry.clone()), self.registry.ids().map(of).collect());
-        let mut model = Model::replay(logs, &self.exchanges, &BTreeSet::new()).map_err(|(_, what)| what)?;
+        let mut model = Model::replay(logs, &self.exchanges, &self.audited).map_err(|(_, what)| what)?;
         self.exchanges.iter().try_for_each(|it| model.judge(it, &Answered::of(1, &it.response.as_ref().unwrap().1)))
     }
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::Expected;
 use super::access::Caller;
-use super::logs::Floor;
+use super::logs::{Checked, Floor, Logs};
 use super::pattern::any;
 use super::request::{Condition, Content, Grant, Name, Write, is_within};
 use super::state::{Cut, Id, Stamp, State, revision, text};
@@ -18,21 +18,39 @@ pub struct Writing<'a> {
     pub caller: &'a Caller,
     pub stamp: &'a Stamp,
     pub floor: Floor,
-    /// Whether the cluster has changed anything. It decides only while the floor is uncertain.
+    /// Whether the cluster has changed anything. It decides only while the floor or a split is uncertain.
     pub took_effect: bool,
+    /// The events that the cluster shows for this entry, for ids and digests.
+    pub events: &'a [Value],
+    pub checked: Option<&'a Checked>,
+    pub logs: &'a Logs,
+    /// The prefixes of each split that was asked for so far.
+    pub splitting: &'a [&'a [String]],
 }
 
 impl Writing<'_> {
-    pub fn write(mut self, write: &Write) -> Expected {
-        let before = self.state.changes.len();
-        let expected = self.perform(write).unwrap_or_else(|refusal| refusal);
-        let Some(quota) = self.exceeded_quota(before) else { return expected };
-        self.state.undo(before);
-        Expected::problem(409, "quota-exceeded").with("quota", json!(quota))
+    pub fn write(mut self, write: &Write, override_reason: Option<&str>) -> Result<Expected, Expected> {
+        let (first, overrides) = (self.state.changes.len(), self.obeys_policies(write, override_reason.is_some())?);
+        let expected = self.perform(write)?;
+        if overrides {
+            self.state.note(first, "override", json!(override_reason));
+        }
+        // Not each step of a change request needs a quota.
+        if !matches!(write, Write::Step(..)) {
+            self.obeys_quotas(first)?;
+        }
+        Ok(expected)
+    }
+
+    /// Undoes the changes from this one on if they exceed a quota.
+    pub(super) fn obeys_quotas(&mut self, first: usize) -> Result<(), Expected> {
+        let Some(quota) = self.exceeded_quota(first) else { return Ok(()) };
+        self.state.undo(first);
+        Err(Expected::problem(409, "quota-exceeded").with("quota", json!(quota)))
     }
 
     /// The state with all changes so far.
-    fn now(&self) -> Cut {
+    pub(super) fn now(&self) -> Cut {
         let mut cut = Cut::from_iter([self.stamp.at]);
         cut.0.insert(Default::default(), u64::MAX);
         cut
@@ -82,28 +100,8 @@ impl Writing<'_> {
                 }
             }
             Write::Txn { compare, ops } => {
-                let failed = Vec::from_iter(compare.iter().filter_map(|(name, expected)| {
-                    let current = self.state.latest(&Id::Entry(name.clone())).and_then(revision);
-                    let [expected, current] = [*expected, current].map(|at| at.map(|at| at.to_string()));
-                    let failed =
-                        json!({ "namespace": name.0, "key": name.1, "expected": expected, "current": current });
-                    (expected != current).then_some(failed)
-                }));
-                if !failed.is_empty() {
-                    return Err(Expected::problem(412, "precondition-failed").with("failed", failed.into()));
-                }
-                let results = Vec::from_iter(ops.iter().map(|(name, content)| {
-                    let done = match content {
-                        Some(content) => Ok(self.put(name, content)),
-                        None => self.delete(name),
-                    };
-                    let (outcome, version) = match &done {
-                        Ok(done) if done.status == 204 => ("deleted", &Value::Null),
-                        Ok(done) => (if done.status == 201 { "created" } else { "set" }, &done.body["version"]),
-                        Err(_) => ("absent", &Value::Null),
-                    };
-                    json!({ "namespace": name.0, "key": name.1, "outcome": outcome, "version": version })
-                }));
+                self.compares(compare)?;
+                let results = self.perform_all(ops);
                 Expected::ok(json!({ "revision": stamp.at.to_string(), "results": results }))
             }
             Write::SetNamespace { path, description, owner, condition } => {
@@ -154,11 +152,47 @@ impl Writing<'_> {
             Write::RevokeKey(name) => {
                 self.remove("key.revoke", &innermost(&self.managed(name)?), Id::Key(name.clone()))?
             }
+            Write::Propose(draft) => self.propose(draft)?,
+            Write::Step(id, step) => self.step(id, step)?,
+            Write::SetPolicy { path, policy, .. } => self.set_policy(path, policy),
+            Write::DeletePolicy(path) => self.delete_policy(path)?,
+            Write::SetHook(name, hook) => self.set_hook(name, hook)?,
+            Write::DeleteHook(name) => self.delete_hook(name)?,
+            Write::TestHook(_) => return Err(Expected::absent()),
         })
     }
 
+    pub(super) fn compares(&self, compare: &[(Name, Option<LogId>)]) -> Result<(), Expected> {
+        let failed = Vec::from_iter(compare.iter().filter_map(|(name, expected)| {
+            let current = self.state.latest(&Id::Entry(name.clone())).and_then(revision);
+            let [expected, current] = [*expected, current].map(|at| at.map(|at| at.to_string()));
+            let failed = json!({ "namespace": name.0, "key": name.1, "expected": expected, "current": current });
+            (expected != current).then_some(failed)
+        }));
+        if !failed.is_empty() {
+            return Err(Expected::problem(412, "precondition-failed").with("failed", failed.into()));
+        }
+        Ok(())
+    }
+
+    /// The operations of a transaction. Returns their results.
+    pub(super) fn perform_all(&mut self, ops: &[(Name, Option<Content>)]) -> Vec<Value> {
+        Vec::from_iter(ops.iter().map(|(name, content)| {
+            let done = match content {
+                Some(content) => Ok(self.put(name, content)),
+                None => self.delete(name),
+            };
+            let (outcome, version) = match &done {
+                Ok(done) if done.status == 204 => ("deleted", &Value::Null),
+                Ok(done) => (if done.status == 201 { "created" } else { "set" }, &done.body["version"]),
+                Err(_) => ("absent", &Value::Null),
+            };
+            json!({ "namespace": name.0, "key": name.1, "outcome": outcome, "version": version })
+        }))
+    }
+
     /// What a revision has written, or `None` for a delete. The history begins with the entries at its floor.
-    fn content_at(&self, id: &Id, at: LogId) -> Result<Option<Content>, Expected> {
+    pub(super) fn content_at(&self, id: &Id, at: LogId) -> Result<Option<Content>, Expected> {
         let mut changes = self.state.changes(id).skip_while(|change| change.stamp.at != at);
         let (was, next) = (changes.next(), changes.next());
         let outcome = |floor| match was {
@@ -174,7 +208,7 @@ impl Writing<'_> {
         }
     }
 
-    fn existing(&self, id: &Id) -> Result<&Value, Expected> {
+    pub(super) fn existing(&self, id: &Id) -> Result<&Value, Expected> {
         self.state.latest(id).ok_or_else(Expected::absent)
     }
 
@@ -189,7 +223,7 @@ impl Writing<'_> {
         if condition.holds(current.as_ref()) == (true, true) { Ok(()) } else { Err(refusal) }
     }
 
-    fn remove(&mut self, action: &'static str, namespace: &str, id: Id) -> Result<Expected, Expected> {
+    pub(super) fn remove(&mut self, action: &'static str, namespace: &str, id: Id) -> Result<Expected, Expected> {
         self.existing(&id)?;
         self.state.change(self.stamp, action, namespace, id, None);
         Ok(Expected { status: 204, ..Expected::ok(Value::Null) })
@@ -238,7 +272,7 @@ impl Writing<'_> {
 }
 
 /// The content that restores an entry, with exactly its labels.
-fn content_of(entry: &Value) -> Content {
+pub fn content_of(entry: &Value) -> Content {
     let labels = serde_json::from_value(entry["labels"].clone()).unwrap_or_default();
     Content {
         value: text(&entry["value"]).to_owned(),
@@ -255,6 +289,6 @@ fn innermost(key: &Value) -> String {
 }
 
 /// A namespace and those above it, the innermost first.
-fn with_parents(path: &str) -> impl Iterator<Item = &str> {
+pub fn with_parents(path: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(path), |path| Some(path.rsplit_once('/')?.0))
 }

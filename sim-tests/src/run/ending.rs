@@ -14,6 +14,7 @@ use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::{Ending, audit, damage, served};
+use crate::model::Audited;
 use crate::runtime::{elapsed, sleep};
 use crate::world::Stop;
 
@@ -50,6 +51,7 @@ impl Course {
             self.settles(cluster).await?;
         }
         self.converges(cluster, &BTreeSet::new()).await?;
+        self.hooks_catch_up(cluster).await?;
         self.scans_all(cluster).await?;
         let members = cluster.members();
         let events =
@@ -61,8 +63,17 @@ impl Course {
 
         let registry = newest_registry(cluster);
         let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
-        let audited = events.iter().filter_map(revision).collect();
-        self.laws.judge_history(&self.trace, &self.history, Ending { registry, heads, audited, restored });
+        let mut audited = Audited::new();
+        events
+            .iter()
+            .for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
+        let (messages, timeline) =
+            (cluster.world().inbox.messages(), self.timeline.lock().expect("no panic under this lock").clone());
+        self.laws.judge_history(
+            &self.trace,
+            &self.history,
+            Ending { registry, heads, audited, messages, timeline, restored },
+        );
         self.stop_if_violated().map(|()| events)
     }
 
@@ -75,8 +86,18 @@ impl Course {
     }
 
     async fn scans_all(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        self.scans_reviews(Scan { cluster, node: cluster.members()[0] }).await?;
         self.served(try_join_all(cluster.members().into_iter().map(|node| Scan { cluster, node }.state())).await)
             .map(drop)
+    }
+
+    /// Reads all policies. Returns all change requests and all hooks.
+    pub(super) async fn scans_reviews(&self, scan: Scan<'_>) -> Result<(Vec<Value>, Vec<Value>), Stopped> {
+        if !self.schedule.workload.has_reviews() {
+            return Ok(Default::default());
+        }
+        self.served(scan.items("/api/v1/policies").await)?;
+        Ok((self.served(scan.items("/api/v1/changes").await)?, self.served(scan.items("/api/v1/hooks").await)?))
     }
 
     /// Reads the whole audit log, and lets the node verify it.

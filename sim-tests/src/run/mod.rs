@@ -22,6 +22,7 @@ mod reports;
 mod restored;
 mod retention;
 mod returns;
+mod reviews;
 mod secrets;
 mod settle;
 mod start;
@@ -46,6 +47,7 @@ use crate::clients::{IndexReader, check_reports, probe, verify_audits};
 use crate::cluster::{Cluster, NodeFactory};
 use crate::history::History;
 use crate::host::net::Losses;
+use crate::laws::timers::Timeline;
 use crate::laws::{AfterViolation, Laws, durable, rows, served, votes::VoteTap};
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, remember_panics, sleep};
@@ -84,6 +86,7 @@ pub fn run(
         losses: losses.clone(),
         trace: trace.clone(),
         draws: Mutex::new(stream(schedule.seed, "checks")),
+        timeline: Arc::default(),
     };
     let (verdict, simulated) = runtime.block_on(Caused::new(async move {
         let verdict = course.run(factory).await;
@@ -107,6 +110,7 @@ struct Course {
     trace: Trace,
     /// For [`Course::sometimes`].
     draws: Mutex<StdRng>,
+    timeline: Arc<Mutex<Timeline>>,
 }
 
 /// A violation, which [`Laws`] has recorded, or a failure of the simulator.
@@ -197,6 +201,7 @@ impl Course {
             self.trace.count(theme.name());
         }
         let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
+        self.reviews_begin(&cluster);
         let working = self.put_to_work(&cluster, &team);
         let reader = IndexReader::new(cluster.clone(), self.laws.clone());
         let rng = stream(schedule.seed, "client/read-index");
@@ -250,7 +255,10 @@ impl Course {
             self.splits_end(&cluster, operator).await?;
         }
         team.end();
+        // Until here, so that hooks also lag during the splits that the faults have postponed.
+        cluster.world().inbox.disturb(0);
         self.lets_clients_finish(&cluster, working).await?;
+        self.reviews_end(&cluster).await?;
 
         self.phase("calm");
         self.sometimes(self.answers_at_once(&cluster)).await?;

@@ -59,6 +59,7 @@ impl Course {
             })?;
             sleep(Duration::from_millis(50)).await;
         }
+        let (changes, hooks) = self.scans_reviews(scan).await?;
         let events = self.scans_audit(scan).await?;
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
@@ -74,7 +75,7 @@ impl Course {
         }
         self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
-        self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries }))
+        self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries, changes, hooks }))
     }
 
     /// Writes in each group, and reads with the versions of the old cluster.

@@ -31,7 +31,7 @@
 use std::collections::BTreeSet;
 
 use super::{Expect, Fault, NAMESPACES, Schedule, What, When, Where, Who, Workload, limits};
-use crate::workload::KINDS;
+use crate::workload::kind_named;
 
 /// The maximum duration of the faults, in milliseconds.
 const DISTURBED_MS_MAX: u64 = 300_000;
@@ -227,7 +227,7 @@ fn damage(schedule: &Schedule) -> Result<(), String> {
 fn operations(schedule: &Schedule) -> Result<(), String> {
     let Workload { mix, namespaces, keys, operations, .. } = &schedule.workload;
     let mut kinds = mix.keys().chain(operations.iter().flatten().map(|operation| &operation.kind));
-    if let Some(unknown) = kinds.find(|kind| KINDS.iter().all(|(name, ..)| name != kind)) {
+    if let Some(unknown) = kinds.find(|kind| kind_named(kind).is_none()) {
         return Err(format!("{unknown:?} is not a kind of request"));
     }
     if mix.values().all(|weight| *weight == 0) || *keys == 0 || !(1..=NAMESPACES.len()).contains(namespaces) {

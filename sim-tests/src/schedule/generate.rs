@@ -5,8 +5,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Point, Schedule, VERSION, What, When,
-    Where, Who, Whose, Workload, draw, limits, members, theme,
+    At, Damaged, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Point, REVIEW_SEEDS, Schedule, VERSION,
+    What, When, Where, Who, Whose, Workload, draw, limits, members, reviews, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -25,7 +25,7 @@ const OPERATIONS_MAX: u64 = 800;
 pub fn generate(seed: u64) -> Schedule {
     let mut rng = stream(seed, "schedule/cluster");
     let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed);
+    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed) || (REVIEW_SEEDS.contains(&seed) && seed % 2 == 1);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
     let expect = expect(seed, nodes);
@@ -97,6 +97,9 @@ pub fn generate(seed: u64) -> Schedule {
         super::groups::add(&mut schedule)
     } else {
         theme::add(&mut schedule)
+    }
+    if reviews::has_reviews(seed) {
+        reviews::add(&mut schedule);
     }
     schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
     schedule

@@ -15,6 +15,7 @@ mod groups;
 pub mod limits;
 mod members;
 mod point;
+mod reviews;
 #[cfg(test)]
 mod tests;
 mod theme;
@@ -29,6 +30,7 @@ pub use generate::generate;
 pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep};
 
 pub use point::Point;
+pub use reviews::REVIEW_SEEDS;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
 pub use workload::{NAMESPACES, Operation, Share, Workload};

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::generate::pick;
 use super::is_zero;
 use crate::seed::stream;
-use crate::workload::KINDS;
+use crate::workload::{KINDS, REVIEW_KINDS};
 
 /// The namespaces that the clients use. `a` contains `a/x`, which does not contain `a/xy`. Their slots are 202, 62, 46,
 /// 24, 63 and 37, by their first letters.
@@ -81,6 +81,15 @@ pub enum Share {
     Hurry,
     /// It begins at the same moment as those of other clients.
     Together,
+    /// It is about an entry that change requests write.
+    Reviewed,
+    DryRun,
+    /// It writes without the approvals that a policy requires.
+    Override,
+    /// A draft has `publishAt`, or `confirmWithin`.
+    Timer,
+    /// The receiver of a hook is down, or fails in another way.
+    FailingReceiver,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -142,6 +151,11 @@ impl Workload {
             shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
             operations: None,
         }
+    }
+
+    /// Whether it has change requests, policies or hooks.
+    pub fn has_reviews(&self) -> bool {
+        REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind))
     }
 
     /// Draws whether an operation has an option.

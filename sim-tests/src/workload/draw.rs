@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
 
-use super::{KINDS, Memory, Session};
+use super::{Memory, Session, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -55,10 +55,11 @@ pub(super) fn escaped(name: &str) -> String {
 impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
+        self.prefer_reviewed_key();
         self.stretch_name();
-        let draw = KINDS.iter().find(|(name, ..)| *name == kind).expect("a schedule has only known kinds").2;
-        let mut drawn =
-            Drawn { plain: draw(self), name: self.name.clone(), secret: self.secret(), idempotency_key: None };
+        let draw = kind_named(kind).expect("a schedule has only known kinds").2;
+        let drawn = Drawn { plain: draw(self), name: self.name.clone(), secret: self.secret(), idempotency_key: None };
+        let mut drawn = self.with_review_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {
                 Some(Value::Object(members)) if self.one_in(2) => drop(members.insert("typo".to_owned(), 1.into())),
@@ -70,7 +71,9 @@ impl Draw<'_> {
             return cached
                 .map_or(drawn, |(read, etag)| Drawn { plain: read.plain.with("if-none-match", etag), ..read });
         }
-        let takes_key = !["/api/v1/quotas", "/api/v1/keys"].iter().any(|path| drawn.plain.path.starts_with(path));
+        let takes_key = !["/api/v1/quotas", "/api/v1/keys", "/api/v1/policies", "/api/v1/hooks"]
+            .iter()
+            .any(|path| drawn.plain.path.starts_with(path));
         drawn.idempotency_key =
             self.has(if takes_key { Share::IdempotencyKey } else { Share::Extreme }).then(|| self.id.to_owned());
         match self.has(Share::Repeat).then(|| self.recent(&self.memory.repeatable)).flatten() {
@@ -139,7 +142,7 @@ impl Draw<'_> {
         choices.choose(self.rng).expect("there are choices").clone()
     }
 
-    fn recent<T: Clone>(&mut self, all: &[T]) -> Option<T> {
+    pub(super) fn recent<T: Clone>(&mut self, all: &[T]) -> Option<T> {
         let first = self.pick(&[0, all.len().saturating_sub(RECENT)]);
         all[first..].choose(self.rng).cloned()
     }
@@ -232,7 +235,12 @@ impl Draw<'_> {
 
     /// A time some seconds after the last change.
     pub(super) fn soon(&mut self) -> Option<String> {
-        Some(self.memory.times.iter().max()?.after(Duration::from_secs(self.pick(&[3, 6, 15]))).to_string())
+        self.in_ms(&[3_000, 6_000, 15_000])
+    }
+
+    /// A time after the last change, by one of these numbers of milliseconds.
+    pub(super) fn in_ms(&mut self, choices: &[u64]) -> Option<String> {
+        Some(self.memory.times.iter().max()?.after(Duration::from_millis(self.pick(choices))).to_string())
     }
 
     /// A revision that a row has had.

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
+use super::{REVIEW_KINDS, REVIEWED};
 use crate::clients::Plain;
 use crate::schedule::Share;
 
@@ -92,11 +93,16 @@ pub const KINDS: &[Kind] = &[
     ("keys", 1, |_| Plain::get("/api/v1/keys")),
 ];
 
+pub fn kind_named(name: &str) -> Option<&'static Kind> {
+    KINDS.iter().chain(REVIEW_KINDS).find(|kind| kind.0 == name)
+}
+
 impl Draw<'_> {
     /// The body of a set.
     fn content(&mut self) -> Value {
         let number = self.pick(&[0, 1, 25, 1_000_003]);
         let mut content = match self.pick(&[0, 1, 2, 3, 4]) {
+            _ if self.name.1.starts_with(REVIEWED) => self.reviewed_content(),
             _ if !self.has(Share::Type) => json!({ "value": self.value() }),
             0 => json!({ "type": "number", "value": number.to_string() }),
             1 => json!({ "type": self.pick(&["json", "json", "yaml"]), "value": format!("{{\"number\": {number}}}") }),

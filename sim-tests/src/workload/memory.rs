@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
-use super::Drawn;
+use super::{Drawn, REVIEWER};
 use crate::history::Answered;
 use crate::model::Name;
 
@@ -26,6 +26,35 @@ pub struct Memory {
     pub repeatable: Vec<Drawn>,
     /// Reads, each with the ETag of its response.
     pub cached: Vec<(Drawn, String)>,
+    /// The secrets of the API keys that may approve everything.
+    pub reviewers: Vec<String>,
+    /// The one that has changed last is the last.
+    pub changes: Vec<KnownChange>,
+}
+
+/// A change request, as the newest response has shown it.
+#[derive(Clone)]
+pub struct KnownChange {
+    pub id: String,
+    pub state: String,
+    /// The entry of its first operation.
+    pub first: Name,
+    /// All that it has had.
+    pub digests: Vec<String>,
+    pub approvals: usize,
+    pub needs: usize,
+    pub is_stale: bool,
+    index: u64,
+}
+
+impl KnownChange {
+    pub fn is_pending(&self) -> bool {
+        self.state == "draft" || self.state == "scheduled"
+    }
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
 }
 
 /// What one client has seen.
@@ -40,7 +69,7 @@ pub struct Session {
 impl Memory {
     /// Learns from the response to a request that was drawn for this entry.
     pub fn learn(&mut self, name: &Name, told: &Answered) {
-        let (body, text) = (&told.body, |value: &Value| value.as_str().unwrap_or_default().to_owned());
+        let body = &told.body;
         if let Some(version) = told.version {
             self.versions.entry(name.0.clone()).or_default().push(version);
         }
@@ -60,8 +89,40 @@ impl Memory {
         }
         let vectors = [&body["next"], &body["revision"]].into_iter().filter_map(Value::as_str);
         self.positions.extend(vectors.filter(|vector| vector.contains(',')).map(str::to_owned));
-        if let Some(secret) = body["secret"].as_str() {
-            self.secrets.push((secret.to_owned(), text(&body["apiKey"]["grants"][0]["prefix"])));
+        match body["secret"].as_str().zip(body["apiKey"]["name"].as_str()) {
+            Some((secret, name)) if name.starts_with(REVIEWER) => self.reviewers.push(secret.to_owned()),
+            Some((secret, _)) => self.secrets.push((secret.to_owned(), text(&body["apiKey"]["grants"][0]["prefix"]))),
+            None => {}
+        }
+        [body]
+            .into_iter()
+            .chain(told.items())
+            .filter(|row| row["digest"].is_string())
+            .for_each(|row| self.add_change(row));
+    }
+
+    fn add_change(&mut self, row: &Value) {
+        let mut change = KnownChange {
+            id: text(&row["id"]),
+            state: text(&row["state"]),
+            first: (text(&row["diff"][0]["namespace"]), text(&row["diff"][0]["key"])),
+            digests: vec![text(&row["digest"])],
+            approvals: row["approvals"].as_array().map_or(0, Vec::len),
+            needs: row["approvalsNeeded"].as_u64().unwrap_or(0) as usize,
+            is_stale: row["stale"] == true,
+            index: text(&row["revision"]).parse().map_or(0, |revision: LogId| revision.index.0),
+        };
+        let Some(place) = self.changes.iter().position(|known| known.id == change.id) else {
+            return self.changes.push(change);
+        };
+        let known = &mut self.changes[place];
+        change.digests.splice(..0, known.digests.clone());
+        change.digests.dedup();
+        if change.index == known.index {
+            *known = change;
+        } else if change.index > known.index {
+            self.changes.remove(place);
+            self.changes.push(change);
         }
     }
 

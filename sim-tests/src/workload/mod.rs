@@ -6,9 +6,11 @@
 mod draw;
 mod kinds;
 mod memory;
+mod reviews;
 #[cfg(test)]
 mod tests;
 
 pub use draw::{Draw, Drawn, key_name};
-pub use kinds::{KINDS, WATCH};
+pub use kinds::{KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
+pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};

@@ -2,19 +2,20 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::Method;
+use axum::http::{Method, Response};
 use confman::base::LogId;
 use madsim::runtime::Runtime;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::*;
 use crate::clients::Plain;
 use crate::cluster::Cluster;
+use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::nodes::RealNodes;
 use crate::runtime::sleep;
-use crate::schedule::generate;
+use crate::schedule::{REVIEW_SEEDS, generate};
 use crate::seed::stream;
 use crate::trace::Trace;
 use crate::world::World;
@@ -25,7 +26,6 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
-    ("the model does not know them yet", &["/api/v1/changes", "/api/v1/policies", "/api/v1/hooks"]),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("they have no replicated state", &["/health", "/metrics", "/openapi.json", "/swagger"]),
@@ -35,8 +35,6 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
-    ("dryRun", "the model does not know it yet"),
-    ("override", "the model does not know policies yet"),
     ("duplicates", "only imports use it"),
 ];
 
@@ -52,11 +50,13 @@ fn openapi_document() -> Value {
     })
 }
 
-/// The requests of many workloads, by a client that knows a version.
+/// The requests of many workloads, by a client that knows a version and a change request.
 fn drawn() -> Vec<Plain> {
-    let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &Memory::default(), Vec::new());
+    let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &mut Memory::default(), Vec::new());
+    let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
+    memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
     let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
-    for workload in &Vec::from_iter((0..100).map(|seed| generate(seed).workload)) {
+    for workload in &Vec::from_iter((0..50).chain(REVIEW_SEEDS.take(150)).map(|seed| generate(seed).workload)) {
         for kind in workload.mix.keys().flat_map(|kind| [kind; 8]) {
             let mut draw = Draw { rng, workload, memory, id: "id", name: ("a".to_owned(), "k".to_owned()) };
             let request = draw.request(kind);

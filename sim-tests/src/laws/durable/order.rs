@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::{Command, GroupOp, Op};
+use confman::model::{Command, GroupOp, Op, Step};
 
 use super::log::Event;
-use crate::model::{Does, Logged};
+use crate::model::{Checked, Does, Logged};
 
 /// The kind of an entry with a command, in the second byte of an encoded payload.
 const COMMAND: u8 = 1;
@@ -47,8 +47,15 @@ pub fn logged(payload: &[u8]) -> Logged {
             GroupOp::Born { group } => Does::Born(group),
             _ => Does::Nothing,
         },
-        Op::Bootstrap { .. } | Op::Tick | Op::Inherit { .. } => Does::Nothing,
+        Op::Review(review) if let Step::Fire(agreed) = review.step => {
+            Does::Fire { change: review.id, agreed, request: request_id.to_string() }
+        }
+        Op::Bootstrap { .. } | Op::Tick | Op::Inherit { .. } | Op::Delivered(_) => Does::Nothing,
         _ => Does::Request(request_id.to_string()),
     };
-    Logged { stamp, does }
+    let checked = write.clearance.and_then(|clearance| clearance.checked).map(|checked| {
+        let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
+        Box::new(Checked { policies, source: checked.source })
+    });
+    Logged { stamp, does, checked }
 }

@@ -1,6 +1,6 @@
 //! The operations on each entry, taken from requests and responses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -18,6 +18,8 @@ pub struct Registers<'a> {
     steps: BTreeMap<Name, Vec<Step>>,
     /// The writes with each idempotency key. All attempts of one are a single operation.
     keyed: BTreeMap<&'a str, Vec<Attempts<'a>>>,
+    /// The entries that drafts name. Their writes cannot be told from the requests, so only the model checks them.
+    drafted: BTreeSet<&'a Name>,
 }
 
 struct Attempts<'a> {
@@ -30,6 +32,11 @@ struct Attempts<'a> {
 impl<'a> Registers<'a> {
     /// Exchanges must come in the order of their responses.
     pub fn add(&mut self, exchange: &'a Exchange, told: Option<&Answered>) {
+        if let Op::Write(Write::Propose(_) | Write::Step(..)) = exchange.request.op {
+            return self.drafted.extend(exchange.request.op.txn().into_iter().flat_map(|txn| txn.1).map(|op| &op.0));
+        } else if exchange.request.is_dry_run {
+            return;
+        }
         let (request, steps) = (&exchange.request, steps(exchange, told));
         let Some(key) = &request.idempotency_key else {
             return steps.into_iter().for_each(|(name, step)| self.steps.entry(name).or_default().push(step));
@@ -61,6 +68,7 @@ impl<'a> Registers<'a> {
                 }
             }
         }
+        self.steps.retain(|name, _| !self.drafted.contains(name));
         self.steps.iter().map(|(name, steps)| judge_entry(name, steps, super::BUDGET)).collect()
     }
 }

@@ -7,10 +7,12 @@ use confman::client::{Client, Error};
 use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 
 use super::spawn;
-use crate::clients::admin_client;
-use crate::cluster::Cluster;
+use crate::clients::{Plain, admin_client};
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::coverage::Point;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::Laws;
 use crate::laws::groups::SETTLES;
@@ -55,7 +57,19 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
             match told {
                 Ok(()) => break,
                 Err(error) if error.to_string().contains("only group 0 can be split") => break,
-                Err(error) if let Some(path) = quota_in_the_way(&error) => drop(client.delete_quota(&path).await),
+                Err(error) if let Some(path) = in_the_way("quota of", &error) => drop(client.delete_quota(&path).await),
+                Err(error) if let Some(path) = in_the_way("policy of", &error) => {
+                    remove(
+                        &cluster,
+                        [Plain::delete(format!("/api/v1/policies/{}", path.replace('/', "%2F")))],
+                        &mut rng,
+                    )
+                    .await;
+                }
+                Err(error) if let Some(id) = in_the_way("open change", &error) => {
+                    let close = |step| Plain::post(format!("/api/v1/changes/{id}/{step}"), None);
+                    remove(&cluster, ["reject", "confirm"].map(close), &mut rng).await;
+                }
                 Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }) => {}
                 Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
                 Err(error) => return laws.judge(elapsed(), SETTLES, Err(format!("{change:?} fails: {error:?}"))),
@@ -65,9 +79,18 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
     }
 }
 
-/// The namespace of the quota that would cover two groups.
-fn quota_in_the_way(error: &Error) -> Option<String> {
-    Some(error.to_string().split_once("the quota of ")?.1.split_once(" would cover")?.0.to_owned())
+/// The name of the quota, policy or change request that would cover two groups.
+fn in_the_way(noun: &str, error: &Error) -> Option<String> {
+    Some(error.to_string().split_once(&format!("the {noun} "))?.1.split_once(" would cover")?.0.to_owned())
+}
+
+/// Sends the requests that remove an obstacle to a split.
+async fn remove(cluster: &Cluster, requests: impl IntoIterator<Item = Plain>, rng: &mut StdRng) {
+    cluster.world().trace.sometimes(Point::SplitMetReview);
+    let node = *cluster.in_service().choose(rng).expect("a cluster has nodes");
+    for request in requests {
+        request.send(cluster, OPERATOR, node, ADMIN_KEY).await;
+    }
 }
 
 async fn attempt(cluster: &Cluster, client: &Client, change: &GroupChange, rng: &mut StdRng) -> Result<(), Error> {

@@ -27,7 +27,8 @@ impl AtRest<'_> {
         let (before, moves) = (floor(), |namespace: &&str| is_within(namespace, prefix));
         let request = Plain::post("/api/v1/groups", Some(json!({ "take": [prefix], "dryRun": true })));
         let told = self.ask(self.follower, request).await.ok_or("a dry run has no response")?;
-        let Some(floor) = before.filter(|_| before == floor() && !told.body.to_string().contains("the quota of"))
+        let Some(floor) =
+            before.filter(|_| before == floor() && !told.body.to_string().contains("would cover two groups"))
         else {
             return Ok(());
         };

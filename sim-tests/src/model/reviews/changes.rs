@@ -1,0 +1,127 @@
+//! A change request as a row. It has the members that the API shows, except those that depend on other rows. It also
+//! has `home`, the namespace with which it moves, and `writers`, the principals that have written or edited it.
+
+use std::collections::BTreeSet;
+
+use confman::base::{GroupId, LogId, WallTime};
+use serde_json::{Value, json};
+
+use super::items;
+use super::policies::Policies;
+use crate::model::access::Caller;
+use crate::model::logs::Logs;
+use crate::model::parse::content;
+use crate::model::pattern::any;
+use crate::model::request::{Content, Name};
+use crate::model::state::{Cut, Id, State, revision, text};
+use crate::model::writes::content_of;
+
+/// An operation without a content deletes its entry.
+pub type Ops = Vec<(Name, Option<Content>)>;
+
+pub fn name(of: &Value) -> Name {
+    (text(&of["namespace"]).to_owned(), text(&of["key"]).to_owned())
+}
+
+pub fn is_in(change: &Value, states: &[&str]) -> bool {
+    states.contains(&text(&change["state"]))
+}
+
+pub fn is_open(change: &Value) -> bool {
+    is_in(change, &["draft", "scheduled", "unconfirmed"])
+}
+
+/// Whether it may have been removed with the history, which begins at this index at most.
+pub fn may_be_removed(change: &Value, floor: u64) -> bool {
+    !is_open(change) && revision(change).is_some_and(|closed| closed.index.0 <= floor)
+}
+
+/// The namespaces whose entries it changes.
+pub fn changed(change: &Value) -> BTreeSet<&str> {
+    items(&change["diff"]).iter().map(|it| text(&it["namespace"])).collect()
+}
+
+/// Also those whose entries it compares.
+pub fn namespaces(change: &Value) -> BTreeSet<&str> {
+    items(&change["compare"]).iter().map(|it| text(&it["namespace"])).chain(changed(change)).collect()
+}
+
+pub fn is_readable(change: &Value, caller: &Caller) -> bool {
+    namespaces(change).into_iter().all(|namespace| caller.reads(namespace))
+}
+
+/// The time of its timer, if it has one.
+pub fn due(change: &Value) -> Option<WallTime> {
+    WallTime::parse(text(&change[if is_in(change, &["scheduled"]) { "publishAt" } else { "confirmBy" }]))
+}
+
+pub fn ops(change: &Value) -> Ops {
+    let op = |it: &Value| (name(it), it["proposed"].is_object().then(|| content(&it["proposed"])));
+    items(&change["diff"]).iter().map(op).collect()
+}
+
+/// The items of its diff, without deletes of absent entries.
+fn effective(change: &Value) -> impl Iterator<Item = &Value> {
+    items(&change["diff"]).iter().filter(|it| it["base"].is_object() || it["proposed"].is_object())
+}
+
+/// The operations that restore what it has replaced.
+pub fn undoing(change: &Value) -> Ops {
+    effective(change).map(|it| (name(it), it["base"].is_object().then(|| content_of(&it["base"])))).collect()
+}
+
+/// The entries that have changed since it was written, or if it is live since it was published.
+pub fn moved(change: &Value, state: &State, cut: &Cut) -> Vec<Name> {
+    let mut expected: Vec<(Name, Option<LogId>)> = Vec::new();
+    if is_in(change, &["draft", "scheduled"]) {
+        expected.extend(items(&change["diff"]).iter().map(|it| (name(it), revision(&it["base"]))));
+        for compared in items(&change["compare"]) {
+            if expected.iter().all(|(other, _)| *other != name(compared)) {
+                expected.push((name(compared), revision(compared)));
+            }
+        }
+    } else {
+        let published = text(&change["publishedRevision"]).parse().ok();
+        expected.extend(effective(change).map(|it| (name(it), published.filter(|_| it["proposed"].is_object()))));
+    }
+    expected.retain(|(name, at)| state.row(&Id::Entry(name.clone()), cut).and_then(revision) != *at);
+    expected.into_iter().map(|(name, _)| name).collect()
+}
+
+/// What the API shows for it in a state.
+pub fn shown(change: &Value, state: &State, logs: &Logs, cut: &Cut) -> Value {
+    let moved = if is_in(change, &["draft", "scheduled"]) { moved(change, state, cut) } else { Vec::new() };
+    let mut shown = change.clone();
+    for item in shown["diff"].as_array_mut().into_iter().flatten() {
+        let is_stale = moved.contains(&name(item));
+        item["live"] = state.row(&Id::Entry(name(item)), cut).filter(|_| is_stale).cloned().into();
+        item["stale"] = is_stale.into();
+    }
+    // A split may separate a closed one from the policies of its namespaces.
+    let is_apart = changed(change).iter().any(|it| logs.owner(it) != logs.owner(text(&change["home"])));
+    shown["approvalsNeeded"] = match is_apart && !is_open(change) {
+        true => any(),
+        false => Policies::above(state, cut, changed(change)).approvals().into(),
+    };
+    (shown["stale"], shown["home"], shown["writers"]) = (json!(!moved.is_empty()), Value::Null, Value::Null);
+    shown
+}
+
+/// Checks that the split at this entry cuts through no policy and no open change request.
+pub fn check_split(state: &State, logs: &Logs, at: LogId) -> Result<(), String> {
+    let (cut, after) = (Cut::from_iter([at]), LogId { index: at.index.next(), ..at });
+    for (id, row) in state.rows(Id::Policy(String::new()), &cut).filter_map(|(id, row)| Some((id, row?))) {
+        let groups: BTreeSet<GroupId> = match id {
+            Id::Policy(prefix) => logs.owners(prefix, true, after).into_iter().collect(),
+            Id::Change(_) if is_open(row) => {
+                let all = namespaces(row).into_iter().chain([text(&row["home"])]);
+                all.flat_map(|namespace| logs.owners(namespace, false, after)).collect()
+            }
+            _ => continue,
+        };
+        if groups.len() > 1 {
+            return Err(format!("the split at {at} must be refused, because it cuts through {id:?}"));
+        }
+    }
+    Ok(())
+}

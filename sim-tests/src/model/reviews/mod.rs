@@ -1,0 +1,32 @@
+//! Change requests, policies and hooks.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `policies.rs` | which policies apply, their schemas, and what they allow a direct write |
+//! | `changes.rs` | a change request as a row, and how the API shows it in a state |
+//! | `steps.rs` | the steps of a change request, and its timers |
+//! | `hooks.rs` | hooks as rows, and the messages that their receivers must get |
+//! | `reads.rs` | the responses that no log entry decides |
+
+mod changes;
+mod hooks;
+mod policies;
+mod reads;
+mod steps;
+
+pub(super) use changes::check_split;
+
+/// Whether a text matches a pattern, in which `*` stands for any characters.
+fn matches(pattern: &str, text: &str) -> bool {
+    match pattern.split_once('*') {
+        None => pattern == text,
+        Some((start, rest)) => text
+            .strip_prefix(start)
+            .is_some_and(|text| (0..=text.len()).any(|n| text.get(n..).is_some_and(|end| matches(rest, end)))),
+    }
+}
+
+/// The items of an array. Any other value has none.
+fn items(value: &serde_json::Value) -> &[serde_json::Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}

@@ -1,0 +1,206 @@
+//! The responses about change requests, policies and hooks that no log entry decides.
+//!
+//! These rows have no history: each page of a list shows the current ones.
+
+use std::collections::BTreeSet;
+use std::mem::discriminant;
+
+use confman::base::{GroupId, LogId};
+use serde_json::Value;
+
+use super::{changes, hooks, items, policies};
+use crate::history::{Answered, Exchange, versions};
+use crate::model::access::Caller;
+use crate::model::pattern::{any, brief};
+use crate::model::reads::Reading;
+use crate::model::request::{Op, Read, Write, is_within};
+use crate::model::state::{Cut, Id, State, text};
+use crate::model::writes::content_of;
+use crate::model::{Expected, Logs, Model, Restored};
+
+fn is_visible(id: &Id, row: &Value, caller: &Caller) -> bool {
+    match id {
+        Id::Change(_) => changes::is_readable(row, caller),
+        Id::Hook(_) => hooks::manages(caller, row),
+        _ => caller.reads(text(&row["prefix"])),
+    }
+}
+
+/// The group that has a row in the end.
+fn group_of(state: &State, logs: &Logs, id: &Id) -> GroupId {
+    match id {
+        Id::Change(_) => logs.owner(state.latest(id).map_or("", |change| text(&change["home"]))),
+        Id::Policy(prefix) => logs.owner(prefix),
+        _ => GroupId::MAIN,
+    }
+}
+
+fn may_be_removed(logs: &Logs, id: &Id, row: &Value, index: u64) -> bool {
+    matches!(id, Id::Change(_)) && changes::may_be_removed(row, logs.floor(logs.owner(text(&row["home"])), index).most)
+}
+
+/// The rows of one kind. `first` has an empty name.
+fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl Iterator<Item = (&'a Id, &'a Value)> {
+    let rows = state.rows(first.clone(), cut).take_while(|(id, _)| discriminant(*id) == discriminant(first));
+    rows.filter_map(|(id, row)| Some((id, row?)))
+}
+
+/// Whether the entry of a violation has had a value that a policy on this prefix refuses.
+fn is_true(state: &State, prefix: &str, policy: &Value, violation: &Value) -> bool {
+    let name = changes::name(violation);
+    let mut rows = state.changes(&Id::Entry(name.clone())).flat_map(|change| &change.after);
+    is_within(&name.0, prefix) && rows.any(|entry| policies::refusals(policy, &name.1, &content_of(entry)) > 0)
+}
+
+impl Reading<'_> {
+    fn show(&self, id: &Id, row: &Value, cut: &Cut) -> Value {
+        if let Id::Change(_) = id { changes::shown(row, self.state, self.logs, cut) } else { row.clone() }
+    }
+
+    /// Checks the status of a read of one row. Returns the state that it shows, unless the row was not found.
+    fn check_found(&mut self, id: &Id, version: LogId) -> Result<Option<Cut>, String> {
+        let (state, logs, group) = (self.state, self.logs, group_of(self.state, self.logs, id));
+        let is_shown = |row: &&Value| is_visible(id, row, self.caller);
+        if self.told.status != 404 {
+            let cut = logs.cut(group, self.fresh_index(group, version)?);
+            return if state.row(id, &cut).filter(is_shown).is_some() {
+                Ok(Some(cut))
+            } else {
+                Err("the status must be 404")?
+            };
+        }
+        // The version is that of group 0. The group of the row was in any state that is new enough.
+        let (least, most) = match group {
+            GroupId::MAIN => (self.fresh_index(group, version)?, version.index.0),
+            _ => (self.bounds.iter().filter_map(|it| logs.index_in(group, it.version)).max().unwrap_or(0), u64::MAX),
+        };
+        let later = state.changes(id).filter(|change| (least..=most).contains(&change.stamp.at.index.0));
+        let mut rows = later.map(|change| change.after.as_deref()).chain([state.row(id, &logs.cut(group, least))]);
+        match rows.any(|row| row.filter(is_shown).is_none_or(|row| may_be_removed(logs, id, row, most))) {
+            true => self.check_all(&Expected::absent()).map(|()| None),
+            false => Err("it must be found".to_owned()),
+        }
+    }
+
+    pub(in crate::model) fn check_resource(&mut self, id: &Id, version: LogId) -> Result<(), String> {
+        let Some(cut) = self.check_found(id, version)? else { return Ok(()) };
+        let row = self.state.row(id, &cut).expect("it was found");
+        self.check_all(&Expected::ok(self.show(id, row, &cut)))
+    }
+
+    /// The entries are read after the policy, in a state that the response does not name.
+    pub(in crate::model) fn check_violations(&mut self, prefix: &str, version: LogId) -> Result<(), String> {
+        let (state, id) = (self.state, Id::Policy(prefix.to_owned()));
+        let Some(cut) = self.check_found(&id, version)? else { return Ok(()) };
+        self.check_status(200)?;
+        let (policy, found) = (state.row(&id, &cut).expect("it was found"), items(&self.told.body["violations"]));
+        if let Some(wrong) = found.iter().find(|violation| !is_true(state, prefix, policy, violation)) {
+            return Err(format!("it must not have {}", brief(wrong)));
+        }
+        let listed = BTreeSet::from_iter(found.iter().map(changes::name));
+        let lacking = state.entries(prefix, &cut).find(|(name, entry)| {
+            let is_final = state.latest(&Id::Entry((*name).clone())) == Some(entry);
+            is_final && !listed.contains(name) && policies::refusals(policy, &name.1, &content_of(entry)) > 0
+        });
+        match lacking.filter(|_| self.told.body["hasMore"] == false) {
+            Some((name, _)) => Err(format!("it lacks {name:?}")),
+            None => Ok(()),
+        }
+    }
+
+    pub(in crate::model) fn check_resources(&mut self, read: &Read, version: LogId) -> Result<(), String> {
+        let Read::Resources { first, namespace, state: only } = read else { unreachable!("{read:?}") };
+        let (state, logs, told, caller) = (self.state, self.logs, self.told, self.caller);
+        self.check_status(200)?;
+        if self.request.is_head {
+            return Ok(());
+        }
+        let cut = Cut::from_iter(versions(text(&told.body["revision"])).into_iter().chain([version]));
+        let is_listed = |id: &Id, row: &Value| {
+            let is_about = |top: &String| changes::namespaces(row).into_iter().any(|it| is_within(it, top));
+            let is_selected =
+                namespace.as_ref().is_none_or(is_about) && only.as_ref().is_none_or(|it| row["state"] == *it);
+            discriminant(id) == discriminant(first) && is_visible(id, row, caller) && is_selected
+        };
+        // A node asks only the groups in which the caller may read.
+        let is_asked = |id: &Id, row: &Value| !matches!(id, Id::Change(_)) || caller.reads(text(&row["home"]));
+        self.check_fresh(&cut, |it| it.after.iter().any(|row| is_listed(&it.id, row) && is_asked(&it.id, row)))?;
+
+        // Change requests are listed from the newest on.
+        let is_before = |one: &str, other: &str| if let Id::Change(_) = first { one > other } else { one < other };
+        let (after, until) = (self.request.cursor.as_deref().map(name_in), told.next_cursor().map(name_in));
+        let mut rows = Vec::from_iter(rows_of(state, first, &cut).filter(|(id, row)| {
+            let is_on_page = after.as_ref().is_none_or(|after| is_before(after, &id.to_string()))
+                && until.as_ref().is_none_or(|until| !is_before(until, &id.to_string()));
+            is_on_page && is_listed(id, row)
+        }));
+        if let Id::Change(_) = first {
+            rows.reverse();
+        }
+        rows.retain(|(id, row)| {
+            let group = group_of(state, logs, id);
+            let is_optional = may_be_removed(logs, id, row, cut.index(group).max(cut.index(GroupId::MAIN)));
+            !is_optional && is_asked(id, row) || told.items().iter().any(|item| item["id"] == row["id"])
+        });
+        if told.items().len() > self.request.limit || after.is_some() && after == until {
+            return Err("the page is too long, or makes no progress".to_owned());
+        }
+        let expected = Value::from_iter(rows.into_iter().map(|(id, row)| self.show(id, row, &cut)));
+        self.learned.variables.check("the items", &expected, &told.body["items"])
+    }
+}
+
+/// The cursor of these lists is the last name of a page, in hexadecimal.
+fn name_in(cursor: &str) -> String {
+    let byte = |n| u8::from_str_radix(cursor.get(n..n + 2)?, 16).ok();
+    (0..cursor.len()).step_by(2).filter_map(byte).map(char::from).collect()
+}
+
+impl Model {
+    /// Whether a node may respond like this from what it reads before it proposes a write.
+    pub(in crate::model) fn needs_no_entry(&self, exchange: &Exchange, told: &Answered) -> bool {
+        let (Op::Write(write), Some(caller)) =
+            (&exchange.request.op, self.secrets.caller(&exchange.request.credential))
+        else {
+            return false;
+        };
+        let rows = |id: &Id| Vec::from_iter(self.state.changes(id).map(|change| change.after.as_deref()));
+        match (write, told.status.as_u16()) {
+            // Clients know only the ids of committed change requests.
+            (Write::Step(id, _), 404) => {
+                let id = Id::Change(id.clone());
+                let is_hidden = |row| !is_visible(&id, row, caller) || may_be_removed(&self.logs, &id, row, u64::MAX);
+                rows(&id).is_empty() || rows(&id).into_iter().flatten().any(is_hidden)
+            }
+            (Write::SetPolicy { path, policy, is_forced: false }, 422) => {
+                let found = items(&told.body["violations"]);
+                !found.is_empty() && found.iter().all(|violation| is_true(&self.state, path, policy, violation))
+            }
+            (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
+                let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
+                status == 404 || hooks.any(|hook| hooks::manages(caller, hook))
+            }
+            _ => false,
+        }
+    }
+
+    /// Checks that a restored cluster has the open change requests without their timers, and its hooks paused.
+    pub(in crate::model) fn check_suspended(&mut self, restored: &Restored, cut: &Cut) -> Result<(), String> {
+        let (state, first) = (&self.state, [Id::Change(String::new()), Id::Hook(String::new())]);
+        let open = rows_of(state, &first[0], cut).filter(|(_, row)| changes::is_open(row)).map(|(_, row)| {
+            let mut shown = changes::shown(row, state, &self.logs, cut);
+            if changes::due(row).is_some() {
+                (shown["notice"], shown["confirmBy"]) = (any(), Value::Null);
+            }
+            if changes::is_in(row, &["scheduled"]) {
+                shown["state"] = "draft".into();
+            }
+            shown
+        });
+        let found = restored.changes.iter().rev().filter(|change| changes::is_open(change)).cloned();
+        self.learned.variables.check("its open changes", &open.collect(), &found.collect())?;
+        let paused =
+            rows_of(state, &first[1], cut).map(|(_, row)| Expected::ok(row.clone()).with("paused", true.into()).body);
+        self.learned.variables.check("its hooks", &paused.collect(), &restored.hooks.clone().into())
+    }
+}

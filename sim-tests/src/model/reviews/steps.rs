@@ -1,0 +1,276 @@
+//! The steps of a change request: those of clients, and those of the leader when a timer is due.
+//!
+//! Ids and digests are opaque. The model takes them from the audit log, and requires that each is new.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use confman::base::{GroupId, LogId, WallTime};
+use serde_json::{Value, json};
+
+use super::changes::{self, changed, is_in, namespaces};
+use super::items;
+use super::policies::{Policies, values};
+use crate::model::Expected;
+use crate::model::pattern::variable;
+use crate::model::request::{Draft, Role, Step, is_within};
+use crate::model::state::{Id, revision, text};
+use crate::model::writes::Writing;
+
+/// A scheduled change request that is later than this is not published.
+const LATE_MAX: Duration = Duration::from_secs(15 * 60);
+
+/// The action of the audit event, or the refusal.
+type Stepped = Result<&'static str, Expected>;
+
+fn require(holds: bool, status: u16, slug: &str) -> Result<(), Expected> {
+    if holds { Ok(()) } else { Err(Expected::problem(status, slug)) }
+}
+
+fn must_be(change: &Value, states: &[&str]) -> Result<(), Expected> {
+    require(is_in(change, states), 409, "change-conflict").map_err(|it| it.with("state", change["state"].clone()))
+}
+
+/// The state that follows ends the timer and the notice.
+fn enter(change: &mut Value, state: &str) {
+    (change["state"], change["confirmBy"], change["notice"]) = (state.into(), Value::Null, Value::Null);
+}
+
+fn push(list: &mut Value, item: Value) {
+    *list = items(list).iter().cloned().chain([item]).collect();
+}
+
+impl Writing<'_> {
+    pub(in crate::model) fn propose(&mut self, draft: &Draft) -> Result<Expected, Expected> {
+        self.create(&draft.ops[0].0.0, draft, None)
+    }
+
+    pub(in crate::model) fn step(&mut self, id: &str, step: &Step) -> Result<Expected, Expected> {
+        let before = self.existing(&Id::Change(id.to_owned()))?.clone();
+        if changes::may_be_removed(&before, self.floor.most) && !self.took_effect {
+            return Err(Expected::unsure());
+        }
+        require(changes::is_readable(&before, self.caller), 404, "not-found")?;
+        let (actor, now, mut change) = (json!(self.stamp.actor), self.stamp.time(), before.clone());
+        let role = match step {
+            Step::Approve(_) => Role::Publisher,
+            Step::Reject if change["author"] != actor => Role::Publisher,
+            _ => Role::Writer,
+        };
+        require(changed(&before).into_iter().all(|it| self.caller.has(role, Some(it))), 403, "forbidden")?;
+        if let Step::Approve(digest) | Step::Publish(digest) = step {
+            must_be(&change, &["draft"])?;
+            require(change["digest"] == *digest, 412, "precondition-failed")?;
+        }
+        let action = match step {
+            Step::Edit(draft) => {
+                must_be(&change, &["draft", "scheduled"])?;
+                self.write_draft(&mut change, draft, None)?;
+                if changes::ops(&before) != draft.ops {
+                    change["reverts"] = Value::Null;
+                }
+                "change.edit"
+            }
+            Step::Approve(_) => {
+                require(self.counts(&change, &actor), 403, "forbidden")?;
+                change["approvals"] =
+                    items(&before["approvals"]).iter().filter(|it| it["principal"] != actor).cloned().collect();
+                push(&mut change["approvals"], json!({ "principal": actor, "timestamp": now }));
+                "change.approve"
+            }
+            Step::Publish(_) if change["publishAt"].is_string() => {
+                self.may_publish(&change)?;
+                enter(&mut change, "scheduled");
+                "change.schedule"
+            }
+            Step::Publish(_) => self.publish(&mut change)?,
+            Step::Confirm => {
+                must_be(&change, &["unconfirmed"])?;
+                enter(&mut change, "published");
+                "change.confirm"
+            }
+            Step::Revert => {
+                must_be(&change, &["unconfirmed", "published"])?;
+                let ops = changes::undoing(&change);
+                if is_in(&change, &["published"]) && self.policies(&change).approvals() > 0 && !ops.is_empty() {
+                    self.must_be_current(&change)?;
+                    let draft = Draft { reason: format!("Revert {id}"), ops, ..Draft::default() };
+                    return self.create(text(&change["home"]), &draft, Some(&change));
+                }
+                self.revert(&mut change)?
+            }
+            Step::Reject => {
+                must_be(&change, &["draft", "scheduled"])?;
+                change["state"] = "rejected".into();
+                "change.reject"
+            }
+            Step::Comment(comment) => {
+                self.must_not_be_split(&change)?;
+                push(&mut change["comments"], json!({ "author": actor, "timestamp": now, "text": comment }));
+                return Ok(self.store(change, "change.comment", Some(json!(comment)), &before));
+            }
+        };
+        Ok(self.store(change, action, None, &before))
+    }
+
+    /// The leader reports that the clocks of a majority have passed `agreed`. Returns the time of a fired timer.
+    pub(in crate::model) fn fire(&mut self, id: &str, agreed: WallTime) -> Option<WallTime> {
+        let before = self.state.latest(&Id::Change(id.to_owned()))?.clone();
+        let due = changes::due(&before).filter(|due| *due <= agreed && *due <= self.stamp.time)?;
+        let (mut change, is_scheduled) = (before.clone(), is_in(&before, &["scheduled"]));
+        let done = match is_scheduled {
+            true if agreed > due.after(LATE_MAX) => Err(Expected::unsure()),
+            true => self.publish(&mut change),
+            false => self.revert(&mut change),
+        };
+        let action = match done {
+            Ok(action) => action,
+            Err(refusal) if refusal.status == Expected::UNCHECKED => return None,
+            Err(_) => {
+                enter(&mut change, if is_scheduled { "draft" } else { "published" });
+                change["notice"] = variable(format_args!("notice {}", self.stamp.at));
+                if is_scheduled { "change.publish-failed" } else { "change.revert-failed" }
+            }
+        };
+        self.store(change, action, None, &before);
+        Some(due)
+    }
+
+    /// `reverted` is the change request that the new one reverts.
+    fn create(&mut self, home: &str, draft: &Draft, reverted: Option<&Value>) -> Result<Expected, Expected> {
+        let id = self.event("change.create").map(|event| text(&event["key"]));
+        let id = id.filter(|id| self.state.latest(&Id::Change((*id).to_owned())).is_none());
+        let mut change = json!({
+            "id": id.unwrap_or("a new id"), "home": home, "author": self.stamp.actor, "createdAt": self.stamp.time(),
+            "comments": [], "reverts": reverted.map(|it| &it["id"]),
+        });
+        self.write_draft(&mut change, draft, reverted.and_then(revision))?;
+        Ok(Expected { status: 201, ..self.store(change, "change.create", None, &Value::Null) })
+    }
+
+    /// Records the current entries. The change request is then a draft with a new digest, and without approvals.
+    fn write_draft(&self, change: &mut Value, draft: &Draft, source: Option<LogId>) -> Result<(), Expected> {
+        let diff = draft.ops.iter().map(|(name, content)| {
+            let proposed =
+                content.as_ref().map(|it| json!({ "value": it.value, "type": it.value_type, "labels": it.labels }));
+            let base = self.state.latest(&Id::Entry(name.clone()));
+            json!({ "namespace": name.0, "key": name.1, "base": base, "proposed": proposed })
+        });
+        let compare = draft
+            .compare
+            .iter()
+            .map(|(name, at)| json!({ "namespace": name.0, "key": name.1, "revision": at.map(|at| at.to_string()) }));
+        (change["diff"], change["compare"]) = (diff.collect(), compare.collect());
+        self.must_be_together(change, namespaces(change))?;
+        self.obeys_schemas(&values(&draft.ops), source)?;
+        self.compares(&draft.compare)?;
+        let earlier = self.state.changes(&Id::Change(text(&change["id"]).to_owned()));
+        let is_new = |digest: &&Value| earlier.clone().flat_map(|it| &it.after).all(|it| it["digest"] != **digest);
+        let digest = self.event("change.create").or(self.event("change.edit")).map(|event| &event["newDigest"]);
+        change["digest"] = digest.filter(is_new).cloned().unwrap_or_else(|| "a new digest".into());
+        (change["reason"], change["approvals"]) = (json!(draft.reason), json!([]));
+        (change["publishAt"], change["confirmWithin"]) = (json!(draft.publish_at), json!(draft.confirm_within));
+        push(&mut change["writers"], json!(self.stamp.actor));
+        enter(change, "draft");
+        Ok(())
+    }
+
+    fn event(&self, action: &str) -> Option<&Value> {
+        self.events.iter().find(|event| event["action"] == action)
+    }
+
+    fn policies(&self, change: &Value) -> Policies<'_> {
+        Policies::above(self.state, &self.now(), changed(change))
+    }
+
+    /// Whether the approval of a principal counts.
+    fn counts(&self, change: &Value, principal: &Value) -> bool {
+        !items(&change["writers"]).contains(principal) || self.policies(change).allow_self_approval()
+    }
+
+    /// The namespaces must be in the group of the change request, also after a split in progress. The log does not say
+    /// whether a split was refused.
+    fn must_be_together(&self, change: &Value, namespaces: BTreeSet<&str>) -> Result<(), Expected> {
+        let (home, at) = (text(&change["home"]), self.stamp.at);
+        let is_elsewhere = |it: &&str| self.logs.owners(it, false, at) != self.logs.owners(home, false, at);
+        require(!namespaces.iter().any(is_elsewhere), 422, "different-groups")?;
+        let separates = |prefixes: &&[String], other: &str| match prefixes {
+            // A split of slots goes by the first part of a namespace.
+            [] => home.split('/').next() != other.split('/').next(),
+            _ => prefixes.iter().any(|prefix| is_within(home, prefix) != is_within(other, prefix)),
+        };
+        let may_be_cut = self.splitting.iter().any(|split| namespaces.iter().any(|it| separates(split, it)));
+        if may_be_cut && at.group() == GroupId::MAIN && !self.took_effect { Err(Expected::unsure()) } else { Ok(()) }
+    }
+
+    /// A split can cut only through a closed change request.
+    fn must_not_be_split(&self, change: &Value) -> Result<(), Expected> {
+        if changes::is_open(change) { Ok(()) } else { self.must_be_together(change, changed(change)) }
+    }
+
+    fn must_be_current(&self, change: &Value) -> Result<(), Expected> {
+        self.must_not_be_split(change)?;
+        let keys = Vec::from_iter(changes::moved(change, self.state, &self.now()).into_iter().map(|name| name.1));
+        require(keys.is_empty(), 409, "change-stale").map_err(|it| it.with("keys", keys.into()))
+    }
+
+    fn may_publish(&self, change: &Value) -> Result<(), Expected> {
+        let approvals = items(&change["approvals"]).iter().filter(|it| self.counts(change, &it["principal"])).count();
+        require(approvals >= self.policies(change).approvals(), 409, "approval-missing")?;
+        self.must_be_current(change)?;
+        self.obeys_schemas(&values(&changes::ops(change)), revision(change))
+    }
+
+    /// Writes all entries, or none.
+    fn write_entries(&mut self, change: &Value, ops: &changes::Ops, needs_quota: bool) -> Result<(), Expected> {
+        let first = self.state.changes.len();
+        self.perform_all(ops);
+        self.state.note(first, "change", change["id"].clone());
+        if needs_quota { self.obeys_quotas(first) } else { Ok(()) }
+    }
+
+    fn publish(&mut self, change: &mut Value) -> Stepped {
+        self.may_publish(change)?;
+        self.write_entries(change, &changes::ops(change), true)?;
+        let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();
+        enter(change, if within.is_some() { "unconfirmed" } else { "published" });
+        change["confirmBy"] = json!(within.map(|within| self.stamp.time.after(within).to_string()));
+        (change["publishedAt"], change["publishedRevision"]) = (self.stamp.time(), json!(self.stamp.at.to_string()));
+        let reverted = self.state.latest(&Id::Change(text(&change["reverts"]).to_owned()));
+        let is_kept =
+            |it: &&Value| !changes::may_be_removed(it, self.floor.most) || self.event("change.revert").is_some();
+        if let Some(mut reverted) = reverted.filter(|it| is_in(it, &["published"])).filter(is_kept).cloned() {
+            reverted["state"] = "reverted".into();
+            self.store(reverted, "change.revert", None, &Value::Null);
+        }
+        Ok("change.publish")
+    }
+
+    fn revert(&mut self, change: &mut Value) -> Stepped {
+        let ops = changes::undoing(change);
+        self.must_be_current(change)?;
+        self.obeys_schemas(&values(&ops), revision(change))?;
+        self.write_entries(change, &ops, is_in(change, &["published"]))?;
+        enter(change, "reverted");
+        Ok("change.revert")
+    }
+
+    /// Stores a change request, with an audit event in each namespace that it changes, or has changed `before`.
+    fn store(&mut self, mut change: Value, action: &'static str, comment: Option<Value>, before: &Value) -> Expected {
+        change["updatedAt"] = self.stamp.time();
+        let (id, first) = (Id::Change(text(&change["id"]).to_owned()), self.state.changes.len());
+        let told = &changed(before) | &changed(&change);
+        for namespace in &told {
+            self.state.change(self.stamp, action, namespace, id.clone(), Some(change.clone()));
+        }
+        self.state.note(first, "change", change["id"].clone());
+        // The readers of one namespace must not see the texts of a change request with several.
+        if action.ends_with("-failed") {
+            self.state.note(first, "detail", change["notice"].clone());
+        } else if told.len() == 1 && namespaces(&change).len() == 1 {
+            self.state.note(first, "detail", comment.unwrap_or_else(|| change["reason"].clone()));
+        }
+        let stored = self.state.latest(&id).expect("a change request has a namespace");
+        Expected::ok(changes::shown(stored, self.state, self.logs, &self.now()))
+    }
+}

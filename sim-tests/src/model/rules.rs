@@ -1,0 +1,201 @@
+//! The rules that concern a request alone: its limits, the roles that it needs, and what it names.
+
+use std::collections::BTreeSet;
+
+use confman::base::LogId;
+use serde_json::Value;
+
+use super::request::{Content, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write};
+use super::state::{Id, text};
+
+type Txn<'a> = (&'a [(Name, Option<LogId>)], &'a [(Name, Option<Content>)]);
+
+impl Request {
+    /// Whether it is well-formed, and within the limits of the API.
+    pub fn is_valid(&self) -> bool {
+        let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
+        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && self.op.is_within_limits()
+    }
+
+    /// The format level that a cluster needs for it.
+    pub fn level(&self) -> u8 {
+        if self.is_dry_run || self.override_reason.is_some() { 3 } else { self.op.level() }
+    }
+}
+
+impl Read {
+    /// The states of the past that it names.
+    pub fn moments(&self) -> Vec<&Moment> {
+        match self {
+            Read::Entry { at, .. } | Read::List { filter: Filter { at, .. }, .. } | Read::File(Filter { at, .. }) => {
+                at.iter().collect()
+            }
+            Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+impl Op {
+    pub fn is_write(&self) -> bool {
+        matches!(self, Op::Write(_))
+    }
+
+    /// Whether it can show several groups.
+    pub fn spans_groups(&self) -> bool {
+        use Read as R;
+        let Op::Read(read) = self else { return false };
+        match read {
+            R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
+            _ => matches!(read, R::Audit(_) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_)),
+        }
+    }
+
+    /// The role that it needs on each namespace. `None` is any namespace.
+    pub fn needs(&self) -> Vec<(Role, Option<&str>)> {
+        use {Read as R, Write as W};
+        match self {
+            Op::Write(write) => match write {
+                W::Set((path, _), ..) | W::Delete((path, _), _) | W::RollBack((path, _), ..) => {
+                    vec![(Role::Writer, Some(path))]
+                }
+                W::SetNamespace { path, .. } | W::DeleteNamespace(path, _) => vec![(Role::Writer, Some(path))],
+                W::Txn { compare, ops }
+                | W::Propose(Draft { compare, ops, .. })
+                | W::Step(_, Step::Edit(Draft { compare, ops, .. })) => {
+                    let compared = compare.iter().map(|((path, _), _)| (Role::Reader, Some(path.as_str())));
+                    compared.chain(ops.iter().map(|((path, _), _)| (Role::Writer, Some(path.as_str())))).collect()
+                }
+                W::SetQuota { path, .. } | W::DeleteQuota(path) => {
+                    vec![(Role::Admin, Some(path.rsplit_once('/').map_or("", |(parent, _)| parent)))]
+                }
+                // Only an admin on everything chooses a principal.
+                W::CreateKey { principal: Some(_), .. } => vec![(Role::Admin, Some(""))],
+                W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
+                W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
+                W::Step(_, Step::Approve(_)) => vec![(Role::Publisher, None)],
+                W::Step(..) => vec![(Role::Writer, None)],
+                W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
+                W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
+            },
+            Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
+            Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
+            Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
+            Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
+        }
+    }
+
+    /// The namespaces that it names.
+    pub fn namespaces(&self) -> Vec<&str> {
+        use {Read as R, Write as W};
+        match self {
+            Op::Write(W::SetNamespace { path, .. } | W::DeleteNamespace(path, _))
+            | Op::Write(W::SetQuota { path, .. } | W::DeleteQuota(path))
+            | Op::Write(W::SetPolicy { path, .. } | W::DeletePolicy(path))
+            | Op::Read(
+                R::Resource(Id::Policy(path)) | R::Violations(path) | R::Resources { namespace: Some(path), .. },
+            )
+            | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
+            | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
+            Op::Read(R::List { filter, .. } | R::File(filter)) => vec![&filter.namespace],
+            Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
+            Op::Write(W::SetHook(_, hook)) => hook["namespace"].as_str().into_iter().collect(),
+            _ => self.names().into_iter().map(|(path, _)| path.as_str()).collect(),
+        }
+    }
+
+    /// The entries that it names.
+    pub fn names(&self) -> Vec<&Name> {
+        use {Read as R, Write as W};
+        match self {
+            Op::Write(W::Set(name, ..) | W::Delete(name, _) | W::RollBack(name, ..))
+            | Op::Read(R::Entry { name, .. } | R::History(name)) => vec![name],
+            _ if let Some((compare, ops)) = self.txn() => {
+                compare.iter().map(|(name, _)| name).chain(ops.iter().map(|(name, _)| name)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The comparisons and operations of a transaction or a draft.
+    pub fn txn(&self) -> Option<Txn<'_>> {
+        match self {
+            Op::Write(Write::Txn { compare, ops } | Write::Propose(Draft { compare, ops, .. }))
+            | Op::Write(Write::Step(_, Step::Edit(Draft { compare, ops, .. }))) => Some((compare, ops)),
+            _ => None,
+        }
+    }
+
+    fn contents(&self) -> Vec<&Content> {
+        match self {
+            Op::Write(Write::Set(_, content, _)) => vec![content],
+            _ if let Some((_, ops)) = self.txn() => ops.iter().filter_map(|(_, content)| content.as_ref()).collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Clients draw only valid characters.
+    fn is_within_limits(&self) -> bool {
+        fn is_set<T>(items: &[(Name, T)]) -> bool {
+            items.len() <= 512 && BTreeSet::from_iter(items.iter().map(|(name, _)| name)).len() == items.len()
+        }
+        let is_path = |path: &&str| path.split('/').count() <= 8 && path.split('/').all(|part| part.len() <= 64);
+        let is_label = |(name, value): (&String, &String)| name.len() <= 64 && value.len() <= 128;
+        let mut labels = self.contents().into_iter().filter_map(|content| content.labels.as_ref());
+        self.namespaces().iter().all(is_path)
+            && self.names().iter().all(|(_, key)| key.len() <= 512)
+            && labels.all(|labels| labels.len() <= 16 && labels.iter().all(is_label))
+            && match self {
+                _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
+                Op::Write(Write::SetNamespace { owner, .. }) => !owner.is_empty(),
+                Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
+                _ => true,
+            }
+    }
+
+    pub fn is_too_large(&self) -> bool {
+        let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
+        description.len() > 4_096 || owner.len() > 256
+    }
+
+    /// Whether each value has its type. Clients draw YAML that is also JSON.
+    pub fn has_valid_values(&self) -> bool {
+        self.contents().iter().all(|content| {
+            match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
+                ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
+                (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
+            }
+        })
+    }
+
+    /// Whether it takes an idempotency key.
+    pub fn is_repeatable(&self) -> bool {
+        use Write as W;
+        let Op::Write(write) = self else { return false };
+        matches!(
+            write,
+            W::Set(..)
+                | W::Delete(..)
+                | W::RollBack(..)
+                | W::Txn { .. }
+                | W::SetNamespace { .. }
+                | W::DeleteNamespace(..)
+                | W::Propose(_)
+                | W::Step(..)
+        )
+    }
+
+    /// The format level that a cluster needs for it.
+    fn level(&self) -> u8 {
+        use Write as W;
+        if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_))
+        | Op::Write(W::SetHook(..) | W::DeleteHook(_)) = self
+        {
+            return 3;
+        }
+        let is_new = !self.is_repeatable()
+            || self.contents().iter().any(|content| content.labels.is_some())
+            || self.names().iter().any(|(_, key)| key.contains(['[', ']', '+', ',']) || key.starts_with('/'));
+        if is_new && matches!(self, Op::Write(_)) { 2 } else { 1 }
+    }
+}

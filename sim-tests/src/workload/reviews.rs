@@ -1,0 +1,191 @@
+//! The kinds of requests about change requests, policies and hooks.
+//!
+//! They use the namespaces of all clients, so that policies, direct writes, quotas and splits meet. Change requests
+//! have keys of their own.
+
+use axum::http::Method;
+use serde_json::{Value, json};
+
+use super::draw::{Draw, Drawn, escaped};
+use super::kinds::Kind;
+use super::memory::KnownChange;
+use crate::clients::Plain;
+use crate::host::receivers::HOST;
+use crate::model::Name;
+use crate::schedule::Share;
+
+/// The beginning of the keys that change requests write.
+pub const REVIEWED: &str = "limit";
+/// The beginning of the names of the API keys that may approve everything.
+pub const REVIEWER: &str = "reviewer";
+/// With this many drafts, clients reject one instead of proposing another.
+const DRAFTS_MAX: usize = 20;
+
+pub const REVIEW_KINDS: &[Kind] = &[
+    ("propose", 8, |d| match d.memory.changes.iter().filter(|it| it.state == "draft").nth(DRAFTS_MAX) {
+        Some(_) => d.step("reject", |it| it.state == "draft"),
+        None => d.propose(),
+    }),
+    ("edit", 3, |d| match d.change(|it| it.is_pending() && (it.is_stale || it.approvals > 0)) {
+        Some(change) => {
+            let first = if d.one_in(6) { d.reviewed_name() } else { change.first };
+            Plain::put(format!("/api/v1/changes/{}", change.id), d.draft(first))
+        }
+        None => d.propose(),
+    }),
+    ("approve", 8, |d| d.step("approve", |it| it.state == "draft" && it.approvals < it.needs.max(1))),
+    ("publish", 9, |d| d.step("publish", |it| it.state == "draft" && !it.is_stale && it.approvals >= it.needs)),
+    ("confirm", 1, |d| d.step("confirm", |it| it.state == "unconfirmed")),
+    ("revert", 3, |d| d.step("revert", |it| it.state == "unconfirmed" || it.state == "published")),
+    ("reject", 1, |d| d.step("reject", KnownChange::is_pending)),
+    ("comment", 1, |d| d.step("comments", |_| true)),
+    ("change", 2, |d| match d.change(|it| it.state == "scheduled" || it.state == "unconfirmed") {
+        Some(change) => Plain::get(format!("/api/v1/changes/{}", change.id)),
+        None => d.propose(),
+    }),
+    ("changes", 2, |d| {
+        let state = d.one_in(2).then(|| d.pick(&["draft", "scheduled", "unconfirmed", "published", "reverted"]));
+        let namespace = d.one_in(3).then(|| escaped(&d.a_parent()));
+        let limit = d.limit().map_or(10, |limit| if limit == 1_000 { 20 } else { limit });
+        Plain::get("/api/v1/changes").asking("state", state).asking("namespace", namespace).asking("limit", [limit])
+    }),
+    ("setPolicy", 3, |d| {
+        let body =
+            json!({ "approvals": d.pick(&[0, 0, 1, 1, 2]), "selfApproval": d.one_in(3), "schemas": d.schemas() });
+        Plain::put(d.of_a_parent("policies"), body).asking("force", (!d.one_in(3)).then_some(true))
+    }),
+    ("deletePolicy", 1, |d| Plain::delete(d.of_a_parent("policies"))),
+    ("policy", 1, |d| Plain::get(d.of_a_parent("policies") + d.pick(&["", "/check"]))),
+    ("policies", 1, |d| Plain::get("/api/v1/policies").asking("limit", d.limit())),
+    ("setHook", 2, |d| d.set_hook()),
+    // Mostly the same one, so that the others live long.
+    ("deleteHook", 1, |d| Plain::delete(if d.one_in(8) { d.hook() } else { "/api/v1/hooks/hook2".to_owned() })),
+    ("hook", 1, |d| match d.pick(&[0, 1, 2]) {
+        0 => Plain::get(d.hook()),
+        1 => Plain::get("/api/v1/hooks").asking("limit", d.limit()),
+        _ => Plain::post(d.hook() + "/test", None),
+    }),
+];
+
+impl Draw<'_> {
+    /// Draws nothing if the seed lacks the option, so that seeds without reviews do not depend on this module.
+    fn has_review_option(&mut self, share: Share) -> bool {
+        self.workload.shares.contains_key(&share) && self.has(share)
+    }
+
+    /// Sometimes lets a request of any kind be about an entry that change requests write.
+    pub(super) fn prefer_reviewed_key(&mut self) {
+        if self.has_review_option(Share::Reviewed) {
+            self.name = self.reviewed_name();
+        }
+    }
+
+    /// Adds the options of a direct write, or lets a reviewer make a step.
+    pub(super) fn with_review_options(&mut self, mut drawn: Drawn) -> Drawn {
+        let is_of = |resource| drawn.plain.path.split(['/', '?']).nth(3) == Some(resource);
+        if drawn.plain.method != Method::GET && (is_of("config") || is_of("txn")) {
+            let (is_dry_run, overrides) =
+                (self.has_review_option(Share::DryRun), self.has_review_option(Share::Override));
+            drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
+            drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
+        } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
+            drawn.secret = self.recent(&self.memory.reviewers).unwrap_or(drawn.secret);
+        }
+        drawn
+    }
+
+    /// A value for the key of a change request. Schemas refuse some of them.
+    pub(super) fn reviewed_content(&mut self) -> Value {
+        let number = self.pick(&[0, 1, 1, 7, 25, 25, 1_000_003]).to_string();
+        json!({ "type": self.pick(&["number", "number", "number", "json", "yaml", "string"]), "value": number })
+    }
+
+    fn reviewed_name(&mut self) -> Name {
+        (self.name.0.clone(), format!("{REVIEWED}{}", self.pick(&[0, 1, 2, 3, 4, 5])))
+    }
+
+    /// Mostly a recent one that suits a step. `None` if the clients should propose one first.
+    fn change(&mut self, suits: fn(&KnownChange) -> bool) -> Option<KnownChange> {
+        let (all, is_any) = (&self.memory.changes, self.one_in(5));
+        let suitable = Vec::from_iter(all.iter().filter(|it| is_any || suits(it)));
+        let mut change = self.recent(&suitable)?.clone();
+        if self.has(Share::Extreme) {
+            change.id = "0".repeat(16);
+        }
+        Some(change)
+    }
+
+    fn step(&mut self, step: &str, suits: fn(&KnownChange) -> bool) -> Plain {
+        let Some(change) = self.change(suits) else { return self.propose() };
+        let digest = if self.one_in(4) { change.digests.first() } else { change.digests.last() };
+        let body = match step {
+            "approve" | "publish" => Some(json!({ "digest": digest })),
+            "comments" => Some(json!({ "text": self.id })),
+            _ => None,
+        };
+        Plain::post(format!("/api/v1/changes/{}/{step}", change.id), body)
+    }
+
+    fn propose(&mut self) -> Plain {
+        let first = self.reviewed_name();
+        Plain::post("/api/v1/changes", Some(self.draft(first)))
+    }
+
+    fn draft(&mut self, first: Name) -> Value {
+        let mut names = vec![first];
+        for _ in 0..self.pick(&[0, 0, 1, 2]) {
+            let namespace = if self.one_in(2) { self.other_name().0 } else { names[0].0.clone() };
+            let other = (namespace, self.reviewed_name().1);
+            names.extend(Some(other).filter(|other| !names.contains(other)));
+        }
+        let compared = (self.has(Share::Condition) && self.one_in(3)).then(|| self.other_name());
+        let compare = Value::from_iter(compared.map(|name| {
+            json!({ "namespace": name.0, "key": name.1, "revision": self.expected(&name).map(|it| it.to_string()) })
+        }));
+        let ops = Value::from_iter(names.into_iter().map(|(namespace, key)| {
+            let deletes = self.one_in(6);
+            let mut op = if deletes { Value::Null } else { self.reviewed_content() };
+            if !deletes && self.has(Share::Label) {
+                op["labels"] = self.pick(&[json!({}), json!({ "env": "prod" })]);
+            }
+            (op["namespace"], op["key"]) = (json!(namespace), json!(key));
+            json!({ if deletes { "delete" } else { "set" }: op })
+        }));
+        let publish_at = self.has(Share::Timer).then(|| self.in_ms(&[0, 1_000, 2_000, 4_000])).flatten();
+        let confirm_within = self.has(Share::Timer).then(|| self.pick(&["300ms", "1s", "3s"]));
+        json!({
+            "reason": self.id, "ops": ops, "compare": compare, "publishAt": publish_at, "confirmWithin": confirm_within,
+        })
+    }
+
+    /// The model knows only these keywords.
+    fn schemas(&mut self) -> Value {
+        let patterns = [format!("{REVIEWED}*"), format!("{REVIEWED}*"), format!("{REVIEWED}0"), "*1".to_owned()];
+        let schemas = [
+            json!({ "type": "integer", "maximum": 25 }),
+            json!({ "type": "integer" }),
+            json!({ "maximum": 7 }),
+            json!({ "maximum": 25 }),
+        ];
+        (0..self.pick(&[0, 1, 1, 2])).map(|_| (self.pick(&patterns), self.pick(&schemas))).collect()
+    }
+
+    fn hook(&mut self) -> String {
+        format!("/api/v1/hooks/hook{}", self.pick(&[0, 1, 2]))
+    }
+
+    /// A hook mostly keeps its filter: it is owed only the events that all its filters let pass.
+    fn set_hook(&mut self) -> Plain {
+        let (path, is_usual) = (self.hook(), !self.one_in(10));
+        let name = path.rsplit('/').next().unwrap_or_default();
+        let (namespace, actions): (_, &[&str]) = match name {
+            "hook0" => (None, &[]),
+            "hook1" if is_usual => (Some("a".to_owned()), &[]),
+            _ if is_usual => (None, &["change.*", "config.delete"]),
+            _ => (Some(self.a_parent()), &["*.set", "change.*"]),
+        };
+        let host = if self.has(Share::Extreme) { "elsewhere.test" } else { HOST };
+        let url = format!("http://{host}/{name}/{}", self.id);
+        Plain::put(&path, json!({ "url": url, "namespace": namespace, "actions": actions, "values": self.one_in(3) }))
+    }
+}
