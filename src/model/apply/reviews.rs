@@ -159,6 +159,8 @@ impl<V: View> Transition<'_, V> {
                 "change.reject"
             }
             Step::Comment(text) => {
+                // After a split, this group cannot write the audit events of the namespaces in another one.
+                unless(self.separated(&changed))?;
                 unless(too_many("comments on a change", subject.change.comments.len(), COMMENTS_MAX))?;
                 subject.change.comments.push(Comment { author: actor.clone(), at: now, text: text.clone() });
                 "change.comment"
