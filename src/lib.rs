@@ -19,6 +19,7 @@
 //! | [`api`] | the API actor: admission, routing to the leader |
 //! | [`wire`] | public JSON shapes |
 //! | [`schema`] | checks values against JSON Schemas, within a budget |
+//! | [`secrets`] | the encryption of secrets |
 //! | [`hooks`] | the messages of webhooks |
 //! | [`oidc`] | tokens of an identity provider |
 //! | [`http`] | the axum router |
@@ -70,6 +71,8 @@ pub mod raft;
 pub mod real;
 #[cfg(feature = "node")]
 pub mod schema;
+#[cfg(feature = "node")]
+pub mod secrets;
 #[cfg(feature = "node")]
 pub mod watch;
 pub mod wire;

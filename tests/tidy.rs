@@ -21,24 +21,28 @@ use std::process::Command;
 /// `lib.rs` is not checked.
 const IMPORTS: &[(&str, &[&str])] = &[
     ("main", &["cli", "real", "http", "node", "config"]),
-    ("cli", &["client", "config", "wire", "real", "node", "inspect", "http", "host"]),
+    ("cli", &["client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets"]),
     ("client", &["wire", "host"]),
     ("inspect", &["node", "raft", "apply", "audit", "log", "keys", "model", "host"]),
     (
         "node",
         &[
             "api", "raft", "apply", "audit", "watch", "peer", "config", "host", "log", "keys", "http", "wire", "model",
-            "metrics", "oidc", "hooks",
+            "metrics", "oidc", "hooks", "secrets",
         ],
     ),
-    ("http", &["api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema"]),
+    ("http", &["api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets"]),
     ("hooks", &["api", "wire", "model", "host"]),
     ("oidc", &["model", "host", "config"]),
     (
         "api",
-        &["raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire", "metrics", "schema"],
+        &[
+            "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire", "metrics", "schema",
+            "secrets",
+        ],
     ),
     ("schema", &["wire", "model"]),
+    ("secrets", &["model", "host"]),
     ("raft", &["apply", "log", "peer", "model", "host", "config"]),
     ("apply", &["watch", "keys", "model", "host"]),
     ("audit", &["keys", "model", "host", "apply"]),

@@ -21,6 +21,7 @@ use super::log_time::LogTime;
 use super::tickets::Tickets;
 use super::trace::Tracer;
 use super::upgrade::Formats;
+use super::vault::Vault;
 use super::watch::{self, Changes};
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
 use crate::base::limits::limits;
@@ -92,6 +93,7 @@ pub(super) struct Shared {
     pub groups: Arc<GroupTable>,
     /// The state of group 0, if this is another group.
     pub parent: OnceLock<Arc<dyn State>>,
+    pub vault: Arc<OnceLock<Arc<Vault>>>,
 }
 
 /// A handle that does not keep the actor alive.
@@ -120,7 +122,12 @@ impl ApiHandle {
         let (inbox, messages) = mpsc::channel(API_INBOX_MAX.get());
         let in_flight_max = config.in_flight_max.max(1);
         let tracer = Arc::new(Tracer::new(host));
-        let routing = Arc::new(Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
+        let vault = Arc::new(OnceLock::new());
+        if identity.group == GroupId::MAIN {
+            vault.get_or_init(|| Arc::new(Vault::new(host.clone(), backend.state.clone())));
+        }
+        let routing = Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone(), vault.clone());
+        let routing = Arc::new(routing);
         let log_time = LogTime::start(routing.clone());
         let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
         host.spawn("api", actor.run(messages));
@@ -150,6 +157,7 @@ impl ApiHandle {
             started: host.clock.now(),
             groups,
             parent: OnceLock::new(),
+            vault,
         });
         ApiHandle { inbox, shared }
     }

@@ -12,14 +12,14 @@ use sha2::Sha256;
 
 use super::past::Moment;
 use super::read::ReadError;
-use crate::base::{LogId, LogIndex, WallTime};
+use crate::base::{Level, LogId, LogIndex, WallTime};
 use crate::keys::StateView;
 use crate::model::{EventId, Key, LabelFilter, Namespace, ValueType};
 
 const FORMAT: u8 = 1;
 const MAC_BYTES: usize = 16;
-/// Longer than any valid cursor, which holds a key of at most 512 bytes and a few numbers.
-const CURSOR_CHARS_MAX: usize = 1024;
+/// Longer than any valid cursor, which holds a namespace, a key and a few numbers.
+const CURSOR_CHARS_MAX: usize = 2048;
 
 /// The query that a cursor is bound to.
 #[derive(Serialize)]
@@ -49,12 +49,22 @@ pub(super) enum Query<'a> {
         from: Moment,
         to: Option<Moment>,
     },
+    Comparison([(&'a Namespace, Option<Moment>); 2]),
+    Search(&'a str),
 }
 
 impl Query<'_> {
     /// The bytes that the HMAC covers.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).expect("plain data into memory always encodes")
+    }
+
+    /// The same for a query that may include what a namespace inherits. Below format level 3 nothing is inherited,
+    /// and the next page may come from a node that does not know the parameter.
+    pub fn encode_with(&self, is_effective: bool, level: Level) -> Vec<u8> {
+        let is_effective = is_effective && level >= Level::ENVIRONMENTS;
+        // No encoded query ends with this.
+        [&self.encode()[..], if is_effective { &[0xff] } else { &[] }].concat()
     }
 }
 
@@ -88,6 +98,7 @@ pub(super) enum Position {
         event: (WallTime, EventId),
         until: WallTime,
     },
+    AfterEntry(Namespace, Key),
 }
 
 impl Cursor {

@@ -3,6 +3,7 @@
 
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
+use super::effective::lineage;
 use super::past::{Moment, kept};
 use super::read::{PageRequest, ReadAnswer, ReadError, list_changed};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
@@ -42,6 +43,7 @@ pub struct UnreadEntries {
     namespace: Namespace,
     prefix: String,
     content: ContentFilter,
+    is_effective: bool,
     /// `None` for the current state, before the first part.
     at: Option<LogId>,
     after: Option<Key>,
@@ -63,15 +65,34 @@ struct PageSpace {
 impl UnreadEntries {
     fn all(of: Selection<'_>, at: Option<LogId>) -> UnreadEntries {
         let (namespace, prefix, content) = (of.namespace.clone(), of.prefix.to_owned(), of.content.clone());
-        UnreadEntries { namespace, prefix, content, at, after: None, fitting: PAGE_ITEMS_MAX, page: None }
+        UnreadEntries {
+            namespace,
+            prefix,
+            content,
+            is_effective: of.is_effective,
+            at,
+            after: None,
+            fitting: PAGE_ITEMS_MAX,
+            page: None,
+        }
     }
 
     fn read_part(&self, view: &StateView) -> Result<ListAnswer, ReadError> {
-        let of = Selection { namespace: &self.namespace, prefix: &self.prefix, content: &self.content };
+        let of = Selection {
+            namespace: &self.namespace,
+            prefix: &self.prefix,
+            content: &self.content,
+            is_effective: self.is_effective,
+        };
         let (items, bytes) = self.page.as_ref().map_or((PAGE_ITEMS_MAX, usize::MAX), |page| (page.items, page.bytes));
         let at = self.at.map(|at| at.index);
         let part_bytes = RESPONSE_PART_BYTES.get();
-        let found = view.list(of, self.after.as_ref(), items.min(self.fitting), bytes.min(part_bytes), at)?;
+        let lineage = self.is_effective.then(|| lineage(view, &self.namespace, at)).transpose()?;
+        let (after, limit) = (self.after.as_ref(), items.min(self.fitting));
+        let found = match &lineage {
+            Some(lineage) => view.effective_list(lineage, of, after, limit, bytes.min(part_bytes))?,
+            None => view.list(of, after, limit, bytes.min(part_bytes), at)?,
+        };
         let fitting = found.next_bytes.map_or(PAGE_ITEMS_MAX, |next| (part_bytes / next).max(1));
         let (items, bytes) = (items - found.entries.len(), bytes.saturating_sub(found.bytes));
         let revision = self.at.or(view.applied());
@@ -85,7 +106,10 @@ impl UnreadEntries {
             }
             Some(page) => (None, Cursor::of_next_page(view, revision, found.next.map(Position::After), &page.query)?),
         };
-        let changed = list_changed(view, Some(&self.namespace), self.at)?;
+        let changed = match lineage.filter(|_| self.at.is_none()) {
+            Some(lineage) => view.lineage_changed(&lineage)?,
+            None => list_changed(view, Some(&self.namespace), self.at)?,
+        };
         Ok(ListAnswer { entries: found.entries, revision, changed, unread, next_cursor })
     }
 }
@@ -99,10 +123,10 @@ impl ApiHandle {
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
         let ListRequest { of, fields, at, page } = request;
-        let Selection { namespace, prefix, content } = of;
+        let Selection { namespace, prefix, content, is_effective } = of;
         let query =
             Query::Entries { namespace, prefix, value_type: content.value_type, fields, at, labels: &content.labels }
-                .encode();
+                .encode_with(is_effective, self.view()?.level());
         let (view, at, after) = match self.open_cursor(page.cursor, &query)? {
             None => {
                 let (view, at) = self.view_at(at, self.read_deadline()).await?;

@@ -10,7 +10,7 @@
 //!
 //! Each replica of a Raft group has such an actor. `groups` finds the group for a request, and combines several.
 //! A protocol needs only [`Groups`]: [`submit`](Groups::submit), [`entry`](Groups::entry),
-//! [`entries`](Groups::entries), [`namespaces`](Groups::namespaces) and [`watch`](Groups::watch).
+//! [`entries`](Groups::entries), [`namespaces`](Groups::namespaces) and [`feed`](Groups::feed).
 //!
 //! `backend` defines the layers below. Their types are used directly, and re-exported here if users of this module
 //! need them.
@@ -23,6 +23,8 @@ mod backup;
 mod clocks;
 mod cluster;
 mod cursor;
+mod disclosure;
+mod effective;
 mod forward;
 mod fresh;
 mod groups;
@@ -33,11 +35,13 @@ mod past;
 mod quotas;
 mod read;
 mod schemas;
+mod sealing;
 #[cfg(test)]
 pub(crate) mod testing;
 mod tickets;
 mod trace;
 mod upgrade;
+mod vault;
 mod watch;
 mod write;
 
@@ -47,19 +51,21 @@ pub use backup::{Backup, OpenBackupAt};
 pub use cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
+pub use disclosure::{Audience, Disclosure, Hidden};
 pub use fresh::Freshness;
 pub use groups::{
-    EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, OpenState, Pending, Readied, ResourcePage,
-    ResourceQuery, SentState, Submission, SubmitError, Wanted,
+    EntryPage, EntryQuery, Feed, Found, GroupView, GroupWatcher, Groups, KeyStatus, Message, OpenState, Pending,
+    Readied, ResourcePage, ResourceQuery, SentState, Submission, SubmitError, Wanted,
 };
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
 pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
 pub use upgrade::{Formats, Reads, Upgrade, Waits};
+pub use vault::{Keys, Vault};
 pub use write::{LeaderRequest, OnFollower, WriteError};
 
 pub use crate::audit::{AuditRecord, Verification};
-pub use crate::keys::{Difference, Selection};
+pub use crate::keys::{Difference, Match, Selection};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
     ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError, Standing,

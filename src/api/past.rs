@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
+use super::effective::lineage;
 use super::read::{PageRequest, ReadAnswer, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{LogId, LogIndex, Monotonic, WallTime};
@@ -108,11 +109,22 @@ impl ApiHandle {
     pub async fn diff<T: Send + 'static>(
         &self,
         namespace: &Namespace,
+        moments: (Moment, Option<Moment>),
+        page: PageRequest<'_>,
+        shape: impl Fn(DiffAnswer) -> T + Send + 'static,
+    ) -> Result<ReadAnswer<T>, ReadError> {
+        self.diff_of((namespace, false), moments, page, shape).await
+    }
+
+    /// Like [`ApiHandle::diff`]. With `is_effective`, of the entries that win at each moment.
+    pub async fn diff_of<T: Send + 'static>(
+        &self,
+        (namespace, is_effective): (&Namespace, bool),
         (from, to): (Moment, Option<Moment>),
         page: PageRequest<'_>,
         shape: impl Fn(DiffAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        let query = Query::Diff { namespace, from, to }.encode();
+        let query = Query::Diff { namespace, from, to }.encode_with(is_effective, self.view()?.level());
         let (view, from, to, after) = match self.open_cursor(page.cursor, &query)? {
             None => {
                 let deadline = self.read_deadline();
@@ -140,8 +152,13 @@ impl ApiHandle {
         };
         let (namespace, limit) = (namespace.clone(), page.limit);
         let page = self.look(&view, move |view| {
-            let indexes = (from.index, to.index);
-            let found = view.diff(&namespace, indexes, after.as_ref(), limit, PAGE_ITEMS_BYTES.get())?;
+            let (after, bytes_max) = (after.as_ref(), PAGE_ITEMS_BYTES.get());
+            let found = if is_effective {
+                let [from, to] = [from, to].map(|at| lineage(view, &namespace, Some(at.index)));
+                view.effective_diff((&from?, &to?), ("", after), (limit, bytes_max), Difference::in_content)?
+            } else {
+                view.diff(&namespace, (from.index, to.index), after, limit, bytes_max)?
+            };
             let next = found.next.map(|key| Position::AfterDifference { key, from });
             let next_cursor = Cursor::of_next_page(view, Some(to), next, &query)?;
             Ok(shape(DiffAnswer { from, to, differences: found.differences, next_cursor }))

@@ -106,6 +106,9 @@ pub enum ReadError {
     /// No replica of the group responds.
     #[error("group {0} does not respond")]
     GroupUnavailable(GroupId),
+    /// The read needs another node, which may have an older version.
+    #[error("the upgrade of the cluster is not finished")]
+    UpgradeInProgress,
 }
 
 impl From<StoreError> for ReadError {

@@ -1,19 +1,17 @@
-//! Checks values against the schemas of their policies: new ones before the leader proposes them, and current ones on
-//! request.
+//! Checks values against the schemas of their policies, before the leader proposes them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use bytes::Bytes;
-
-use super::{ApiHandle, ReadError};
+use super::ReadError;
+use super::vault::{Keys, Vault};
 use crate::apply::model_view;
 use crate::base::LogId;
-use crate::base::limits::{WATCH_BYTES, limits};
+use crate::base::limits::limits;
 use crate::host::{Host, StoreError, Work};
-use crate::keys::{StateView, Steps, config};
-use crate::model::{Checked, Content, Key, Namespace, NewValues, Policies, Policy, Violation, Write};
+use crate::keys::StateView;
+use crate::model::{Checked, Content, Key, Namespace, NewValues, Policies, Policy, SchemaPolicies, Violation, Write};
 use crate::schema::{Budget, Schemas};
 
 limits! {
@@ -39,10 +37,6 @@ pub(super) struct SchemaChecks {
 }
 
 impl SchemaChecks {
-    pub fn is_needed(&self) -> bool {
-        self.is_needed.load(Ordering::Relaxed)
-    }
-
     pub fn set_needed(&self) {
         self.is_needed.store(true, Ordering::Relaxed);
     }
@@ -51,37 +45,39 @@ impl SchemaChecks {
     pub async fn check(
         self: &Arc<Self>,
         host: &Host,
+        vault: &Vault,
         view: StateView,
         write: &Arc<Write>,
-    ) -> Result<Option<Checked>, StoreError> {
-        let is_small = write.op.value_bytes() <= SMALL_WRITE_BYTES.get();
-        let (values, policies) = match is_small.then(|| view.read_in_memory(|view| subject(view, write))).flatten() {
-            Some(found) => found?,
-            None => {
-                let write = write.clone();
-                host.offload(Work::Read, move || subject(&view, &write)).await?
-            }
-        };
-        let named = policies.with_schemas();
+    ) -> Result<Option<Checked>, ReadError> {
+        if !self.is_needed.load(Ordering::Relaxed) {
+            return Ok(None);
+        }
+        let (values, mut policies) = read_for(host, view, write, subject).await?;
+        let (named, heirs) = (policies.policies.with_schemas(), policies.heirs);
         if named.is_empty() {
             return Ok(None);
         }
+        let has_secrets = values.values.iter().any(|(.., content)| content.is_sealed);
+        let keys = if has_secrets { vault.keys().await? } else { Keys::Unused };
         let known = named.iter().map(|(prefix, revision)| Some((prefix.clone(), self.known(prefix, *revision)?)));
         let (source, mut small) = (values.source, Budget::small());
-        let quick = known.collect::<Option<Vec<_>>>().map(|schemas| violations(&schemas, &values.values, &mut small));
+        let quick = known.collect::<Option<Vec<_>>>().filter(|_| !has_secrets).map(|schemas| {
+            violations(&schemas, |prefix, to| policies.applies(prefix, to), (&values.values, &keys), &mut small)
+        });
         let violations = match quick.filter(|_| !small.is_spent()) {
             Some(violations) => violations,
             None => {
                 let this = self.clone();
                 let check = move || {
-                    let with_schemas = policies.0.into_iter().filter(|(_, (_, policy))| !policy.schemas.is_empty());
                     let compile = |(prefix, (revision, policy))| this.compile(prefix, revision, &policy);
-                    violations(&Vec::from_iter(with_schemas.map(compile)), &values.values, &mut Budget::of_write())
+                    let schemas = Vec::from_iter(std::mem::take(&mut policies.policies.0).into_iter().map(compile));
+                    let applies = |prefix: &Namespace, to: &Namespace| policies.applies(prefix, to);
+                    violations(&schemas, applies, (&values.values, &keys), &mut Budget::of_write())
                 };
                 host.offload(Work::Compute, check).await
             }
         };
-        Ok(Some(Checked { policies: named, source, violations }))
+        Ok(Some(Checked { policies: named, source, violations, heirs }))
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Namespace, (LogId, usize, Compiled)>> {
@@ -109,24 +105,50 @@ impl SchemaChecks {
     }
 }
 
+/// Reads what a write depends on: at once if the write is small and all is in memory, and otherwise on another thread.
+pub(super) async fn read_for<T: Send + 'static>(
+    host: &Host,
+    view: StateView,
+    write: &Arc<Write>,
+    read: fn(&StateView, &Write) -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    let is_small = write.op.value_bytes() <= SMALL_WRITE_BYTES.get();
+    if let Some(found) = is_small.then(|| view.read_in_memory(|view| read(view, write))).flatten() {
+        return found;
+    }
+    let write = write.clone();
+    host.offload(Work::Read, move || read(&view, &write)).await
+}
+
 /// The values of a write, and their policies.
-fn subject(view: &StateView, write: &Write) -> Result<(NewValues, Policies), StoreError> {
+fn subject(view: &StateView, write: &Write) -> Result<(NewValues, SchemaPolicies), StoreError> {
     let view = model_view(view);
     let values = NewValues::of(&view, &write.op)?;
-    let policies = Policies::above(&view, values.values.iter().map(|(namespace, ..)| namespace))?;
+    let namespaces = BTreeSet::from_iter(values.values.iter().map(|(namespace, ..)| namespace));
+    let policies = SchemaPolicies::new(&view, Policies::above(&view, namespaces.iter().copied())?, namespaces)?;
     Ok((values, policies))
 }
 
-fn violations(
+/// `applies` says whether the policy of a prefix covers a namespace.
+pub(super) fn violations(
     schemas: &[(Namespace, Compiled)],
-    values: &[(Namespace, Key, Content)],
+    applies: impl Fn(&Namespace, &Namespace) -> bool,
+    (values, keys): (&[(Namespace, Key, Content)], &Keys),
     budget: &mut Budget,
 ) -> Vec<Violation> {
     let mut all = Vec::new();
     for (namespace, key, content) in values {
-        for (policy, schemas) in schemas.iter().filter(|(prefix, _)| namespace.is_within(prefix)) {
+        let opened = match keys {
+            Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
+            _ => None,
+        };
+        let opened = opened.map(|value| Content { value, labels: None, ..*content });
+        for (policy, schemas) in schemas.iter().filter(|(prefix, _)| applies(prefix, namespace)) {
             let found = match &**schemas {
-                Ok(schemas) => schemas.check(key.as_str(), content, budget),
+                Ok(schemas) if content.is_sealed && opened.is_none() && schemas.applies_to(key.as_str()) => {
+                    vec![(String::new(), "the secret cannot be checked, because the node lacks its key".to_owned())]
+                }
+                Ok(schemas) => schemas.check(key.as_str(), opened.as_ref().unwrap_or(content), budget),
                 Err(why) => vec![(String::new(), format!("the policy must be set again: {why}"))],
             };
             all.extend(found.into_iter().map(|(pointer, message)| Violation {
@@ -143,45 +165,4 @@ fn violations(
         }
     }
     all
-}
-
-impl ApiHandle {
-    /// Checks some current entries below a prefix, from a row on. Also returns the row to continue with.
-    pub(super) async fn check_entries(
-        &self,
-        prefix: Namespace,
-        texts: BTreeMap<String, String>,
-        from: Bytes,
-    ) -> Result<(Vec<Violation>, Option<Bytes>), ReadError> {
-        let (view, host, top) = (self.view()?, &self.shared.host, prefix.clone());
-        let (values, next) = host.offload(Work::Read, move || entries_from(&view, &top, from)).await?;
-        let check = move || {
-            let schemas = [(prefix, Arc::new(Schemas::compile(&texts)))];
-            Vec::from_iter(values.chunks(1).flat_map(|one| violations(&schemas, one, &mut Budget::of_write())))
-        };
-        Ok((host.offload(Work::Compute, check).await, next))
-    }
-}
-
-type Entries = (Vec<(Namespace, Key, Content)>, Option<Bytes>);
-
-fn entries_from(view: &StateView, prefix: &Namespace, from: Bytes) -> Result<Entries, StoreError> {
-    let (mut values, mut bytes) = (Vec::new(), 0);
-    for mut range in config::ranges_with_below(view.group(), prefix) {
-        range.start = range.start.max(from.clone());
-        let mut steps = Steps::new(range);
-        while !steps.is_done() {
-            for (row_key, row) in steps.next(view.raw(), usize::MAX)? {
-                if bytes > WATCH_BYTES.get() {
-                    return Ok((values, Some(row_key)));
-                }
-                bytes += row_key.len() + row.len();
-                let state =
-                    config::decode_key(view.group(), &row_key).and_then(|(of, key)| config::decode(of, key, &row));
-                let entry = state.map_err(|error| error.in_store(view.store_name()))?.live();
-                values.extend(entry.map(|entry| (entry.namespace, entry.key, entry.content)));
-            }
-        }
-    }
-    Ok((values, None))
 }

@@ -56,7 +56,7 @@ impl Source for Changes {
                 Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() })
             }
             _ if swept_after(&view, after).next().is_some() => Ok(Since::Elsewhere),
-            _ => view.changed_since(after, wanted, bytes_max).map(Since::Changed),
+            _ => view.changed_with_parents(after, wanted, bytes_max).map(Since::Changed),
         }
     }
 

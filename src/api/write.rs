@@ -1,7 +1,7 @@
 //! Requests that only the leader can execute: writes and membership changes.
 
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -11,13 +11,15 @@ use super::actor::Identity;
 use super::backend::Backend;
 use super::forward::{self, ForwardReply, ForwardRequest};
 use super::schemas::SchemaChecks;
+use super::sealing::Unsealed;
 use super::trace::Tracer;
+use super::vault::Vault;
 use crate::apply::model_view;
 use crate::base::limits::limits;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES};
 use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
-use crate::model::{self, Applied, Checked, Command, Outcome, Write};
+use crate::model::{self, Applied, Checked, Command, Denial, Outcome, Write};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
 
@@ -156,10 +158,18 @@ pub(super) struct Routing {
     /// Limits the total size of the values of large writes, in KiB.
     large: Semaphore,
     schemas: Arc<SchemaChecks>,
+    /// That of group 0. Another replica gets it when its node adds it.
+    vault: Arc<OnceLock<Arc<Vault>>>,
 }
 
 impl Routing {
-    pub fn new(host: Host, identity: Identity, backend: Backend, tracer: Arc<Tracer>) -> Routing {
+    pub fn new(
+        host: Host,
+        identity: Identity,
+        backend: Backend,
+        tracer: Arc<Tracer>,
+        vault: Arc<OnceLock<Arc<Vault>>>,
+    ) -> Routing {
         Routing {
             host,
             identity,
@@ -167,6 +177,7 @@ impl Routing {
             tracer,
             large: Semaphore::new(LARGE_WRITES_BYTES.get() >> 10),
             schemas: Arc::default(),
+            vault,
         }
     }
 
@@ -243,8 +254,8 @@ impl Routing {
         }
     }
 
-    /// Checks the values of a write against their schemas, and executes it. This is repeated if a policy has changed in
-    /// between.
+    /// Encrypts what a write puts over secrets, checks its values against their schemas, and executes it. This is repeated
+    /// if an entry or a policy has changed in between.
     pub async fn propose(
         &self,
         request: &LeaderRequest<Operation>,
@@ -254,21 +265,36 @@ impl Routing {
         if write.is_dry_run() && self.backend.consensus.read_index(deadline).await.is_err() {
             return Attempt::TryAgain;
         }
+        let (Routing { host, backend, .. }, mut is_asked) = (self, false);
+        let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
         loop {
-            let mut checked = None;
-            if self.schemas.is_needed() {
-                let check = self.schemas.check(&self.host, self.backend.state.view(), write);
+            let prepare = async {
+                let write = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
                 // If the store cannot be read, Apply reports that.
-                let Some(Ok(found)) = self.host.until(deadline, check).await else {
-                    return Attempt::Ended(Err(WriteError::Overloaded));
-                };
-                checked = found;
-            }
-            match self.execute(request, write, checked, deadline).await {
-                Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::Unchecked, .. }))) => {
-                    self.schemas.set_needed()
+                let checked = self.schemas.check(host, vault, backend.state.view(), &write).await?;
+                Ok((write, checked))
+            };
+            let (sent, checked) = match host.until(deadline, prepare).await {
+                Some(Ok(prepared)) => prepared,
+                Some(Err(Unsealed::Denied(denial))) => {
+                    let revision = backend.state.status().applied.unwrap_or_default();
+                    return Attempt::Ended(Ok(Done::Written(Applied { revision, outcome: denial.into() })));
                 }
-                attempt => return attempt,
+                Some(Err(Unsealed::Failed(error))) => return Attempt::Ended(Err(error)),
+                None => return Attempt::Ended(Err(WriteError::Overloaded)),
+            };
+            let attempt = self.execute(request, &sent, checked, deadline).await;
+            match &attempt {
+                Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::Unchecked, .. }))) => {
+                    self.schemas.set_needed();
+                    is_asked = true;
+                }
+                Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::IdempotencyMismatch, .. }))) => {
+                    let first = vault.first_form(host, backend.state.view(), &request.actor, (write, &sent));
+                    let Some(first) = Box::pin(first).await else { return attempt };
+                    return Box::pin(self.execute(request, &first, None, deadline)).await;
+                }
+                _ => return attempt,
             }
             if self.host.clock.now() >= deadline {
                 return Attempt::Ended(Err(WriteError::Overloaded));
@@ -435,6 +461,9 @@ impl Routing {
 fn settle(result: Result<Done, WriteError>) -> Result<Done, WriteError> {
     match result {
         Ok(Done::Written(Applied { outcome: Outcome::Refused | Outcome::Moved, .. })) | Err(_) => {
+            Err(WriteError::OutcomeUnknown)
+        }
+        Ok(Done::Written(Applied { outcome: Outcome::Denied(denial), .. })) if matches!(*denial, Denial::Locked(_)) => {
             Err(WriteError::OutcomeUnknown)
         }
         done => done,

@@ -486,8 +486,8 @@ impl View for Overlay<'_> {
         self.read(&resources::key(self.group, kind, name))?.map_or(Ok(None), |row| self.own_record(&row))
     }
 
-    fn resources(&self, kind: u8, limit: usize) -> Result<Vec<Record>, StoreError> {
-        let (mut range, mut found) = (resources::range(self.group, kind), Vec::new());
+    fn resources_named(&self, kind: u8, prefix: &str, limit: usize) -> Result<Vec<Record>, StoreError> {
+        let (mut range, mut found) = (resources::range_named(self.group, kind, prefix), Vec::new());
         while found.len() < limit {
             let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE.get().min(limit - found.len()))?;
             let Some((last, _)) = rows.last() else { break };

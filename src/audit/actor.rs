@@ -218,7 +218,7 @@ pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, S
         let state = view.key_state_at(namespace, key, revision.index)?;
         // If this state was trimmed, an older one may be found, which does not belong to this event.
         let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
-        Ok(state.map(|entry| entry.content.value))
+        Ok(state.filter(|entry| !entry.content.is_sealed).map(|entry| entry.content.value))
     };
     let (old_value, new_value) =
         (value_at(event.old_revision)?, value_at(event.new_digest.map(|_| event.id.revision))?);

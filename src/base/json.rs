@@ -58,6 +58,12 @@ pub fn write_quoted(json: &mut Vec<u8>, parts: &[&[u8]]) {
     json.push(b'"');
 }
 
+impl JsonValue for bool {
+    fn write_json(&self, json: &mut Vec<u8>) {
+        json.extend_from_slice(if *self { b"true" } else { b"false" });
+    }
+}
+
 impl JsonValue for str {
     fn write_json(&self, json: &mut Vec<u8>) {
         if needs_escapes(self) {

@@ -25,6 +25,8 @@ impl Level {
     pub const GROUPS: Level = Level(2);
     /// There can be policies, change requests and hooks.
     pub const REVIEWS: Level = Level(3);
+    /// Namespaces can have parents, and entries can be secrets.
+    pub const ENVIRONMENTS: Level = Level(3);
     /// The highest level that this version supports.
     pub const NEWEST: Level = Level::REVIEWS;
 

@@ -254,7 +254,11 @@ fn check_size(txn: &TxnRequest) -> Result<(), Failure> {
 }
 
 pub(super) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
-    output::print_result(format, change, &text::result("created", change))
+    output::print_result(format, change, &created_line(change))
+}
+
+pub(super) fn created_line(change: &ChangeRequest) -> String {
+    text::result("created", change)
 }
 
 /// Submits the transaction of a file, or the one that the user makes of a sheet in the editor.
@@ -285,12 +289,12 @@ fn new(arguments: &New) -> Result<(), Failure> {
         options.run(async |client| {
             let mut sheet = Sheet::for_new();
             if keys.is_empty() {
-                for entry in client.list(namespace, "")?.all().await? {
+                for entry in client.masked().list(namespace, "")?.all().await? {
                     sheet.add_entry(&entry);
                 }
             }
             for key in keys {
-                match client.get(namespace, key).await? {
+                match client.masked().get(namespace, key).await? {
                     Some(entry) => sheet.add_entry(&entry),
                     None => sheet.add_absent(namespace, key),
                 }
@@ -310,6 +314,11 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
     let format = options.format()?;
     let old = options.run(async |client| fetch(&client, id).await)?;
     let read = || {
+        if let Some(item) = old.diff.iter().find(|item| item.proposed.as_ref().is_some_and(|new| new.value.is_none())) {
+            let what =
+                format!("the change sets the secret {}/{}, which an editor cannot show", item.namespace, item.key);
+            return Err(Failure::invalid(what).advise("Send all its operations with --file, or propose a new change"));
+        }
         options.run(async |client| {
             let mut sheet = Sheet::for_edit();
             for item in &old.diff {
@@ -317,13 +326,13 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
                 let live = match (item.stale, &item.live) {
                     (false, _) => item.base.clone(),
                     (true, Some(live)) => Some(live.clone()),
-                    (true, None) => client.get(&item.namespace, &item.key).await?,
+                    (true, None) => client.masked().get(&item.namespace, &item.key).await?,
                 };
                 sheet.add_proposed(item, live);
             }
             for compare in &old.compare {
                 if !old.diff.iter().any(|item| item.namespace == compare.namespace && item.key == compare.key) {
-                    sheet.add_condition(compare, client.get(&compare.namespace, &compare.key).await?.as_ref());
+                    sheet.add_condition(compare, client.masked().get(&compare.namespace, &compare.key).await?.as_ref());
                 }
             }
             Ok(sheet)

@@ -1,6 +1,7 @@
 //! Entries on the command line: `confman get`, `set`, `delete` and `list`, and the lines of an export.
-//!
-//! If an entry gets a new member, this is the only file of `cli/` that changes.
+
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
@@ -11,8 +12,8 @@ use super::change::{self, ReviewOptions};
 use super::connection::{Format, ReadOptions, WriteOptions};
 use super::output::{self, Listing, Screen, plain};
 use super::{Failure, input, namespaces};
-use crate::client::{Client, Deleted};
-use crate::wire::{Entry, Labels, SetRequest, TxnOp, ValueType};
+use crate::client::{Client, Deleted, Page};
+use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -24,6 +25,9 @@ pub(super) struct Get {
     /// Read the entry at a revision, like 5:42, or at a time, like 2026-01-02T03:04:05Z.
     #[arg(long, value_name = "REVISION|TIME")]
     at: Option<String>,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
     #[command(flatten)]
     options: ReadOptions,
 }
@@ -49,8 +53,15 @@ pub(super) struct Set {
     /// The key.
     key: String,
     /// The value, or - to read it from standard input. Put -- before a value that looks like an option.
-    #[arg(allow_negative_numbers = true)]
-    value: String,
+    #[arg(allow_negative_numbers = true, required_unless_present_any = ["secret", "file"])]
+    value: Option<String>,
+    /// Read the value from this file.
+    #[arg(long, value_name = "FILE", conflicts_with = "value")]
+    file: Option<PathBuf>,
+    /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. An entry that is a secret
+    /// remains one without this option.
+    #[arg(long)]
+    secret: bool,
     /// The type of the value. A value that does not parse as its type is refused [default: the type of the entry if the
     /// value parses as it, otherwise string].
     #[arg(long = "type", value_name = "TYPE", value_enum)]
@@ -72,6 +83,7 @@ Examples:
   confman set payments db.url postgres://db-1/payments
   confman set payments limits '{\"perDay\":100}' --type json
   confman set payments ca.pem - < ca.pem
+  confman set payments db.password --secret
   confman set payments jvm.options -- -Xmx2g
   confman set payments db.url postgres://db-1/payments --label env:prod --label team:payments
 
@@ -112,6 +124,9 @@ pub(super) struct List {
     /// Print the labels in another column.
     #[arg(long)]
     show_labels: bool,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
     #[command(flatten)]
     options: ReadOptions,
 }
@@ -122,7 +137,8 @@ const LIST_COLUMNS: [&str; 7] = ["KEY", "TYPE", "VERSION", "UPDATED", "BY", "VAL
 const LIST_EXAMPLES: &str = "\
 Prints all entries at one revision, sorted by key. On a terminal this is a table, with long values
 truncated. Otherwise each line has key, type, version, time, author and value, separated by tabs;
-line breaks and tabs in a value are written as \\n and \\t.
+line breaks and tabs in a value are written as \\n and \\t. A secret has the type secret and no value;
+JSON output has its value if your key may read it. On a terminal, an inherited entry shows where it is from.
 
 Examples:
   confman list payments
@@ -154,11 +170,14 @@ pub(super) struct Line {
     /// An import of a line without them leaves the labels of the entry as they are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub labels: Option<Labels>,
+    /// An import of a line without it leaves a secret a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<bool>,
 }
 
 impl From<Entry> for Line {
-    fn from(Entry { namespace, key, value_type, value, labels, .. }: Entry) -> Line {
-        Line { namespace, key, value_type, value, labels }
+    fn from(Entry { namespace, key, value_type, value, labels, secret, .. }: Entry) -> Line {
+        Line { namespace, key, value_type, value, labels, secret: secret.then_some(true) }
     }
 }
 
@@ -167,13 +186,14 @@ impl Line {
     pub fn matches(&self, entry: &Entry) -> bool {
         // An entry without labels has `None`, a line that removes them an empty map.
         let has_labels = self.labels.as_ref().is_none_or(|it| *it == entry.labels.clone().unwrap_or_default());
-        entry.value_type == self.value_type && entry.value == self.value && has_labels
+        let is_comparable = !entry.masked && self.secret.is_none_or(|secret| secret == entry.secret);
+        is_comparable && entry.value_type == self.value_type && entry.value == self.value && has_labels
     }
 
     /// The operation that imports the line.
     pub fn into_op(self) -> TxnOp {
-        let Line { namespace, key, value_type, value, labels } = self;
-        TxnOp::SetLabelled { namespace, key, value, value_type, labels }
+        let Line { namespace, key, value_type, value, labels, secret } = self;
+        TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret })
     }
 }
 
@@ -182,20 +202,58 @@ pub(super) fn details(entry: &Entry) -> Vec<String> {
     entry.labels.iter().flatten().map(|(name, value)| format!("{name}:{value}")).collect()
 }
 
+/// An entry as a secret without its value.
+pub(super) fn masked(entry: Entry) -> Entry {
+    Entry { value: String::new(), secret: true, masked: true, ..entry }
+}
+
+/// The client for a command that shows what a namespace inherits, unless it has `--own`.
+pub(super) fn inheriting(client: Client, own: bool) -> Client {
+    if own { client } else { client.effective() }
+}
+
+/// The client for this output. A table shows no secret.
+pub(super) fn for_output(client: Client, format: Format) -> Client {
+    if format == Format::Text { client.masked() } else { client }
+}
+
+/// The items of a page, with those that it has withheld. Fails if this client may not read one. Another node may have
+/// a master key that the node of the page lacks.
+pub(super) async fn completed(client: &Client, namespace: &str, page: Page<Entry>) -> Result<Vec<Entry>, Failure> {
+    let (mut entries, at) = (page.items, page.revision.unwrap_or_default());
+    for key in &page.withheld {
+        entries.extend(client.get_at(namespace, key, &at).await?);
+    }
+    entries.sort_by(|one, other| one.key.cmp(&other.key));
+    Ok(entries)
+}
+
 /// Reads all entries with this prefix, at a revision or a time if `at` is not empty. Fails if the namespace does not
 /// exist, which is probably a typo.
 pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at: &str) -> Result<Vec<Entry>, Failure> {
-    let entries = client.list_at(namespace, prefix, at)?.all().await?;
+    let (mut pages, mut entries) = (client.list_at(namespace, prefix, at)?, Vec::new());
+    while let Some(page) = pages.next_page().await? {
+        entries.extend(completed(client, namespace, page).await?);
+    }
     if entries.is_empty() && client.namespace(namespace).await?.is_none() {
         return Err(namespaces::not_found(namespace));
     }
     Ok(entries)
 }
 
+/// Warns that an entry has become a secret.
+pub(super) fn warn_of_old_values(name: &str) {
+    output::note(&format!(
+        "{name} was not a secret before. Its old values remain readable in the history, the audit log and backups: change \
+         the password"
+    ));
+}
+
 pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
-    let Get { namespace, key, at, options } = arguments;
+    let Get { namespace, key, at, own, options } = arguments;
     let format = options.format()?;
     let entry = options.run(async |client| {
+        let client = inheriting(client, *own);
         Ok(match at {
             None => client.get(namespace, key).await?,
             Some(at) => client.get_at(namespace, key, at).await?,
@@ -213,11 +271,39 @@ pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
     Failure::not_found(format!("entry not found: {namespace}/{key}"))
 }
 
+impl Set {
+    /// The value, and whether it comes from another program.
+    fn value(&self) -> Result<(String, bool), Failure> {
+        let cannot = |what: &str, error: io::Error| Failure::invalid(format!("cannot read {what}: {error}"));
+        match (self.value.as_deref(), &self.file) {
+            (_, Some(file)) => {
+                Ok((input::file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
+            }
+            (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
+                Ok((rpassword::prompt_password("Secret value: ").map_err(|error| cannot("the secret", error))?, false))
+            }
+            (None | Some("-"), _) => Ok((input::stdin_of_request()?, true)),
+            (Some(_), _) if self.secret => {
+                let what =
+                    "a secret on the command line is visible to other processes, and is kept in the shell's history";
+                Err(Failure::invalid(what).advise("Omit the value for a prompt, or use --file or standard input"))
+            }
+            (Some(value), _) => Ok((value.to_owned(), false)),
+        }
+    }
+}
+
 pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
-    let Set { namespace, key, value, value_type, labels, no_labels, review, options } = arguments;
-    let format = options.format()?;
-    let is_piped = value == "-";
-    let value = if is_piped { input::stdin_of_request()? } else { value.clone() };
+    let Set { namespace, key, secret, value_type, labels, no_labels, review, options, .. } = arguments;
+    let (format, (value, is_piped)) = (options.format()?, arguments.value()?);
+    if *secret && value.is_empty() {
+        return Err(Failure::invalid("the secret is empty: nothing was written"));
+    }
+    if *secret && value.ends_with('\n') && value.lines().count() == 1 {
+        output::note(
+            "the secret ends with a line break, which is stored too: use printf instead of echo to avoid that",
+        );
+    }
     let typed = |value_type| match value_type {
         // The output of another command ends with a line break.
         ValueType::Number | ValueType::Boolean if is_piped => value.trim(),
@@ -225,46 +311,58 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     };
     let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
-    // The content to set, and the type that the entry loses.
-    let prepare = async |client: &Client| -> Result<(SetRequest, Option<ValueType>), Failure> {
-        let (value_type, lost_type) = match value_type {
-            Some(given) => (*given, None),
-            None => match current_type(client, namespace, key).await? {
-                current if current.check_new(typed(current)).is_ok() => (current, None),
-                current => (ValueType::String, Some(current)),
-            },
+    // The content to set, the type that the entry loses, and whether it was plain.
+    let prepare = async |client: &Client| -> Result<(NewValue, Option<ValueType>, bool), Failure> {
+        let old = if value_type.is_none() || *secret { client.masked().get(namespace, key).await? } else { None };
+        let (value_type, lost_type) = match (value_type, old.as_ref().map(|old| old.value_type).unwrap_or_default()) {
+            (Some(given), _) => (*given, None),
+            (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
+            (None, current) => (ValueType::String, Some(current)),
         };
-        Ok((SetRequest { value: typed(value_type).to_owned(), value_type, labels: labels.clone() }, lost_type))
+        let new = NewValue {
+            value: typed(value_type).to_owned(),
+            value_type,
+            labels: labels.clone(),
+            secret: secret.then_some(true),
+        };
+        Ok((new, lost_type, old.is_some_and(|old| !old.secret)))
+    };
+    let warn = |lost_type: Option<ValueType>, was_plain: bool| {
+        if let Some(lost) = lost_type.map(ValueType::as_str) {
+            let change = if review.propose.is_some() {
+                "the draft changes the type".to_owned()
+            } else {
+                format!("the type changed from {lost}")
+            };
+            output::note(&format!("{change} to string, because the value does not parse as {lost}"));
+        }
+        if *secret && was_plain {
+            warn_of_old_values(&format!("{namespace}/{key}"));
+        }
     };
     if let Some(reason) = &review.propose {
-        let (draft, lost_type) = options.run(async |client| {
-            let (SetRequest { value, value_type, labels }, lost_type) = prepare(&client).await?;
+        let (draft, lost_type, was_plain) = options.run(async |client| {
+            let (new, lost_type, was_plain) = prepare(&client).await?;
             // A draft may have old values with duplicate keys, but this value is new.
-            value_type.check_new(&value).map_err(|error| Failure::refused(error.to_string()))?;
-            let op = TxnOp::SetLabelled { namespace: namespace.clone(), key: key.clone(), value, value_type, labels };
-            Ok((change::propose_op(&client, reason, op).await?, lost_type))
+            let why = |error: InvalidValue| {
+                if *secret { "the secret does not parse as its type".to_owned() } else { error.to_string() }
+            };
+            new.value_type.check_new(&new.value).map_err(|error| Failure::refused(why(error)))?;
+            let op = TxnOp::set(namespace.clone(), key.clone(), new);
+            Ok((change::propose_op(&client, reason, op).await?, lost_type, was_plain))
         })?;
-        if let Some(lost) = lost_type.map(ValueType::as_str) {
-            output::note(&format!("the draft changes the type to string, because the value does not parse as {lost}"));
-        }
+        warn(lost_type, was_plain);
         return change::print_created(format, &draft);
     }
-    let (written, lost_type) = options.run(async |client| {
-        let (new, lost_type) = prepare(&client).await?;
-        Ok((review.writer(client).set_entry(namespace, key, &new).await?, lost_type))
+    let (written, lost_type, was_plain) = options.run(async |client| {
+        let (new, lost_type, was_plain) = prepare(&client).await?;
+        Ok((review.writer(client).set_value(namespace, key, &new).await?, lost_type, was_plain))
     })?;
-    if let Some(lost) = lost_type.map(ValueType::as_str) {
-        output::note(&format!("the type changed from {lost} to string, because the value does not parse as {lost}"));
-    }
+    warn(lost_type, was_plain);
     let did = if written.created { "created" } else { "updated" };
-    let Entry { version, revision, .. } = &written.now;
-    let text = format!("{did} {namespace}/{key}: version {version}, revision {revision}\n");
-    output::print_result(format, &written.now, &text)
-}
-
-/// The type of an entry. That of a new entry is string.
-async fn current_type(client: &Client, namespace: &str, key: &str) -> Result<ValueType, Failure> {
-    Ok(client.get(namespace, key).await?.map(|entry| entry.value_type).unwrap_or_default())
+    let entry = if written.now.secret { masked(written.now) } else { written.now };
+    let Entry { version, revision, .. } = &entry;
+    output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
 }
 
 fn parse_label(text: &str) -> Result<(String, String), Failure> {
@@ -279,7 +377,7 @@ pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
     let format = options.format()?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
-            client.get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
+            client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
             change::propose_op(&client, reason, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() }).await
         })?;
         return change::print_created(format, &draft);
@@ -295,17 +393,20 @@ pub(super) fn print_deleted(format: Format, namespace: &str, key: &str, deleted:
 }
 
 pub(super) fn list(arguments: &List) -> Result<(), Failure> {
-    let List { namespace, prefix, labels, show_labels, options } = arguments;
+    let List { namespace, prefix, labels, show_labels, own, options } = arguments;
     let columns = if *show_labels { LIST_COLUMNS.len() } else { LIST_COLUMNS.len() - 1 };
-    let mut listing = Listing::new(options.format()?, &LIST_COLUMNS[..columns]);
+    let (format, is_terminal) = (options.format()?, Screen::stdout().is_terminal());
+    let mut listing = Listing::new(format, &LIST_COLUMNS[..columns]);
     let row = |entry: Entry| {
         let labels = details(&entry).join(", ");
-        let (kind, version) = (entry.value_type.as_str().to_owned(), entry.version.to_string());
-        let cells = [entry.key, kind, version, entry.updated_at, entry.updated_by, entry.value, labels];
+        let (kind, version) =
+            (if entry.secret { "secret" } else { entry.value_type.as_str() }.to_owned(), entry.version.to_string());
+        let from = entry.from.filter(|_| is_terminal).map(|from| format!(" (from {from})")).unwrap_or_default();
+        let cells = [entry.key + &from, kind, version, entry.updated_at, entry.updated_by, entry.value, labels];
         cells.map(plain)[..columns].to_vec()
     };
     options.run(async |client| {
-        let pages = client.list_with_labels(namespace, prefix, labels)?;
+        let pages = for_output(inheriting(client.clone(), *own), format).list_with_labels(namespace, prefix, labels)?;
         listing.print_pages(pages, None, row, Failure::from).await?;
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));

@@ -8,8 +8,9 @@ use clap::builder::PossibleValuesParser;
 
 use self::stores::StoreFormat;
 use super::connection::ConnectionOptions;
-use super::entries::{Line, read_all};
+use super::entries::{Line, completed, read_all};
 use super::{Failure, namespaces, output};
+use crate::client::Client;
 use crate::wire::{Entry, FileFormat, FileWriter};
 
 #[derive(clap::Args)]
@@ -24,14 +25,17 @@ pub(super) struct Export {
     /// Write one namespace as a file of this format [default: lines of JSON].
     #[arg(long, value_name = "FORMAT", value_parser = PossibleValuesParser::new(format_names()))]
     format: Option<String>,
+    /// Include secrets, in plain text. Your key must be able to read all of them [default: leave them out].
+    #[arg(long)]
+    reveal: bool,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
 
 const EXPORT_EXAMPLES: &str = "\
 Prints one line of JSON for each entry at one revision: namespace, key, type, value and labels, sorted by
-namespace and key. `confman import` reads these lines. Owners and descriptions of namespaces, versions and
-the history are not exported: use `confman backup` for those.
+namespace and key. `confman import` reads these lines. Inherited entries, the settings of namespaces, versions
+and the history are not exported: use `confman backup` for those.
 
 The formats env, dotenv, properties, yaml and json are for programs; ini, consul, etcd, azure and kubernetes are for
 other configuration stores. `confman import` reads all of them. From json and yaml files it creates an entry for each
@@ -61,9 +65,25 @@ fn write(format: &str, namespace: &str, entries: &[Entry]) -> Result<String, Str
     Ok(file.finish())
 }
 
-fn export_as_file(connection: &ConnectionOptions, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
-    let text = connection.run(async |client| {
-        let entries = read_all(&client, namespace, "", at).await?;
+/// Takes the masked secrets out, and names them.
+fn without_secrets(entries: Vec<Entry>) -> Vec<Entry> {
+    let (secrets, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.masked);
+    if let Some(first) = secrets.first() {
+        let keys = Vec::from_iter(secrets.iter().map(|entry| entry.key.as_str())).join(", ");
+        output::note(&format!("left out the secrets of {}: {keys}. Add --reveal to export them", first.namespace));
+    }
+    others
+}
+
+impl Export {
+    fn client(&self, client: Client) -> Client {
+        if self.reveal { client } else { client.masked() }
+    }
+}
+
+fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
+    let text = arguments.connection.run(async |client| {
+        let entries = without_secrets(read_all(&arguments.client(client), namespace, "", at).await?);
         write(format, namespace, &entries)
             .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))
     })?;
@@ -71,15 +91,15 @@ fn export_as_file(connection: &ConnectionOptions, namespace: &str, at: &str, for
 }
 
 pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
-    let Export { namespaces, at, format, connection } = arguments;
+    let Export { namespaces, at, format, connection, .. } = arguments;
     if let Some(format) = format {
         let [namespace] = &namespaces[..] else {
             return Err(Failure::invalid("--format requires exactly one namespace"));
         };
-        return export_as_file(connection, namespace, at.as_deref().unwrap_or_default(), format);
+        return export_as_file(arguments, namespace, at.as_deref().unwrap_or_default(), format);
     }
     connection.run(async |client| {
-        let mut at = at.clone();
+        let (client, mut at) = (arguments.client(client), at.clone());
         let mut names: BTreeSet<String> = namespaces.iter().cloned().collect();
         if names.is_empty() {
             let mut pages = client.namespaces("");
@@ -102,10 +122,11 @@ pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
                     continue;
                 }
                 // All pages show the revision of the first one.
-                at = at.or(page.revision);
-                is_empty &= page.items.is_empty();
+                at = at.or(page.revision.clone());
+                let entries = completed(&client, &name, page).await?;
+                is_empty &= entries.is_empty();
                 let mut text = String::new();
-                for line in page.items.into_iter().map(Line::from) {
+                for line in without_secrets(entries).into_iter().map(Line::from) {
                     text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
                     text.push('\n');
                 }

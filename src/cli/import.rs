@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::change::{self, ReviewOptions};
 use super::connection::{ConnectionOptions, Format};
-use super::entries::Line;
+use super::entries::{self, Line};
 use super::output::{self, Progress, ProgressLines, count};
 use super::signals::{self, Signals};
 use super::source::{self, Destination, Parsed, Source};
@@ -47,9 +47,12 @@ pub(super) struct Import {
     #[arg(long)]
     skip_invalid: bool,
     /// Delete entries that are missing from the file, in the namespaces of the file. With --prefix, only keys with that
-    /// prefix. Requires a file without invalid entries.
+    /// prefix. Requires a file without invalid entries. Secrets are never deleted.
     #[arg(long)]
     prune: bool,
+    /// Store all entries of the file as secrets.
+    #[arg(long)]
+    secret: bool,
     /// Print the changes without making them. Fails if a policy or a quota would refuse them.
     #[arg(long)]
     dry_run: bool,
@@ -84,7 +87,7 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
     let format = connection.format()?;
     let destination =
         Destination { namespace: arguments.namespace.as_deref(), prefix, separator: &arguments.separator };
-    let Parsed { lines, problems } =
+    let Parsed { mut lines, problems, has_secrets } =
         source::read(file.as_deref(), &read(file.as_ref())?, arguments.format, &destination)?;
     // An invalid entry is in the file all the same: --prune must not delete its current value.
     if !problems.is_empty() && (*prune || !arguments.skip_invalid) {
@@ -98,8 +101,20 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
     if !problems.is_empty() {
         output::note(&problems.text());
     }
+    if arguments.secret {
+        lines.iter_mut().for_each(|line| line.secret = Some(true));
+    } else if has_secrets {
+        output::note(
+            "the file has Kubernetes Secrets, which become plain entries: add --secret to store them encrypted",
+        );
+    }
     connection.run_linearizable(async |client| {
         let current = current_entries(&client, &lines).await?;
+        for line in lines.iter().filter(|line| line.secret == Some(true)) {
+            if current.get(&(line.namespace.clone(), line.key.clone())).is_some_and(|entry| !entry.secret) {
+                entries::warn_of_old_values(&format!("{}/{}", line.namespace, line.key));
+            }
+        }
         let total = lines.len();
         let changes = plan(lines, &current, prune.then_some(prefix.as_str()));
         let unchanged = total - changes.iter().filter(|change| change.expected != TxnOutcome::Deleted).count();
@@ -169,7 +184,7 @@ async fn rehearse(client: &Client, changes: Vec<Change>, is_draft: bool) -> Resu
             Some(Slug::PreconditionFailed) => {}
             Some(Slug::ChangeRequired) if is_draft => {}
             Some(Slug::ChangeRequired) => return Err(Failure::from(error).advise(PROPOSE)),
-            Some(Slug::SchemaViolation | Slug::QuotaExceeded) => return Err(error.into()),
+            Some(Slug::SchemaViolation | Slug::QuotaExceeded | Slug::SecretConflict) => return Err(error.into()),
             // A reader can compare, and so can the clients of older clusters.
             _ => {
                 output::note(&format!("policies and quotas were not checked: {error}"));
@@ -330,9 +345,19 @@ type CurrentEntries = BTreeMap<(String, String), Entry>;
 async fn current_entries(client: &Client, lines: &[Line]) -> Result<CurrentEntries, Failure> {
     let mut current = CurrentEntries::new();
     for namespace in lines.iter().map(|line| line.namespace.as_str()).collect::<BTreeSet<_>>() {
-        let mut pages = client.list(namespace, "")?;
+        let mut pages = client.masked().list(namespace, "")?;
         while let Some(page) = pages.next_page().await? {
             current.extend(page.items.into_iter().map(|it| ((it.namespace.clone(), it.key.clone()), it)));
+        }
+    }
+    // A secret that cannot be read counts as changed.
+    for line in lines {
+        if let Some(entry) = current.get_mut(&(line.namespace.clone(), line.key.clone())).filter(|entry| entry.masked) {
+            match client.get(&line.namespace, &line.key).await {
+                Ok(Some(revealed)) => *entry = revealed,
+                Err(error) if error.slug() != Some(Slug::Forbidden) => return Err(error.into()),
+                _ => {}
+            }
         }
     }
     Ok(current)
@@ -341,7 +366,8 @@ async fn current_entries(client: &Client, lines: &[Line]) -> Result<CurrentEntri
 /// The changes that turn the current entries into those of the file: first sets, in the order of the file, then
 /// deletes.
 ///
-/// With `prune`, deletes the entries that are not in the file and whose keys have this prefix.
+/// With `prune`, deletes the entries that are not in the file and whose keys have this prefix. An export has no
+/// secrets, so they are kept.
 fn plan(lines: Vec<Line>, current: &CurrentEntries, prune: Option<&str>) -> Vec<Change> {
     let name = |line: &Line| (line.namespace.clone(), line.key.clone());
     let in_file: BTreeSet<(String, String)> = lines.iter().map(name).collect();
@@ -355,7 +381,9 @@ fn plan(lines: Vec<Line>, current: &CurrentEntries, prune: Option<&str>) -> Vec<
         changes.push(Change { expected, op: line.into_op(), condition: None });
     }
     if let Some(prefix) = prune {
-        let not_in_file = current.iter().filter(|(name, _)| !in_file.contains(*name) && name.1.starts_with(prefix));
+        let not_in_file = current
+            .iter()
+            .filter(|(name, entry)| !in_file.contains(*name) && name.1.starts_with(prefix) && !entry.secret);
         for ((namespace, key), Entry { revision, .. }) in not_in_file {
             let (namespace, key) = (namespace.clone(), key.clone());
             let revision = Some(revision.clone());

@@ -168,6 +168,7 @@ fn put_segment(text: &mut String, segment: &SegmentReport) {
 }
 
 fn put_state(text: &mut String, state: &StateReport) {
+    offline::put_master_key(text, state);
     put_line(text, "revision", &token(state.applied));
     put_line(text, "log time", &state.log_time);
     put_line(text, "state hash", &state.state_hash);

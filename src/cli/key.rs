@@ -10,7 +10,7 @@ use super::output::{self, Cell, Listing, plain};
 use super::{Failure, secrets};
 use crate::base::WallTime;
 use crate::config::parse_duration;
-use crate::wire::{ApiKey, ApiKeySecret, CreateApiKeyRequest, Grant, Role};
+use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, Role};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -26,6 +26,7 @@ manages API keys.
 
 Examples:
   confman key create payments-ci --grant writer:teams/payments --grant reader:shared --expires 90d
+  confman key create shop --grant reader:prod/shop --secrets prod/shop
   confman key list
   confman key rotate payments-ci --keep-old 24h
   confman key revoke payments-ci
@@ -43,6 +44,10 @@ enum Command {
         /// What the key may do: ROLE:PREFIX, or ROLE for everything. Can be repeated: grants add up.
         #[arg(long = "grant", value_name = "GRANT", required = true, value_parser = grant)]
         grants: Vec<Grant>,
+        /// Let the key read the secrets of this namespace and of all below it, or of all with '*'. Can be repeated. An admin
+        /// can read them anyway.
+        #[arg(long, value_name = "PREFIX")]
+        secrets: Vec<String>,
         /// The principal, which the audit log shows as the author. Another one than the name needs an admin on everything
         /// [default: the name].
         #[arg(long)]
@@ -120,11 +125,17 @@ fn expiry(text: &str) -> Result<WallTime, String> {
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
-        Command::Create { name, grants, principal, expires, connection } => {
+        Command::Create { name, grants, secrets, principal, expires, connection } => {
             let format = connection.format()?;
             let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
-            let new = CreateApiKeyRequest { name, principal, grants, expires_at: expires.map(|time| time.to_string()) };
-            let created = connection.run(async |client| Ok(client.create_api_key(&new).await?))?;
+            let new = NewApiKey {
+                name,
+                principal,
+                grants,
+                secrets: secrets.clone(),
+                expires_at: expires.map(|time| time.to_string()),
+            };
+            let created = connection.run(async |client| Ok(client.create_key(&new).await?))?;
             show_secret(&created, "created", format)
         }
         Command::List { connection } => {
@@ -201,7 +212,8 @@ fn row(key: ApiKey) -> Vec<Cell> {
         Some(prefix) => format!("{}:{prefix}", name_of(grant.role)),
         None => name_of(grant.role).to_owned(),
     });
-    let grants = grants.collect::<Vec<_>>().join(" ");
+    let grants =
+        grants.chain(key.secrets.iter().map(|prefix| format!("secrets:{prefix}"))).collect::<Vec<_>>().join(" ");
     let expires = key.expires_at.unwrap_or_else(|| "never".to_owned());
     [key.name, grants, key.principal, key.created_at, expires].map(plain).to_vec()
 }

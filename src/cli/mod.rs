@@ -12,6 +12,8 @@
 //! | `history.rs`, `txn.rs`, `audit.rs`, `namespaces.rs`, `status.rs`, `cluster.rs` | other client commands |
 //! | `change.rs`, `change/` | `confman change`, its editor, and the options `--propose` and `--override` |
 //! | `policy.rs`, `hook.rs` | `confman policy` and `hook` |
+//! | `promote.rs`, `plan.rs` | `confman promote`; changes of many entries that are shown before they are made |
+//! | `search.rs`, `keyring.rs` | `confman search` and `secrets` |
 //! | `watch.rs` | `confman watch` |
 //! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
 //! | `source/` | parsers for the files that `import` accepts |
@@ -51,19 +53,23 @@ mod input;
 mod inspect;
 mod job;
 mod key;
+mod keyring;
 mod logging;
 mod namespaces;
 mod offline;
 mod order;
 mod output;
+mod plan;
 mod policy;
 mod problem_text;
 mod profile;
+mod promote;
 mod quota;
 mod restart;
 mod restore;
 mod run;
 mod salvage;
+mod search;
 mod secrets;
 mod serve;
 mod signals;
@@ -127,10 +133,14 @@ enum Command {
     Txn(txn::Arguments),
     /// Show the revision history of an entry.
     History(history::History),
-    /// Compare a namespace at two revisions or times.
+    /// Compare two namespaces, or one at two revisions or times.
     Diff(history::Diff),
-    /// Roll an entry back to an earlier revision.
+    /// Roll an entry or a namespace back to an earlier revision.
     Rollback(history::Rollback),
+    /// Copy the entries of one namespace to another, after showing what changes.
+    Promote(promote::Arguments),
+    /// Find a text in keys and values.
+    Search(search::Arguments),
     /// Print entries as lines of JSON, or a namespace as a file.
     Export(export::Export),
     /// Set entries from a file.
@@ -175,6 +185,8 @@ enum Command {
     Inspect(inspect::Arguments),
     /// Create, list, rotate and revoke API keys.
     Key(key::Arguments),
+    /// Create and rotate the master keys that encrypt secrets.
+    Secrets(keyring::Arguments),
     /// Create certificates for HTTPS and for TLS between nodes.
     Tls(tls::Arguments),
     /// Check a node's configuration without starting it.
@@ -212,6 +224,9 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::History(arguments) => history::history(&arguments),
         Command::Diff(arguments) => history::diff(&arguments),
         Command::Rollback(arguments) => history::rollback(&arguments),
+        Command::Promote(arguments) => promote::run(&arguments),
+        Command::Search(arguments) => search::run(&arguments),
+        Command::Secrets(arguments) => keyring::run(&arguments),
         Command::Export(arguments) => export::export(&arguments),
         Command::Import(arguments) => import::import(&arguments),
         Command::Watch(arguments) => watch::run(&arguments),

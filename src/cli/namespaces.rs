@@ -4,10 +4,12 @@ use clap::Subcommand;
 use serde_json::json;
 
 use super::Failure;
+use super::change::ReviewOptions;
 use super::connection::{ConnectionOptions, Format, ReadOptions};
 use super::output::{self, Cell, Listing, Screen, plain};
-use crate::client::{Client, Written};
-use crate::wire::{Namespace, Slug};
+use super::plan::{Made, Plan, PlanOptions, Snapshot};
+use crate::client::{Client, Deleted, Error, Written};
+use crate::wire::{Namespace, NamespaceSettings, Slug};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -22,7 +24,8 @@ Examples:
   confman namespaces get payments
   confman namespaces set payments --owner payments@example.org --description 'Payment services'
   confman namespaces set payments --owner treasury@example.org
-  confman namespaces delete payments
+  confman namespaces set prod/payments --parent base --parent eu
+  confman namespaces delete payments --recursive
 
 Exit codes: 0 success, 1 not found, 2 usage, 3 refused (for example, the namespace still has entries), 4 unavailable,
 5 outcome unknown.";
@@ -44,23 +47,39 @@ enum Command {
         #[command(flatten)]
         options: ReadOptions,
     },
-    /// Create a namespace, or change its owner or description.
+    /// Create a namespace, or change its owner, description or parents.
     Set {
         /// The path of the namespace.
         namespace: String,
-        /// The owner. Required for a new namespace.
+        /// The owner. Required for a new namespace without parents.
         #[arg(long)]
         owner: Option<String>,
         /// The description.
         #[arg(long)]
         description: Option<String>,
+        /// A namespace to inherit from. Can be repeated: earlier ones win. The namespace then has only these parents.
+        #[arg(long = "parent", value_name = "NAMESPACE", group = "inheritance")]
+        parents: Vec<String>,
+        /// Remove all parents.
+        #[arg(long, group = "inheritance")]
+        no_parents: bool,
+        /// Change the parents where a policy wants approvals. Only its admin may, and the audit log shows the reason.
+        #[arg(long = "override", value_name = "REASON", requires = "inheritance")]
+        override_reason: Option<String>,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Delete a namespace that has no entries.
+    /// Delete a namespace.
     Delete {
         /// The path of the namespace.
         namespace: String,
+        /// Delete its entries first, after showing them. Namespaces below it remain.
+        #[arg(long, short)]
+        recursive: bool,
+        #[command(flatten)]
+        plan: PlanOptions,
+        #[command(flatten)]
+        review: ReviewOptions,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -76,22 +95,75 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let found = options.run(async |client| Ok(client.namespace(namespace).await?))?;
             show(found.ok_or_else(|| not_found(namespace))?, format)
         }
-        Command::Set { namespace, owner, description, connection } => {
+        Command::Set { namespace, owner, description, parents, no_parents, override_reason, connection } => {
             let format = connection.format()?;
             let written = connection.run_linearizable(async |client| match (owner, description) {
+                _ if *no_parents || !parents.is_empty() => {
+                    let new = NamespaceSettings {
+                        description: description.clone(),
+                        owner: owner.clone(),
+                        parents: Some(parents.clone()),
+                    };
+                    let client = override_reason.as_ref().map_or(client.clone(), |reason| client.with_override(reason));
+                    client.set_settings(namespace, &new).await.map_err(needs_override)
+                }
                 (Some(owner), Some(description)) => Ok(client.set_namespace(namespace, description, owner).await?),
                 _ => update(&client, namespace, owner.as_deref(), description.as_deref()).await,
             })?;
             show(written.now, format)
         }
-        Command::Delete { namespace, connection } => {
+        Command::Delete { namespace, recursive, plan, review, connection } => {
+            if !recursive && (plan.dry_run || review.propose.is_some()) {
+                return Err(Failure::invalid("--dry-run and --propose require --recursive"));
+            }
             let format = connection.format()?;
-            let deleted = connection.run(async |client| Ok(client.delete_namespace(namespace).await?))?;
-            let revision = deleted.ok_or_else(|| not_found(namespace))?.revision;
+            let deleted = connection.run_linearizable(async |client| {
+                if *recursive && !empty(&client, namespace, (plan, review, format)).await? {
+                    return Ok(None);
+                }
+                let deleted = review.writer(client).delete_namespace(namespace).await.map_err(needs_override)?;
+                deleted.ok_or_else(|| not_found(namespace)).map(Some)
+            })?;
+            let Some(Deleted { revision }) = deleted else { return Ok(()) };
             let text = format!("deleted namespace {namespace}: revision {revision}\n");
             output::print_result(format, &json!({ "path": namespace, "revision": revision }), &text)
         }
     }
+}
+
+/// Deletes all entries of a namespace. Returns false after a dry run, or if that became a draft.
+async fn empty(
+    client: &Client,
+    namespace: &str,
+    options: (&PlanOptions, &ReviewOptions, Format),
+) -> Result<bool, Failure> {
+    let mut plan = Plan::new(Snapshot::read(client, namespace, "").await?);
+    let keys = Vec::from_iter(plan.target().entries.keys().cloned());
+    keys.iter().for_each(|key| plan.delete(key));
+    // A parent must keep its entries, and so must a namespace that this key may not delete.
+    if let Err(error) = options.1.writer(client.clone()).may_delete_namespace(namespace).await
+        && !matches!(error.slug(), Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed | Slug::ChangeRequired))
+    {
+        return Err(error.into());
+    }
+    let made = plan.execute(client, options, &format!("Delete all entries of {namespace}")).await?;
+    if let Made::Proposed(_) = made {
+        output::note("delete the namespace when this draft is published");
+    }
+    let is_empty = !options.0.dry_run && !matches!(made, Made::Proposed(_));
+    if !is_empty {
+        plan.report(&made, options.2, "")?;
+    }
+    Ok(is_empty)
+}
+
+/// Parents cannot be changed by a draft.
+fn needs_override(error: Error) -> Failure {
+    if error.slug() != Some(Slug::ChangeRequired) {
+        return error.into();
+    }
+    Failure::refused("nothing was written: a policy requires approvals, and a draft cannot change parents")
+        .advise("An admin of the policy can add --override REASON")
 }
 
 /// Updates the owner, the description or both. Retries if somebody else changes the namespace in the meantime, so that
@@ -121,7 +193,10 @@ pub(super) fn not_found(namespace: &str) -> Failure {
 }
 
 fn show(namespace: Namespace, format: Format) -> Result<(), Failure> {
-    let text = Screen::stdout().table(HEADING, &[row(namespace.clone())]);
+    let mut text = Screen::stdout().table(HEADING, &[row(namespace.clone())]);
+    if !namespace.parents.is_empty() {
+        text += &format!("parents: {}\n", output::harmless(&namespace.parents.join(", ")));
+    }
     output::print_painted_result(format, &namespace, &text)
 }
 

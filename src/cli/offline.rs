@@ -110,10 +110,18 @@ pub(super) fn summary(backup: &SnapshotReport, output: Format) -> String {
                 backup.state.audit_events + others().map(|state| state.audit_events.saturating_sub(1)).sum::<u64>();
             put_line(&mut text, "entries", &entries.to_string());
             put_line(&mut text, "audit events", &events.to_string());
+            put_master_key(&mut text, &backup.state);
             put_line(&mut text, "bytes", &backup.bytes.to_string());
             put_line(&mut text, "sha256", &backup.sha256);
             text
         }
+    }
+}
+
+/// Names the key without which the secrets of a state cannot be read.
+pub(super) fn put_master_key(text: &mut String, state: &crate::inspect::StateReport) {
+    if let Some(id) = &state.master_key {
+        put_line(text, "master key", &format!("{id}, needed for its secrets"));
     }
 }
 

@@ -121,6 +121,16 @@ pub(super) fn note(text: &str) {
     remark(&format!("confman: {}", with_short_quotes(text)));
 }
 
+/// Names the secrets that a node has left out.
+pub(super) fn note_withheld(keys: &[String]) {
+    if !keys.is_empty() {
+        note(&format!(
+            "left out the secrets that your key may not read, or the node cannot decrypt: {}",
+            keys.join(", ")
+        ));
+    }
+}
+
 /// Asks whether to go on, if a person is there to answer.
 pub(super) fn confirm(question: &str) -> Result<(), Failure> {
     if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
@@ -241,6 +251,7 @@ impl Listing {
         let mut pages = pages.with_page_size(left.clamp(1, PAGE_ITEMS_MAX));
         while left > 0 {
             let Some(mut page) = pages.next_page().await.map_err(&refused)? else { break };
+            note_withheld(&page.withheld);
             page.items.truncate(left);
             left -= page.items.len();
             self.print(page.items, &row)?;

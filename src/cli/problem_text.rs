@@ -18,6 +18,7 @@ const REPLACEMENTS: &[(&str, &str)] = &[
         "Run `confman login`, or set CONFMAN_KEY",
     ),
     ("this idempotency key was used", "--idempotency-key was used"),
+    (". With ?reveal=false, an entry or a list is shown without such values", ""),
     ("?force=true", "--force"),
     ("force=true", "--force"),
     ("?override=REASON", "--override REASON"),

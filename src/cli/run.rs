@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use super::connection::ReadOptions;
-use super::entries::read_all;
+use super::entries::{inheriting, read_all};
 use super::{Failure, restart};
 use crate::client::{Client, Error, Watch};
 use crate::wire::{self, Entry};
@@ -21,6 +21,9 @@ pub(super) struct Arguments {
     /// Use only keys with this prefix. The prefix remains part of the variable names.
     #[arg(long, value_name = "PREFIX", default_value = "")]
     prefix: String,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
     /// Keep variables that are already set [default: the entries override them].
     #[arg(long)]
     keep: bool,
@@ -37,7 +40,7 @@ pub(super) struct Arguments {
 const EXAMPLES: &str = "\
 Sets an environment variable for each entry. Its name is the key in upper case, with _ for every character that is not
 a letter or digit: db.url becomes DB_URL. The command is not started if a key has no valid variable name, or if two
-keys have the same one. The command replaces the confman process. With --watch, confman keeps running, and forwards
+keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With --watch, confman keeps running, and forwards
 SIGTERM, SIGINT and SIGHUP to the command and the processes that it started.
 
 Examples:
@@ -65,7 +68,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 impl Arguments {
     /// Reads the current entries.
     pub async fn entries(&self, client: &Client) -> Result<Vec<Entry>, Failure> {
-        read_all(client, &self.namespace, &self.prefix, "").await
+        read_all(&inheriting(client.clone(), self.own), &self.namespace, &self.prefix, "").await
     }
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
@@ -77,7 +80,7 @@ impl Arguments {
 
     /// Watches the entries from now on.
     pub async fn changes(&self, client: &Client) -> Result<Watch, Error> {
-        client.watch(Some(&self.namespace), &self.prefix, None).await
+        inheriting(client.masked(), self.own).watch(Some(&self.namespace), &self.prefix, None).await
     }
 
     /// The command with these variables.

@@ -1,6 +1,7 @@
-//! Generates API keys, cluster secrets and names.
+//! Generates API keys, master keys, cluster secrets and names.
 
 use super::Failure;
+use crate::secrets::MasterKey;
 
 /// An API key: `cm_` and 32 random bytes in hexadecimal. Secret scanners can find leaked keys by the prefix.
 pub(super) fn api_key() -> Result<String, Failure> {
@@ -17,11 +18,19 @@ pub(super) fn name() -> Result<String, Failure> {
     random_hex::<4>()
 }
 
+pub(super) fn master_key() -> Result<MasterKey, Failure> {
+    random().map(MasterKey::new)
+}
+
 fn random_hex<const BYTES: usize>() -> Result<String, Failure> {
+    random::<BYTES>().map(hex::encode)
+}
+
+fn random<const BYTES: usize>() -> Result<[u8; BYTES], Failure> {
     let mut bytes = [0; BYTES];
     getrandom::fill(&mut bytes)
         .map_err(|error| Failure::failed(format!("cannot get random bytes from the system: {error}")))?;
-    Ok(hex::encode(bytes))
+    Ok(bytes)
 }
 
 #[cfg(test)]

@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::{self, Either};
 
-use super::Failure;
 use super::configuration::ConfigArguments;
 use super::logging::{self, Logging};
 use super::signals::{self, Request, Signals};
+use super::{Failure, keyring};
 use crate::config::{Loaded, NodeConfig, TlsConfig, Unencrypted};
 use crate::host::{Host, Transport};
 use crate::node::{Node, StartError, Startup};
@@ -28,8 +28,8 @@ Examples:
   CONFMAN_RAFT_HEARTBEAT=100ms confman serve --config node.toml --log debug
 
 Most settings can also be set with environment variables. Options override variables, and variables override the file.
-`confman config check` shows the result. SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads API keys and the
-log level, and reads the TLS certificates again.";
+`confman config check` shows the result. SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads API keys,
+master keys and the log level, and reads the TLS certificates again.";
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let loaded = arguments.config.load()?;
@@ -116,6 +116,10 @@ impl Reloader<'_> {
             }
         };
         node.reload_keys(loaded.node.api_keys.clone());
+        match keyring::read_file(&loaded) {
+            Ok(keys) => node.reload_master_keys(keys),
+            Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
+        }
         if let Some(oidc) = &loaded.node.oidc {
             node.reload_token_grants(oidc);
         }
@@ -187,6 +191,10 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     };
     let targets = reloader.loaded.hooks.clone();
     let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
+    let master_keys = keyring::read_file(&reloader.loaded);
+    let master_keys =
+        master_keys.inspect_err(|why| tracing::warn!(why, "starting without master keys, and so without secrets"));
+    let startup = startup.with_master_keys(master_keys.unwrap_or_default());
     let mut outcome = Ok(None);
     real::serve_http(http, startup.service(), &http_config, client_tls, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to

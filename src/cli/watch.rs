@@ -6,6 +6,7 @@ use futures_util::future::{Either, select};
 
 use super::Failure;
 use super::connection::{ConnectionOptions, Format};
+use super::entries::{for_output, inheriting};
 use super::output::{self, Screen, plain};
 use super::signals::{self, Signals};
 use crate::client::{Error, Watch};
@@ -22,12 +23,15 @@ pub(super) struct Arguments {
     /// Start after this revision, like 5:42 [default: now].
     #[arg(long, value_name = "REVISION")]
     from: Option<String>,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
 
 const EXAMPLES: &str = "\
-Prints a line for each change: revision, action (set or deleted), namespace, key and value, separated by tabs. With
+Prints a line for each change: revision, action (set, secret or deleted), namespace, key and value, separated by tabs. With
 --output json, prints a line for each revision, with the old and the new state of each entry. Each change is printed
 once and in order, even if nodes fail. Stop with Ctrl-C: it prints the revision to resume with. In a watch of several
 Raft groups, that is a revision of each, which lines of JSON also have as position.
@@ -41,10 +45,11 @@ Exit codes: 0 stopped, 2 usage, 3 refused, 4 unavailable at the start (later it 
 history is no longer kept.";
 
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { namespace, prefix, from, connection } = arguments;
+    let Arguments { namespace, prefix, from, own, connection } = arguments;
     let format = connection.format()?;
     connection.run(async |client| {
         let mut signals = Signals::catch().map_err(signals::unhandled)?;
+        let client = for_output(inheriting(client, *own), format);
         let began = pin!(client.watch(namespace.as_deref(), prefix, from.as_deref()));
         let mut watch = match select(began, pin!(signals.next_stop())).await {
             Either::Left((watch, _)) => watch.map_err(watch_failure)?,
@@ -107,6 +112,7 @@ fn watch_failure(error: Error) -> Failure {
 fn table(message: WatchMessage) -> String {
     let row = |event: WatchEvent| {
         let action = match event.action {
+            WatchAction::Set if event.entry.as_ref().is_some_and(|entry| entry.masked) => "secret",
             WatchAction::Set => "set",
             WatchAction::Delete => "deleted",
         };

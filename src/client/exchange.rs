@@ -34,6 +34,7 @@ const NO_CONNECTION_IN_TIME: &str = "no connection in time";
 const WRITE_RETRY_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 
 /// A request that is not addressed to a node yet.
+#[derive(Clone)]
 pub(super) struct Call {
     pub method: Method,
     /// Path and query.
@@ -61,6 +62,10 @@ impl Call {
     /// Lets the node hold the request for this time.
     pub fn with_long_poll(self, long_poll: Duration) -> Call {
         Call { long_poll, ..self }
+    }
+
+    pub fn with_path(self, path: String) -> Call {
+        Call { path, ..self }
     }
 
     /// A write with an idempotency key.

@@ -47,7 +47,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
-//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs` | the operations |
+//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `environments.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `exchange.rs` | executes one operation: nodes, rounds, deadlines |
@@ -58,6 +58,7 @@
 //! | `error.rs` | errors; each says whether a write may have been executed |
 
 mod api_keys;
+mod environments;
 mod error;
 mod exchange;
 mod groups;
@@ -98,6 +99,10 @@ pub struct Client {
     idempotency_key: Option<String>,
     /// See [`Client::with_override`].
     override_reason: Option<String>,
+    /// See [`Client::effective`].
+    is_effective: bool,
+    /// See [`Client::masked`].
+    is_masked: bool,
 }
 
 struct Inner {
@@ -130,7 +135,14 @@ impl Client {
         let rng = Mutex::new(host.entropy.fork("client"));
         let pool = Pool::new(host.clock.clone());
         let inner = Inner { config, host, pool, session: Mutex::default(), rng };
-        Client { inner: Arc::new(inner), request_id: None, idempotency_key: None, override_reason: None }
+        Client {
+            inner: Arc::new(inner),
+            request_id: None,
+            idempotency_key: None,
+            override_reason: None,
+            is_effective: false,
+            is_masked: false,
+        }
     }
 
     /// The newest version that this client or its clones have seen. Pass it to [`Client::seen`] of another client to
@@ -159,7 +171,7 @@ impl Client {
         Client { request_id: Some(id), ..self.clone() }
     }
 
-    /// A client whose writes of entries need no approvals. It must be an admin of the policies that require them, and the
+    /// A client whose writes of entries and parents need no approvals. It must be an admin of the policies that require them, and the
     /// audit log shows the reason. Its other writes are refused.
     pub fn with_override(&self, reason: impl Into<String>) -> Client {
         Client { override_reason: Some(reason.into()), ..self.clone() }

@@ -3,6 +3,7 @@ use http::{Method, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::environments::Shows;
 use super::exchange::Call;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
@@ -29,6 +30,7 @@ pub struct Deleted {
 
 /// The result of a rollback.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(clippy::large_enum_variant, reason = "programs match on these variants")]
 pub enum RolledBack {
     Set(Written<Entry>),
     /// The entry was deleted, because the revision is a deletion.
@@ -38,24 +40,24 @@ pub enum RolledBack {
 impl Client {
     /// Reads an entry. `None` if it does not exist.
     pub async fn get(&self, namespace: &str, key: &str) -> Result<Option<Entry>, Error> {
-        self.read(path::entry(namespace, key)?).await
+        self.read_entry(path::entry(namespace, key)?).await
     }
 
     /// Reads an entry at a revision or a time. `None` if it did not exist.
     pub async fn get_at(&self, namespace: &str, key: &str, at: &str) -> Result<Option<Entry>, Error> {
-        self.read(path::with_query(&path::entry(namespace, key)?, &[("at", at)])).await
+        self.read_entry(path::with_query(&path::entry(namespace, key)?, &[("at", at)])).await
     }
 
     /// The revisions of an entry, including deletions, newest first. If the key was never set, the request is refused
     /// with [`Slug::NotFound`].
     pub fn history(&self, namespace: &str, key: &str) -> Result<Pages<HistoryItem>, Error> {
-        Ok(Pages::new(self.clone(), path::of_entry(namespace, key, "history")?, &[]))
+        Ok(Pages::new(self.clone(), path::of_entry(namespace, key, "history")?, &[]).showing(Shows::Secrets))
     }
 
     /// The keys of a namespace whose type or value differs between two revisions or times, in byte order. An empty `to`
     /// means now. All pages compare the same two revisions.
     pub fn diff(&self, namespace: &str, from: &str, to: &str) -> Result<Pages<DiffItem>, Error> {
-        Ok(Pages::new(self.clone(), path::diff(namespace)?, &[("from", from), ("to", to)]))
+        Ok(Pages::new(self.clone(), path::diff(namespace)?, &[("from", from), ("to", to)]).showing(Shows::Namespace))
     }
 
     /// Rolls an entry back to one of its revisions. An unknown revision is refused with [`Slug::NotFound`].
@@ -119,7 +121,7 @@ impl Client {
     /// The entries of a namespace whose keys begin with `prefix`, in byte order. Empty for an unknown namespace. All
     /// pages show the same revision.
     pub fn list(&self, namespace: &str, prefix: &str) -> Result<Pages<Entry>, Error> {
-        Ok(Pages::new(self.clone(), path::list(namespace)?, &[("prefix", prefix)]))
+        Ok(Pages::new(self.clone(), path::list(namespace)?, &[("prefix", prefix)]).showing(Shows::Namespace))
     }
 
     /// Like [`Client::list`], of entries that have all of these labels: `name:value`, or `name` with any value.
@@ -131,12 +133,13 @@ impl Client {
     ) -> Result<Pages<Entry>, Error> {
         let labels = labels.iter().map(|label| ("label", label.as_ref()));
         let query: Vec<(&str, &str)> = [("prefix", prefix)].into_iter().chain(labels).collect();
-        Ok(Pages::new(self.clone(), path::list(namespace)?, &query))
+        Ok(Pages::new(self.clone(), path::list(namespace)?, &query).showing(Shows::Namespace))
     }
 
     /// Like [`Client::list`], at a revision or a time.
     pub fn list_at(&self, namespace: &str, prefix: &str, at: &str) -> Result<Pages<Entry>, Error> {
-        Ok(Pages::new(self.clone(), path::list(namespace)?, &[("prefix", prefix), ("at", at)]))
+        Ok(Pages::new(self.clone(), path::list(namespace)?, &[("prefix", prefix), ("at", at)])
+            .showing(Shows::Namespace))
     }
 
     /// The audit log of a namespace, newest first. `None` is the log of all namespaces, which requires an admin key.
@@ -199,21 +202,25 @@ impl Client {
     }
 
     pub(super) async fn read<T: DeserializeOwned>(&self, path: String) -> Result<Option<T>, Error> {
-        self.read_call(Call::read_state(path)).await
+        self.read_call(Call::read_state(path), Shows::Neither).await
     }
 
-    async fn read_call<T: DeserializeOwned>(&self, call: Call) -> Result<Option<T>, Error> {
-        let response = self.exchange(&call).await?;
+    async fn read_entry(&self, path: String) -> Result<Option<Entry>, Error> {
+        self.read_call(Call::read_state(path), Shows::Namespace).await
+    }
+
+    async fn read_call<T: DeserializeOwned>(&self, call: Call, shows: Shows) -> Result<Option<T>, Error> {
+        let response = self.show(call, shows).await?;
         if response.status() == StatusCode::NOT_FOUND { Ok(None) } else { parse(&response, false).map(Some) }
     }
 
     pub(super) async fn must_read<T: DeserializeOwned>(&self, path: &str) -> Result<T, Error> {
         let not_found = || Error::Unexpected { what: format!("404 for {path}"), may_have_happened: false };
-        self.read_call(Call::get(path.to_owned())).await?.ok_or_else(not_found)
+        self.read_call(Call::get(path.to_owned()), Shows::Neither).await?.ok_or_else(not_found)
     }
 
     /// Executes a write for which the API defines no 404. A 404 also says nothing about an earlier attempt.
-    async fn put<T: DeserializeOwned>(&self, call: Call) -> Result<Written<T>, Error> {
+    pub(super) async fn put<T: DeserializeOwned>(&self, call: Call) -> Result<Written<T>, Error> {
         let response = self.exchange(&call).await?;
         if response.status() == StatusCode::NOT_FOUND {
             let what = format!("404 {} for a write", Slug::NotFound);
@@ -230,19 +237,18 @@ impl Client {
 
     /// Executes a call. A 404 is [`Error::Refused`].
     pub(super) async fn must_find(&self, call: &Call) -> Result<Response<Bytes>, Error> {
-        let response = self.exchange(call).await?;
-        if response.status() == StatusCode::NOT_FOUND { Err(refusal(&response)) } else { Ok(response) }
+        found(self.exchange(call).await?)
     }
+}
+
+/// A 404 is [`Error::Refused`].
+pub(super) fn found(response: Response<Bytes>) -> Result<Response<Bytes>, Error> {
+    if response.status() == StatusCode::NOT_FOUND { Err(refusal(&response)) } else { Ok(response) }
 }
 
 /// Whether the value is only valid as an old one.
 pub(super) fn has_old_value(op: &TxnOp) -> bool {
-    match op {
-        TxnOp::Set { value, value_type, .. } | TxnOp::SetLabelled { value, value_type, .. } => {
-            value_type.check_new(value).is_err()
-        }
-        TxnOp::Delete { .. } => false,
-    }
+    op.value().is_some_and(|(value, value_type)| value_type.check_new(value).is_err())
 }
 
 /// The body of a request.

@@ -5,8 +5,9 @@ use futures_util::stream::{self, TryStreamExt};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use super::environments::Shows;
 use super::exchange::Call;
-use super::operations::parse;
+use super::operations::{found, parse};
 use super::{Client, Error, path};
 use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::wire::Pagination;
@@ -19,6 +20,7 @@ pub struct Pages<T> {
     query: Vec<(&'static str, String)>,
     limit: usize,
     next: Next,
+    shows: Shows,
     items: PhantomData<fn() -> T>,
 }
 
@@ -36,6 +38,8 @@ pub struct Page<T> {
     pub revision: Option<String>,
     /// The cursor for [`Pages::after`]. Absent on the last page.
     pub cursor: Option<String>,
+    /// The keys of the secrets that are left out, because this client may not read them.
+    pub withheld: Vec<String>,
 }
 
 /// The JSON of a page.
@@ -44,13 +48,27 @@ struct WirePage<T> {
     items: Vec<T>,
     revision: Option<String>,
     pagination: Pagination,
+    #[serde(default)]
+    withheld: Vec<String>,
 }
 
 impl<T: DeserializeOwned> Pages<T> {
     pub(super) fn new(client: Client, path: String, query: &[(&'static str, &str)]) -> Pages<T> {
         let given = query.iter().filter(|(_, value)| !value.is_empty());
         let query = given.map(|(name, value)| (*name, (*value).to_owned())).collect();
-        Pages { client, path, query, limit: PAGE_ITEMS_MAX, next: Next::First, items: PhantomData }
+        Pages {
+            client,
+            path,
+            query,
+            limit: PAGE_ITEMS_MAX,
+            next: Next::First,
+            shows: Shows::Neither,
+            items: PhantomData,
+        }
+    }
+
+    pub(super) fn showing(self, shows: Shows) -> Pages<T> {
+        Pages { shows, ..self }
     }
 
     /// Sets the maximum number of items per page. The default is 1000, which is also the limit.
@@ -74,8 +92,9 @@ impl<T: DeserializeOwned> Pages<T> {
             Next::End => return Ok(None),
         }
         // A list can belong to something that does not exist, like the history of a key that was never set.
-        let response = self.client.must_find(&Call::read_state(path::with_query(&self.path, &query))).await?;
-        let WirePage { items, revision, pagination } = parse(&response, false)?;
+        let response =
+            found(self.client.show(Call::read_state(path::with_query(&self.path, &query)), self.shows).await?)?;
+        let WirePage { items, revision, pagination, withheld } = parse(&response, false)?;
         let unexpected = |what: &str| Error::Unexpected { what: what.to_owned(), may_have_happened: false };
         let cursor = pagination.next_cursor.filter(|_| pagination.has_more);
         self.next = match (&cursor, &self.next) {
@@ -86,7 +105,7 @@ impl<T: DeserializeOwned> Pages<T> {
             }
             (Some(cursor), _) => Next::After(cursor.clone()),
         };
-        Ok(Some(Page { items, revision, cursor }))
+        Ok(Some(Page { items, revision, cursor, withheld }))
     }
 
     /// Reads all remaining pages, and returns their items.

@@ -3,8 +3,9 @@ use std::time::Duration;
 
 use futures_util::{Stream, stream};
 
+use super::environments::Shows;
 use super::exchange::Call;
-use super::operations::parse;
+use super::operations::{found, parse};
 use super::{Client, Error, path};
 use crate::base::{LogId, VersionVector};
 use crate::wire::{WatchMessage, WatchPage};
@@ -86,17 +87,29 @@ impl Watch {
             query.push(("from", &self.next));
         }
         let call = Call::get(path::with_query("/api/v1/watch", &query)).with_long_poll(wait);
-        let WatchPage { events, next } = parse(&self.client.must_find(&call).await?, false)?;
+        let shows =
+            if self.query.iter().any(|(name, _)| *name == "namespace") { Shows::Namespace } else { Shows::Secrets };
+        let WatchPage { events, next, withheld } = parse(&found(self.client.show(call, shows).await?)?, false)?;
         let mut ready = VecDeque::<WatchMessage>::new();
         for event in events {
             match ready.back_mut().filter(|message| message.revision == event.revision) {
                 Some(message) => message.events.push(event),
-                None => ready.push_back(WatchMessage { revision: event.revision.clone(), events: vec![event] }),
+                None => ready.push_back(WatchMessage {
+                    revision: event.revision.clone(),
+                    events: vec![event],
+                    withheld: Vec::new(),
+                }),
             }
         }
         if !is_in_order(&self.next, &ready, &next) {
             let what = format!("the changes after {} are out of order", self.next);
             return Err(Error::Unexpected { what, may_have_happened: false });
+        }
+        // A page does not say at which of its revisions they were withheld.
+        match ready.back_mut() {
+            Some(last) => last.withheld = withheld,
+            None if withheld.is_empty() => {}
+            None => ready.push_back(WatchMessage { revision: next.clone(), events: Vec::new(), withheld }),
         }
         if !wait.is_zero() && next == self.next {
             self.client.prefer_next_node();

@@ -6,6 +6,7 @@ use sha2::{Digest, Sha256};
 
 use super::section::Section;
 use super::{ApiKey, Role};
+use crate::model::{GRANTS_MAX, Grant, Namespace};
 
 /// Shorter secrets are too easy to guess.
 pub(super) const SECRET_CHARS_MIN: usize = 16;
@@ -37,9 +38,12 @@ pub(super) fn read(auth: &Section<'_, '_>) -> Vec<ApiKey> {
             let setting = if section.string("key").is_some() { "key" } else { "keySha256" };
             section.reject(setting, format!("is already the key of {:?}: create another one", other.name));
         }
-        let ApiKey { name, principal, role, .. } = &key;
+        let ApiKey { name, principal, role, secrets, .. } = &key;
         let role = format!("{role:?}").to_lowercase();
-        section.record_table(format!("{{ name = {name:?}, principal = {principal:?}, role = {role:?}, (secret) }}"));
+        section.record_table(format!(
+            "{{ name = {name:?}, principal = {principal:?}, role = {role:?}{}, (secret) }}",
+            shown_rights(secrets)
+        ));
         keys.push(key);
     }
     keys.extend(certificates);
@@ -53,7 +57,7 @@ fn read_certificates(auth: &Section<'_, '_>) -> Vec<ApiKey> {
     for section in &auth.sections("clientCertificates") {
         let subject = section.required_string("subject", rule, is_name);
         let principal = section.checked_string("principal", rule, is_name);
-        let role = read_role(section);
+        let (role, secrets) = (read_role(section), read_rights(section));
         let (Some(name), Some(role)) = (subject, role) else { continue };
         let sha256 = certificate_digest(&name);
         if found.iter().any(|other| other.sha256 == sha256) {
@@ -61,8 +65,11 @@ fn read_certificates(auth: &Section<'_, '_>) -> Vec<ApiKey> {
         }
         let principal = principal.unwrap_or_else(|| name.clone());
         let shown = format!("{role:?}").to_lowercase();
-        section.record_table(format!("{{ subject = {name:?}, principal = {principal:?}, role = {shown:?} }}"));
-        found.push(ApiKey { name, principal, role, sha256 });
+        section.record_table(format!(
+            "{{ subject = {name:?}, principal = {principal:?}, role = {shown:?}{} }}",
+            shown_rights(&secrets)
+        ));
+        found.push(ApiKey { name, principal, role, sha256, secrets });
     }
     found
 }
@@ -79,15 +86,34 @@ fn read_role(section: &Section<'_, '_>) -> Option<Role> {
     role
 }
 
+/// Reads `secrets`: the namespaces whose secrets a client may read.
+pub(super) fn read_rights(section: &Section<'_, '_>) -> Vec<Grant> {
+    let rights: Result<Vec<Grant>, _> = section.strings("secrets").iter().map(|it| Grant::of_secrets(it)).collect();
+    rights.ok().filter(|rights| rights.len() < GRANTS_MAX).unwrap_or_else(|| {
+        let max = GRANTS_MAX - 1;
+        section.reject(
+            "secrets",
+            format!("must be a list of up to {max} namespaces like \"prod/shop\", or [\"*\"] for all"),
+        );
+        Vec::new()
+    })
+}
+
+/// The member of a table that shows these rights, with a comma before it.
+pub(super) fn shown_rights(rights: &[Grant]) -> String {
+    let prefixes = Vec::from_iter(rights.iter().map(|right| right.prefix.as_ref().map_or("*", Namespace::as_str)));
+    if prefixes.is_empty() { String::new() } else { format!(", secrets = {prefixes:?}") }
+}
+
 fn read_one(section: &Section<'_, '_>) -> Option<ApiKey> {
     let rule = "it must be 1 to 128 visible ASCII characters, like \"ci\" or \"dev@local\"";
     let name = section.required_string("name", rule, is_name);
     let principal = section.checked_string("principal", rule, is_name);
     let role = read_role(section);
-    let sha256 = read_secret(section);
+    let (sha256, secrets) = (read_secret(section), read_rights(section));
     let name = name?;
     let principal = principal.unwrap_or_else(|| name.clone());
-    Some(ApiKey { name, principal, role: role?, sha256: sha256? })
+    Some(ApiKey { name, principal, role: role?, sha256: sha256?, secrets })
 }
 
 fn read_secret(section: &Section<'_, '_>) -> Option<[u8; 32]> {

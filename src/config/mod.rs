@@ -243,6 +243,8 @@ pub struct ApiKey {
     pub role: Role,
     /// SHA-256 of the key, or [`certificate_digest`].
     pub sha256: [u8; 32],
+    /// Its rights to read secrets.
+    pub secrets: Vec<crate::model::Grant>,
 }
 
 /// The role of a key. Ordered: an admin has all permissions of a reader.

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::auth::{read_rights, shown_rights};
 use super::parse::resolve_path;
 use super::section::Section;
 use super::sources::Origin;
@@ -55,7 +56,7 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
     if !section.has("grants") {
         section.reject("grants", "is missing: without [[auth.oidc.grants]], no token may do anything");
     }
-    let grants = section.sections("grants").iter().filter_map(read_grant).collect();
+    let grants = section.sections("grants").iter().filter_map(read_grant).flatten().collect();
     Some(OidcConfig {
         issuer: issuer?,
         audience: audience?,
@@ -65,7 +66,9 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
     })
 }
 
-fn read_grant(section: &Section<'_, '_>) -> Option<ClaimGrant> {
+/// The grant of a role, and those of its rights to secrets.
+fn read_grant(section: &Section<'_, '_>) -> Option<Vec<ClaimGrant>> {
+    let rights = read_rights(section);
     let is_text = |text: &str| (1..=256).contains(&text.len()) && !text.contains(char::is_control);
     let claim = section.required_string("claim", "it must be the name of a claim, like \"groups\"", is_text);
     let value = section.required_string("value", "it must be the value that the claim must contain", is_text);
@@ -80,8 +83,17 @@ fn read_grant(section: &Section<'_, '_>) -> Option<ClaimGrant> {
     }
     let (claim, value, role) = (claim?, value?, role?);
     let grant = Grant { prefix: prefix.and_then(|text| Namespace::parse(&text).ok()), role };
-    section.record_table(format!("{{ claim = {claim:?}, value = {value:?}, grant = \"{grant}\" }}"));
-    Some(ClaimGrant { claim, value, grant })
+    section.record_table(format!(
+        "{{ claim = {claim:?}, value = {value:?}, grant = \"{grant}\"{} }}",
+        shown_rights(&rights)
+    ));
+    Some(
+        [grant]
+            .into_iter()
+            .chain(rights)
+            .map(|grant| ClaimGrant { claim: claim.clone(), value: value.clone(), grant })
+            .collect(),
+    )
 }
 
 /// Whether what comes from this URL cannot be changed on its way: `https://`, or `http://` on this machine.

@@ -31,6 +31,7 @@ pub struct ConfigError(pub Vec<String>);
 pub struct Loaded {
     pub node: NodeConfig,
     pub hooks: super::HookTargets,
+    pub master_key_file: Option<PathBuf>,
     /// The log level, or levels by module.
     pub log: String,
     /// The effective settings, in the order of the reference page. Secrets are hidden.
@@ -81,11 +82,12 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         Some(fallback.to_owned())
     });
     let hooks = super::hooks::read(&top);
+    let master_key_file = read_key_file(&top, file.parent().unwrap_or(Path::new("")), node.as_ref());
     let errors = context.errors();
     match (node, log) {
         (Some(node), Some(log)) if errors.is_empty() => {
             let (effective, ignored) = context.into_effective();
-            Ok(Loaded { node, hooks, log, effective, ignored })
+            Ok(Loaded { node, hooks, master_key_file, log, effective, ignored })
         }
         _ => Err(ConfigError(errors)),
     }
@@ -115,6 +117,17 @@ pub(super) fn resolve_path(folder: &Path, section: &Section<'_, '_>, key: &str, 
         Origin::File(_) => folder.join(path),
         _ => PathBuf::from(path),
     }
+}
+
+fn read_key_file(top: &Section<'_, '_>, folder: &Path, node: Option<&NodeConfig>) -> Option<PathBuf> {
+    let section = top.section("secrets");
+    let file = section.checked_string("keyFile", "it must be the name of a file", |text| !text.is_empty())?;
+    let file = resolve_path(folder, &section, "keyFile", &file);
+    let inner = node.and_then(|node| file.strip_prefix(&node.data_dir).ok());
+    if inner.is_some_and(|inner| !inner.starts_with("..")) {
+        section.reject("keyFile", "is in the data directory, whose copies could then be decrypted: move it elsewhere");
+    }
+    Some(file)
 }
 
 fn read_node(top: &Section<'_, '_>, folder: &Path, read: &dyn Fn(&Path) -> io::Result<String>) -> Option<NodeConfig> {

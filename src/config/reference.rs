@@ -39,6 +39,7 @@ const TABLES: &[(&str, &str)] = &[
     ("requests", "`[requests]`"),
     ("monitoring", "`[monitoring]`"),
     ("hooks", "`[hooks]`: webhooks"),
+    ("secrets", "`[secrets]`: encryption"),
     ("tracing", "`[tracing]`"),
     ("auth.apiKeys", "`[[auth.apiKeys]]`: access"),
     ("auth.clientCertificates", "`[[auth.clientCertificates]]`: access without an API key"),

@@ -353,6 +353,13 @@ pub static SETTINGS: &[Setting] = &[
          public addresses: also list the network of a private receiver.",
     ),
     setting(
+        "secrets.keyFile",
+        Form::Text,
+        Other("none: no secrets"),
+        "The file with the [master keys](deploy.md#master-keys), the same on all nodes. It must be outside `dataDir`.",
+    )
+    .reloads(),
+    setting(
         "tracing.endpoint",
         Form::Url,
         Other("none: no traces"),
@@ -378,6 +385,8 @@ pub static SETTINGS: &[Setting] = &[
         Required,
         "A `reader` can read. An `admin` can also write, and read the audit log of all namespaces.",
     )
+    .reloads(),
+    setting("auth.apiKeys.secrets", Form::Text, Other("none"), "The namespaces whose [secrets](environments.md#secrets) a reader may read, like `[\"prod/shop\"]`. `*` is all.")
     .reloads(),
     setting(
         "auth.apiKeys.key",
@@ -414,6 +423,8 @@ pub static SETTINGS: &[Setting] = &[
         Required,
         "What the client may do, as for an API key.",
     )
+    .reloads(),
+    setting("auth.clientCertificates.secrets", Form::Text, Other("none"), "Whose secrets it may read, as for an API key.")
     .reloads(),
     setting(
         "auth.oidc.issuer",
@@ -467,6 +478,8 @@ pub static SETTINGS: &[Setting] = &[
         Other("everything"),
         "Where they have the role: in this namespace and all below it.",
     )
+    .reloads(),
+    setting("auth.oidc.grants.secrets", Form::Text, Other("none"), "Whose secrets they may read, as for an API key.")
     .reloads(),
 ];
 

@@ -256,18 +256,18 @@ fn an_unknown_setting_lists_the_allowed_ones() {
         &GOOD.replace("dataDir", "data_dir"),
         expect![[r#"
             node.toml:1: `dataDir` is missing: it must be the folder for this node's log, snapshots and store
-            node.toml:3: `data_dir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, tracing, auth)"#]],
+            node.toml:3: `data_dir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, secrets, tracing, auth)"#]],
     );
     refused(
         &format!("{GOOD}[raft]\nhartbeat = \"1s\"\n[htp]\n"),
         expect![[r#"
             node.toml:15: `raft.hartbeat` is not a setting; did you mean `heartbeat`? (allowed in [raft]: heartbeat, electionTimeoutMin, electionTimeoutMax, appendEntriesMax, logEntriesKept)
-            node.toml:16: `htp` is not a setting; did you mean `http`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, tracing, auth)"#]],
+            node.toml:16: `htp` is not a setting; did you mean `http`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, secrets, tracing, auth)"#]],
     );
     refused(
         &GOOD.replace("role =", "rights = 1\nrole ="),
         expect![
-            "node.toml:12: `auth.apiKeys.rights` is not a setting (allowed in [[auth.apiKeys]]: name, principal, role, key, keySha256)"
+            "node.toml:12: `auth.apiKeys.rights` is not a setting (allowed in [[auth.apiKeys]]: name, principal, role, secrets, key, keySha256)"
         ],
     );
 }
@@ -513,7 +513,8 @@ fn every_setting_outside_lists_has_a_variable() {
     for setting in SETTINGS.iter().filter(|setting| setting.variable().is_some()) {
         let is_file_for_tls = setting.name.contains(".tls.") && matches!(setting.form, Form::Path);
         let optional = is_file_for_tls
-            || ["peer.secret", "peer.secretFile", "tracing.endpoint", "hooks.allow"].contains(&setting.name);
+            || ["peer.secret", "peer.secretFile", "tracing.endpoint", "hooks.allow", "secrets.keyFile"]
+                .contains(&setting.name);
         let effective = loaded.effective.iter().find(|one| one.name == setting.name);
         assert!(optional || effective.is_some(), "{} has no effective value", setting.name);
         let variable = setting.variable().expect("it has one");
@@ -540,7 +541,7 @@ fn errors_of_variables_and_flags_are_listed_with_those_of_the_file() {
     ];
     let error = load_with(&GOOD.replace("dataDir", "datadir"), &environment, &[("log", "inof"), ("dataDir", "x")]);
     expect![[r#"
-        node.toml:3: `datadir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, tracing, auth)
+        node.toml:3: `datadir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, hooks, secrets, tracing, auth)
         --log: `log` is "inof": it must be a level (error, warn, info, debug, trace), or levels by module, like "info,confman::raft=debug"
         CONFMAN_HTTP_IDEL_TIMEOUT: unknown setting; did you mean CONFMAN_HTTP_IDLE_TIMEOUT?
         CONFMAN_HTTP_LISTEN: `http.listen` is "7400": it must be host and port, like "127.0.0.1:7400"

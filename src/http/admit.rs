@@ -18,7 +18,7 @@ use super::query::Query;
 use super::relay::Relayed;
 use super::write::IDEMPOTENCY_KEY;
 use super::{HttpState, accept, body, read, session, tickets};
-use crate::api::Wanted;
+use crate::api::{Audience, Wanted};
 use crate::base::{GroupId, NodeId, SessionToken};
 use crate::host::{AnyVisitor, CertificateExpiry};
 use crate::model::{InvalidName, Key, Namespace, Role};
@@ -37,6 +37,8 @@ pub struct Call {
     pub(super) body: Body,
     /// The authenticated caller. `None` on open endpoints.
     pub(super) caller: Option<Arc<Caller>>,
+    /// Who has sent a relayed read to its gateway.
+    pub(super) relayed: Option<Audience>,
     /// The connection of the client, if there is one.
     pub(super) visitor: Option<AnyVisitor>,
     /// Path parameters by name, decoded.
@@ -63,6 +65,7 @@ impl Call {
             media_type: self.media_type,
             body: Body::empty(),
             caller: self.caller.clone(),
+            relayed: self.relayed.clone(),
             visitor: self.visitor.clone(),
             params: self.params.clone(),
         }
@@ -172,9 +175,10 @@ async fn pass(
     let (method, headers) = (parts.method, Arc::new(parts.headers));
     let (Consistency { wanted, redirect }, params) = (asked, Arc::new(params));
     let can_end = caller.clone().filter(|caller| is_read && !matches!(caller.proof, Proof::KeyInFile { .. }));
-    let call = Call { context, method, headers, query, wanted, media_type, body, caller, visitor, params };
-    let outcome = match relayed {
-        Some(Relayed(replica)) => return read::on_replica(endpoint, state.on_replica(replica), call, redirect).await,
+    let (replica, relayed) = relayed.map_or((None, None), |Relayed(replica, audience)| (Some(replica), audience));
+    let call = Call { context, method, headers, query, wanted, media_type, body, caller, relayed, visitor, params };
+    let outcome = match replica {
+        Some(replica) => return read::on_replica(endpoint, state.on_replica(replica), call, redirect).await,
         None if is_read => read::serve(endpoint, &state, call, redirect).await,
         None => (endpoint.handler)(state.clone(), call).await,
     };

@@ -171,7 +171,7 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
         // The framework sets a length, which would be wrong for these responses (RFC 9110, section 8.6).
         headers.remove(header::CONTENT_LENGTH);
     }
-    headers.insert(header::CACHE_CONTROL, CACHE_CONTROL);
+    headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
     headers.insert(header::VARY, VARY);
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);

@@ -14,7 +14,7 @@ use super::write::write;
 use crate::base::{LogId, WallTime};
 use crate::config::parse_duration;
 use crate::model::{ApiKeyName, ApiKeyState, Applied, Grant, Grants, Namespace, NewApiKey, Op, Outcome, Role};
-use crate::wire::{self, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, RotateApiKeyRequest, Slug};
+use crate::wire::{self, ApiKeyList, ApiKeySecret, RotateApiKeyRequest, Slug};
 
 const KEYS: &str = "/api/v1/keys";
 const KEY: &str = "/api/v1/keys/{name}";
@@ -38,7 +38,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         description: "The response is the only one that contains the secret. Every grant must lie within a prefix on \
                       which the request has the role admin. Only an admin on everything may choose a `principal`. The \
                       grants of a key never change: create another key.",
-        body: &[json::<CreateApiKeyRequest>()],
+        body: &[json::<wire::NewApiKey>()],
         answers: &[answer(201, "The key, with its secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
         problems: &[Slug::ApiKeyExists, Slug::UpgradeInProgress],
         ..administers("POST", KEYS, MANAGES, |s, c| Box::pin(create(s, c)))
@@ -89,14 +89,21 @@ async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let example = r#"{"name":"payments-ci","grants":[{"role":"writer","prefix":"teams/payments"}]}"#;
-    let asked: CreateApiKeyRequest = body::json(state.host(), &call.headers, body, example).await?;
+    let asked: wire::NewApiKey = body::json(state.host(), &call.headers, body, example).await?;
     let name = ApiKeyName::parse(&asked.name).map_err(|error| Problem::invalid(error.to_string()))?;
     let principal = asked.principal.unwrap_or(asked.name);
     // The same rule as in configuration files.
     if !(1..=128).contains(&principal.len()) || !principal.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(Problem::invalid("a principal is 1 to 128 visible ASCII characters, like ci@example.org"));
     }
-    let grants = asked.grants.into_iter().map(grant).collect::<Result<Vec<_>, _>>()?;
+    let mut grants = asked.grants.into_iter().map(grant).collect::<Result<Vec<_>, _>>()?;
+    // The right alone allows nothing.
+    for prefix in if grants.is_empty() { &[][..] } else { &asked.secrets } {
+        grants.push(
+            Grant::of_secrets(prefix)
+                .map_err(|error| Problem::invalid(format!("invalid prefix in secrets: {error}")))?,
+        );
+    }
     let grants = Grants::try_from(grants).map_err(|error| Problem::invalid(error.to_string()))?;
     let expires_at = asked.expires_at.map(|text| {
         let time = WallTime::parse(&text).filter(|time| *time > state.host().clock.wall());
@@ -220,13 +227,15 @@ fn of_wire(key: &ApiKeyState) -> wire::ApiKey {
             Role::Writer => wire::Role::Writer,
             Role::Publisher => wire::Role::Publisher,
             Role::Admin => wire::Role::Admin,
+            Role::Secrets => unreachable!("it is not among the roles"),
         },
         prefix: grant.prefix.as_ref().map(Namespace::to_string),
     };
     wire::ApiKey {
         name: key.name.to_string(),
         principal: key.principal.clone(),
-        grants: key.grants.iter().map(grant).collect(),
+        grants: key.grants.roles().iter().map(grant).collect(),
+        secrets: key.grants.secrets().map(str::to_owned).collect(),
         created_at: key.created_at.to_string(),
         created_by: key.created_by.clone(),
         expires_at: key.expires_at.map(|time| time.to_string()),

@@ -15,7 +15,7 @@ use crate::base::limits::limits;
 use crate::base::{WallTime, sha256};
 use crate::config::{self, ApiKey, certificate_digest};
 use crate::host::CertificateNames;
-use crate::model::{ApiKeyName, ApiKeyState, Credential, Grants, Missing, Namespace, Role, SecretHash};
+use crate::model::{ApiKeyName, ApiKeyState, Credential, Grant, Grants, Missing, Namespace, Role, SecretHash};
 use crate::oidc::{self, Session, TokenError};
 use crate::wire::Slug;
 
@@ -60,6 +60,7 @@ impl KeyRing {
             hash.update(key.sha256);
             hash.update([key.role as u8]);
             hash.update(key.principal.as_bytes());
+            key.secrets.iter().for_each(|right| hash.update(format!("\n{right}")));
             each.push(hash.finalize().into());
         }
         each.sort();
@@ -103,7 +104,10 @@ impl KeyRing {
 pub(super) struct Caller {
     /// The author of what the request changes.
     pub principal: String,
+    /// Its roles.
     pub grants: Arc<Grants>,
+    /// The same, with its rights to secrets.
+    pub rights: Arc<Grants>,
     pub proof: Proof,
     /// When the client certificate expires, if that is what the request came with.
     pub until: Option<WallTime>,
@@ -121,27 +125,28 @@ pub(super) enum Proof {
 }
 
 impl Caller {
-    fn of_file(ApiKey { name, principal, role, sha256 }: &ApiKey) -> Caller {
+    fn new(principal: &str, rights: Arc<Grants>, proof: Proof) -> Caller {
+        let grants = if rights.secrets().next().is_some() { Arc::new(rights.roles()) } else { rights.clone() };
+        Caller { principal: principal.to_owned(), grants, rights, proof, until: None }
+    }
+
+    fn of_file(ApiKey { name, principal, role, sha256, secrets }: &ApiKey) -> Caller {
         let role = match role {
             config::Role::Reader => Role::Reader,
             config::Role::Admin => Role::Admin,
         };
         let proof = Proof::KeyInFile { name: name.clone(), sha256: *sha256 };
-        Caller { principal: principal.clone(), grants: Arc::new(Grants::everywhere(role)), proof, until: None }
+        let rights = Grants::try_from(Vec::from_iter(secrets.iter().cloned().chain([Grant { prefix: None, role }])));
+        Caller::new(principal, Arc::new(rights.unwrap_or_else(|_| Grants::everywhere(role))), proof)
     }
 
     fn of_cluster(key: &ApiKeyState, sha256: &SecretHash) -> Caller {
         let proof = Proof::KeyInCluster { name: key.name.clone(), sha256: *sha256 };
-        Caller { principal: key.principal.clone(), grants: Arc::new(key.grants.clone()), proof, until: None }
+        Caller::new(&key.principal, Arc::new(key.grants.clone()), proof)
     }
 
     pub fn of_token(session: Session) -> Caller {
-        Caller {
-            principal: session.principal.clone(),
-            grants: session.grants.clone(),
-            proof: Proof::Token(session),
-            until: None,
-        }
+        Caller::new(&session.principal.clone(), session.grants.clone(), Proof::Token(session))
     }
 
     pub fn has_key_in_cluster(&self) -> bool {
@@ -153,7 +158,7 @@ impl Caller {
         match &self.proof {
             Proof::KeyInFile { .. } => None,
             Proof::KeyInCluster { name, sha256 } => Some(Credential::Key { name: name.clone(), secret: *sha256 }),
-            Proof::Token(session) => Some(Credential::Token(Grants::clone(&session.grants))),
+            Proof::Token(_) => Some(Credential::Token(Grants::clone(&self.grants))),
         }
     }
 
@@ -333,7 +338,7 @@ mod tests {
 
     fn key(name: &str, secret: &str, role: Role) -> ApiKey {
         let sha256 = Sha256::digest(secret).into();
-        ApiKey { name: name.to_owned(), principal: format!("{name}@local"), role, sha256 }
+        ApiKey { secrets: Vec::new(), name: name.to_owned(), principal: format!("{name}@local"), role, sha256 }
     }
 
     fn name_of(caller: &Caller) -> String {

@@ -38,12 +38,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
             example: "attachment; filename=\"confman-5-57.backup\"",
             required: true,
         },
-        Header {
-            name: "X-Confman-Warning",
-            description: "With several Raft groups: why they are not at one moment, if they are not.",
-            example: "the groups are not at one moment",
-            required: false,
-        },
+        shape::WARNING,
     ])],
     problems: &[Slug::StorageFull],
     ..reads("/api/v1/backup", Access::Everything(Role::Admin), |s, c| Box::pin(get(s, c)))
@@ -64,7 +59,9 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let mut response = shape::empty(StatusCode::OK, Some(revision));
     if let Some(warning) = &backup.warning {
         tracing::warn!(%revision, "{warning}");
-        response.headers_mut().insert("x-confman-warning", HeaderValue::from_str(warning).expect("a warning is ASCII"));
+        response
+            .headers_mut()
+            .insert(shape::X_CONFMAN_WARNING, HeaderValue::from_str(warning).expect("a warning is ASCII"));
     }
     *response.body_mut() = Body::from_stream(stream::try_unfold(backup, next));
     let headers = response.headers_mut();

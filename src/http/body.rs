@@ -52,7 +52,15 @@ pub(super) async fn none(body: Body, instead: &str) -> Result<(), Problem> {
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     let text = text(bytes).map_err(|error| error.to_string())?;
     match text.trim_ascii_start().chars().next() {
-        Some('{') => wire::from_json(text).map_err(|error| error.to_string()),
+        Some('{') => wire::from_json(text).map_err(|error| {
+            let message = error.to_string();
+            // It would quote a value, which may be a secret.
+            match message.rfind(", expected ").filter(|_| message.starts_with("invalid") && text.contains("\"secret\""))
+            {
+                Some(rest) => format!("a member has the wrong type{}", &message[rest..]),
+                None => message,
+            }
+        }),
         Some(_) => Err("it is not a JSON object".to_owned()),
         None => Err("it is empty".to_owned()),
     }

@@ -13,13 +13,14 @@ use super::openapi::forms::{self, one_of};
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
 use super::resources::{self, Served};
-use super::write::{note, write};
+use super::write::{Secrecy, note, write_values};
 use super::{HttpState, body, txn};
 use crate::api::{Found, ResourceQuery};
 use crate::base::WallTime;
 use crate::config::{format_duration, parse_duration};
 use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Compare, Digest, Draft, Namespace, Outcome, Review, Role, Step, TxnOp,
+    ChangeRequest, ChangeState, ChangeView, Compare, Digest, Draft, Grants, Namespace, Outcome, Review, Role, Step,
+    TxnOp,
 };
 use crate::wire::{self, CommentRequest, DigestRequest, DraftRequest, ResourceList, Slug, TxnRequest};
 
@@ -38,6 +39,8 @@ const PROBLEMS: &[Slug] = &[
     Slug::ApprovalMissing,
     Slug::ChangeStale,
     Slug::ChangeConflict,
+    Slug::SecretConflict,
+    Slug::SecretUnavailable,
     Slug::QuotaExceeded,
     Slug::DifferentGroups,
     Slug::UpgradeInProgress,
@@ -149,8 +152,8 @@ impl Served for ChangeRequest {
         if is_valid { Ok(id.to_owned()) } else { Err(resources::absent::<ChangeRequest>(None)) }
     }
 
-    fn show(_: &HttpState, found: Found) -> Option<wire::ChangeRequest> {
-        if let Found::Change(_, change) = found { Some(of_wire(*change)) } else { None }
+    fn show(_: &HttpState, grants: &Grants, found: Found) -> Option<wire::ChangeRequest> {
+        if let Found::Change(_, change) = found { Some(of_wire(*change, grants)) } else { None }
     }
 }
 
@@ -167,7 +170,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     resources::page::<ChangeRequest>(state, call, query).await
 }
 
-async fn draft(state: &HttpState, call: &mut Call) -> Result<Draft, Problem> {
+async fn draft(state: &HttpState, call: &mut Call) -> Result<(Draft, Secrecy), Problem> {
     let example = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
     let DraftRequest { reason, ops, compare, publish_at, confirm_within } =
         body::json(state.host(), &call.headers, std::mem::take(&mut call.body), example).await?;
@@ -180,18 +183,20 @@ async fn draft(state: &HttpState, call: &mut Call) -> Result<Draft, Problem> {
     };
     let (publish_at, confirm_within): (_, Option<Duration>) =
         (publish_at.map(time).transpose()?, confirm_within.map(duration).transpose()?);
-    let (reason, txn) = (note("reason", reason)?, txn::checked(state, &call.query, TxnRequest { compare, ops }).await?);
-    Ok(Draft { reason, txn, publish_at, confirm_within })
+    let (reason, (txn, secrecy)) =
+        (note("reason", reason)?, txn::checked(state, &call.query, TxnRequest { compare, ops }).await?);
+    Ok((Draft { reason, txn, publish_at, confirm_within }, secrecy))
 }
 
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let review = Review::create(draft(&state, &mut call).await?);
-    send(&state, call, review).await
+    let (draft, secrecy) = draft(&state, &mut call).await?;
+    send(&state, call, Review::create(draft), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let draft = draft(&state, &mut call).await?;
-    make(state, call, Step::Edit(draft)).await
+    let (draft, secrecy) = draft(&state, &mut call).await?;
+    let review = locate(&state, &mut call, Step::Edit(draft)).await?;
+    send(&state, call, review, secrecy).await
 }
 
 async fn with_digest(state: HttpState, mut call: Call, step: fn(Digest) -> Step) -> Result<Response, Problem> {
@@ -208,33 +213,39 @@ async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> 
     make(state, call, Step::Comment(note("text", text)?)).await
 }
 
-/// Makes a step in the group that has the change request.
 async fn make(state: HttpState, mut call: Call, step: Step) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "add a comment to say why").await?;
-    let found = match resources::find::<ChangeRequest>(&state, &mut call).await {
+    let review = locate(&state, &mut call, step).await?;
+    send(&state, call, review, Secrecy::new()).await
+}
+
+/// The step, for the group that has the change request.
+async fn locate(state: &HttpState, call: &mut Call, step: Step) -> Result<Review, Problem> {
+    let found = match resources::find::<ChangeRequest>(state, call).await {
         Ok(found) => found,
         // This node may not have applied it yet.
         Err(_) => {
             call.wanted.linearizable = true;
             state.groups().catch_up().await?;
-            resources::find::<ChangeRequest>(&state, &mut call).await?
+            resources::find::<ChangeRequest>(state, call).await?
         }
     };
     let (_, Found::Change(home, change)) = found else { return Err(resources::absent::<ChangeRequest>(None)) };
-    send(&state, call, Review { home, id: change.id, step }).await
+    Ok(Review { home, id: change.id, step })
 }
 
-async fn send(state: &HttpState, call: Call, review: Review) -> Result<Response, Problem> {
+async fn send(state: &HttpState, call: Call, review: Review, secrecy: Secrecy) -> Result<Response, Problem> {
     let compares = match &review.step {
         Step::Create(draft) | Step::Edit(draft) => draft.txn.compare().to_vec(),
         _ => Vec::new(),
     };
-    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, review.into()).await?;
+    let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
+    let applied = write_values(state, &call.headers, call.context, call.caller, hop, (review.into(), secrecy)).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::Reviewed { change, created } => {
             let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(resources::respond(state, status, version, of_wire(*change)).await)
+            Ok(resources::respond(state, status, version, of_wire(*change, &grants)).await)
         }
         Outcome::CompareFailed { failed } => Err(txn::compare_failed(&compares, &failed).version(version)),
         Outcome::Absent => Err(resources::absent::<ChangeRequest>(version)),
@@ -243,16 +254,19 @@ async fn send(state: &HttpState, call: Call, review: Review) -> Result<Response,
 }
 
 fn of_wire(
-    ChangeView { id, revision, updated_at, change, approvals_needed, moved }: ChangeView,
+    ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach }: ChangeView,
+    grants: &Grants,
 ) -> wire::ChangeRequest {
     let stale = !moved.is_empty();
     let mut moved = BTreeMap::from_iter(moved.into_iter().map(|it| ((it.namespace, it.key), it.live)));
+    let mut reach = reach.into_iter();
     let diff = change.draft.txn.ops().iter().zip(change.base).map(|(op, base)| {
         let (namespace, key) = op.name();
         let live = moved.remove(&(namespace.clone(), key.clone()));
         let proposed = match op.clone() {
-            TxnOp::Set { content, .. } => Some(wire::SetRequest {
-                value: content.value,
+            TxnOp::Set { content, .. } => Some(wire::Proposed {
+                value: (!content.is_sealed).then_some(content.value),
+                secret: content.is_sealed.then_some(true),
                 value_type: content.value_type.into(),
                 labels: content.labels.map(Into::into),
             }),
@@ -260,7 +274,12 @@ fn of_wire(
         };
         let (namespace, key, base, stale) =
             (namespace.to_string(), key.to_string(), base.map(Into::into), live.is_some());
-        wire::ChangeDiff { namespace, key, base, proposed, stale, live: live.flatten().map(Into::into) }
+        let reach = reach.next().unwrap_or_default();
+        let reaches =
+            Vec::from_iter(reach.named.iter().filter(|it| grants.allow(Role::Reader, it)).map(Namespace::to_string));
+        let reaches_others = Some(reach.count - reaches.len() as u64).filter(|count| *count > 0);
+        let live = live.flatten().map(Into::into);
+        wire::ChangeDiff { namespace, key, base, proposed, stale, live, reaches, reaches_others }
     });
     let compare = change.draft.txn.compare().iter().map(|Compare { namespace, key, revision }| wire::Compare {
         namespace: namespace.to_string(),

@@ -11,8 +11,9 @@ use super::endpoint::{Answer, Parameter, answer, in_header};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::shape;
+use crate::api::Selection;
 use crate::base::LogId;
-use crate::model::{Condition, Namespace, Revisions};
+use crate::model::{Condition, Revisions};
 use crate::wire::Slug;
 
 /// The conditional headers of reads with an ETag.
@@ -91,12 +92,15 @@ pub(super) fn read(
 pub(super) async fn unchanged_list(
     state: &HttpState,
     headers: &HeaderMap,
-    namespace: &Namespace,
+    of: Selection<'_>,
     etag: impl FnOnce(Option<LogId>) -> HeaderValue,
 ) -> Result<Option<Response>, Problem> {
     // `*` does not show that the entries can be returned in this format.
     let Some(Tags::Of(known)) = tags(headers, &header::IF_NONE_MATCH)? else { return Ok(None) };
-    let changed = state.api().last_change(namespace).await?;
+    let changed = match of.is_effective {
+        true => state.api().last_effective_change(of.namespace).await?,
+        false => state.api().last_change(of.namespace).await?,
+    };
     let etag = etag(changed.value);
     if !single(etag.as_bytes()).is_some_and(|current| known.contains(&current)) {
         return Ok(None);

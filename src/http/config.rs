@@ -1,43 +1,46 @@
-//! Entries: get, set, delete, list.
+//! Entries: get, set, delete.
 
 use axum::body::Body;
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 
-use super::HttpState;
-use super::accept;
 use super::admit::Call;
-use super::body;
-use super::conditional;
-use super::endpoint::{Access, Endpoint, JSON, answer, in_query, json, reads, text, writes};
-use super::file;
+use super::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
 use super::openapi::forms::{self, one_of};
-use super::parts::{self, Part};
-use super::past;
 use super::problem::Problem;
-use super::query::{CURSOR, LIMIT};
-use super::shape;
-use super::write::{DRY_RUN, OVERRIDE, write};
-use crate::api::{ListAnswer, ListRequest, Selection};
-use crate::base::limits::{ENTRY_JSON_BYTES, VALUE_BYTES_MAX};
-use crate::base::{JsonValue, LogId};
-use crate::model::{self, Content, ContentFilter, LabelFilter, Op, Outcome, Role, ValueType};
-use crate::wire::{self, CheckValue, Entry, EntryView, FileFormat, SetRequest, Slug};
+use super::secrets::{self, REVEAL};
+use super::write::{DRY_RUN, OVERRIDE, Secrecy, write, write_values};
+use super::{HttpState, accept, body, conditional, file, past, shape};
+use crate::api::{Moment, Wanted};
+use crate::base::LogId;
+use crate::base::limits::VALUE_BYTES_MAX;
+use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
+use crate::wire::{self, CheckValue, Entry, NewValue, SetRequest, Slug};
 
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";
 
 const ENTRY: &str = "/api/v1/config/{namespace}/{key}";
-const LIST: &str = "/api/v1/config/{namespace}";
+
+const OLD_VALUES: &str =
+    "the old values of this entry remain readable in its history, the audit log and backups: change the password";
+
+pub(super) const EFFECTIVE: Parameter = in_query(
+    "effective",
+    forms::flag,
+    "Show the namespace with what it inherits from its parents. An inherited entry has `from`.",
+);
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getEntry",
         summary: "Get an entry",
         description: "As this node has it, unless `consistency` asks for more. `Accept: text/plain` or `format=raw` \
-                      returns the value alone, byte for byte.",
+                      returns the value alone, byte for byte. A secret is 403 for a key without the right to it.",
         parameters: &[
             past::AT,
+            EFFECTIVE,
+            REVEAL,
             in_query(
                 "format",
                 || one_of(&["json", "raw"]),
@@ -46,7 +49,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         ],
         has_etag: true,
         answers: &[answer(200, "The entry, or its value. Each has its own ETag.", &[json::<Entry>(), text(VALUE)])],
-        problems: &[Slug::NotFound, Slug::Compacted, Slug::DifferentGroups],
+        problems: &[Slug::NotFound, Slug::Compacted, Slug::DifferentGroups, Slug::SecretUnavailable],
         ..reads(ENTRY, Access::Namespace(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -57,9 +60,9 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
                       by the principal that sets the entry. A body of `text/plain` is the value itself, with the type \
                       `string`.",
         has_etag: true,
-        body: &[json::<SetRequest>(), text(VALUE)],
+        body: &[json::<NewValue>(), text(VALUE)],
         answers: &[
-            answer(200, "The entry existed, and was set.", &[json::<Entry>()]),
+            answer(200, "The entry existed, and was set.", &[json::<Entry>()]).with(&[shape::WARNING]),
             answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
         ],
         parameters: &[DRY_RUN, OVERRIDE],
@@ -68,6 +71,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             Slug::QuotaExceeded,
             Slug::ChangeRequired,
             Slug::SchemaViolation,
+            Slug::SecretConflict,
+            Slug::SecretUnavailable,
             Slug::UpgradeInProgress,
         ],
         ..writes("PUT", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(put(s, c)))
@@ -82,76 +87,60 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         problems: &[Slug::NotFound, Slug::ChangeRequired, Slug::UpgradeInProgress],
         ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
-    Endpoint {
-        id: "listEntries",
-        summary: "List the entries of a namespace",
-        description: "Keys in byte order. All pages of one cursor show the same revision, on any node. An unknown \
-                      namespace is an empty list. The ETag changes with every write in the namespace. With `format` \
-                      the response is one file with all entries at one revision, of at most 8 MiB (otherwise 413). \
-                      If the format cannot represent a value, the response is 422 and names the keys.",
-        parameters: &[
-            in_query("prefix", forms::text, "Only entries whose keys begin with this."),
-            in_query("type", || one_of(&ValueType::ALL.map(ValueType::as_str)), "Only entries of this type."),
-            in_query(
-                "label",
-                forms::texts,
-                "Only entries with this label, like `env:prod`, or `env` with any value. Can be repeated: an entry must \
-                 have all.",
-            ),
-            in_query(
-                "fields",
-                forms::fields,
-                "The members that each item has, separated by commas, like `key,value`. By default all.",
-            ),
-            past::AT,
-            LIMIT,
-            CURSOR,
-            in_query(
-                "format",
-                || one_of(&FileFormat::ALL.map(FileFormat::as_str)),
-                "Return all entries as a file of this format, not as a list. Can be combined with `prefix`, `type` and `label`.",
-            ),
-        ],
-        has_etag: true,
-        answers: &[answer(
-            200,
-            "A page, or a file.",
-            &[file::LIST_OR_FILE, text("application/yaml"), text("text/plain"), text("text/x-java-properties")],
-        )],
-        problems: &[
-            Slug::InvalidCursor,
-            Slug::CursorExpired,
-            Slug::Compacted,
-            Slug::DifferentGroups,
-            Slug::InvalidValue,
-            Slug::PayloadTooLarge,
-        ],
-        ..reads(LIST, Access::Namespace(Role::Reader), |s, c| Box::pin(list(s, c)))
-    },
 ];
 
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let is_raw = is_raw(&call)?;
     let (namespace, key) = (call.namespace()?, call.key()?);
     let at = past::moment(&call.query, "at", state.api().identity().group)?;
+    let audience = call.query.get(REVEAL.name).map(|_| call.audience()).transpose()?;
+    let is_effective = call.query.is_true(EFFECTIVE.name)?;
     let answer = match at {
+        _ if is_effective => state.api().read_effective(&namespace, &key, at).await?,
         None => state.api().read(&namespace, &key).await?,
         Some(at) => state.api().read_at(&namespace, &key, at).await?,
     };
-    let entry = answer.value.ok_or_else(|| match at {
-        None => absent(answer.applied),
-        Some(_) => past::absent(answer.applied),
-    })?;
+    let Some(entry) = answer.value else {
+        let absent = if at.is_some() { past::absent(answer.applied) } else { absent(answer.applied) };
+        return Err(if is_effective { absent } else { or_inherited(&state, (&namespace, &key), at, absent).await });
+    };
+    let mut plain = None;
+    if entry.content.is_sealed {
+        let audience = audience.map_or_else(|| call.audience(), Ok)?;
+        let disclosure = Box::pin(state.groups().disclosure_of(&audience, &entry)).await?;
+        plain = disclosure.plain(&entry).map_err(|why| secrets::hidden(key.as_str(), why).version(answer.applied))?;
+        if is_raw && plain.is_none() {
+            let detail = "the entry is a secret, and its value alone cannot be shown with reveal=false";
+            return Err(Problem::invalid(detail).version(answer.applied));
+        }
+    }
     let etag = if is_raw { shape::raw_etag(entry.revision) } else { shape::etag(entry.revision) };
+    let etag = if entry.namespace == namespace { etag } else { shape::varied(etag, entry.namespace.as_str()) };
+    let is_revealed = plain.is_some();
     conditional::read(&call.headers, etag, answer.applied, || {
         if !is_raw {
-            return shape::entry(StatusCode::OK, answer.applied, &entry);
+            return shape::entry(StatusCode::OK, answer.applied, &entry, (&namespace, plain.as_deref()));
         }
         let mut response = shape::empty(StatusCode::OK, answer.applied);
-        *response.body_mut() = Body::from(entry.content.value);
+        *response.body_mut() = Body::from(plain.unwrap_or(entry.content.value));
         response.headers_mut().insert(header::CONTENT_TYPE, file::content_type(VALUE));
         response
     })
+    .map(|response| secrets::private(response, is_revealed))
+}
+
+/// Says so if the namespace inherits an entry that it does not have itself.
+async fn or_inherited(
+    state: &HttpState,
+    (namespace, key): (&Namespace, &Key),
+    at: Option<Moment>,
+    mut absent: Problem,
+) -> Problem {
+    let inherited = state.api().read_effective(namespace, key, at).await.ok().and_then(|found| found.value);
+    let Some(from) = inherited.map(|entry| entry.namespace).filter(|from| from != namespace) else { return absent };
+    absent.detail =
+        format!("the namespace does not have this entry itself, but inherits it from {from}: add ?effective=true");
+    absent.member("from", from.to_string())
 }
 
 /// Whether the response contains only the value. `format` takes precedence over `Accept`.
@@ -166,114 +155,46 @@ fn is_raw(call: &Call) -> Result<bool, Problem> {
     Ok(format == VALUE)
 }
 
-pub(super) async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (namespace, prefix) = (call.namespace()?, call.query.get("prefix").unwrap_or_default());
-    let labels = call.query.all("label").map(LabelFilter::parse).collect();
-    let content = ContentFilter { value_type: value_type(&call)?, labels };
-    let of = Selection { namespace: &namespace, prefix, content: &content };
-    let at = past::moment(&call.query, "at", state.api().identity().group)?;
-    if let Some(format) = file::format(&call)? {
-        return file::whole(&state, &call.headers, of, at, format).await;
-    }
-    accept::choose(&call.headers, &[JSON])?;
-    let (page, fields) = (call.query.page()?, call.query.get("fields"));
-    let (shown, limit) = (fields.map(members).transpose()?, page.limit);
-    if at.is_none()
-        && page.cursor.is_none()
-        && let Some(response) = conditional::unchanged_list(&state, &call.headers, &namespace, shape::list_etag).await?
-    {
-        return Ok(response);
-    }
-    let encoder = PageEncoder { shown, limit };
-    let first = {
-        let encoder = encoder.clone();
-        move |answer: ListAnswer| (answer.changed, encoder.encode(answer, true))
-    };
-    let answer = state.api().list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
-    let (changed, first) = answer.value;
-    conditional::read(&call.headers, shape::list_etag(changed), answer.applied, || {
-        parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
-    })
-}
-
-/// Writes a [`wire::EntryList`] in parts.
-#[derive(Clone)]
-struct PageEncoder {
-    shown: Option<Vec<&'static str>>,
-    limit: usize,
-}
-
-impl PageEncoder {
-    fn encode(&self, answer: ListAnswer, is_first: bool) -> Part {
-        // `ENTRY_JSON_BYTES` leaves room for the other members, and for the escapes of most values.
-        let expected = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();
-        let mut bytes = Vec::with_capacity(expected);
-        if is_first {
-            bytes.extend(br#"{"items":["#);
-        }
-        for (number, entry) in answer.entries.iter().enumerate() {
-            if number > 0 || !is_first {
-                bytes.push(b',');
-            }
-            EntryView { entry, members: self.shown.as_deref() }.write_json(&mut bytes);
-        }
-        if answer.unread.is_none() {
-            let revision = answer.revision.map(|revision| format!(r#""revision":"{revision}","#)).unwrap_or_default();
-            bytes.extend(format!(r#"],{revision}"pagination":"#).as_bytes());
-            shape::append_json(&mut bytes, &shape::pagination(self.limit, answer.next_cursor));
-            bytes.push(b'}');
-        }
-        Part { bytes, unread: answer.unread }
-    }
-}
-
-/// Parses the `type` parameter.
-fn value_type(call: &Call) -> Result<Option<ValueType>, Problem> {
-    let Some(text) = call.query.get("type") else { return Ok(None) };
-    let found = ValueType::ALL.into_iter().find(|value_type| value_type.as_str() == text);
-    let all = || ValueType::ALL.map(ValueType::as_str).join(", ");
-    found.map(Some).ok_or_else(|| Problem::invalid(format!("type is one of {}", all())))
-}
-
-/// Parses the `fields` parameter: members of an entry, separated by commas.
-fn members(text: &str) -> Result<Vec<&'static str>, Problem> {
-    let known = |name: &str| Entry::MEMBERS.iter().copied().find(|member| *member == name);
-    match text.split(',').find(|name| known(name).is_none()) {
-        None => Ok(text.split(',').filter_map(known).collect()),
-        Some(unknown) => {
-            let all = Entry::MEMBERS.join(", ");
-            let detail = format!("invalid fields {unknown:?}: use a comma-separated list of {all}");
-            Err(Problem::invalid(detail))
-        }
-    }
-}
-
 pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
-    let checked = |set: SetRequest| content(set, wire::ValueType::check_new);
-    let content = if body::is_text(&call.headers)? {
+    let checked = |new: NewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
+    let (secret, content) = if body::is_text(&call.headers)? {
         let value = body::plain(&call.headers, call.body).await?;
-        checked(SetRequest { value, ..SetRequest::default() })?
+        checked(NewValue { value, ..NewValue::default() })?
     } else {
         let example = r#"{"value":"...","type":"string"}"#;
-        let set: SetRequest = body::json(state.host(), &call.headers, call.body, example).await?;
-        state.host().compute(set.value_type.check_cost(&set.value), move || checked(set)).await?
+        let new: NewValue = body::json(state.host(), &call.headers, call.body, example).await?;
+        state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
     };
+    let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
+    let was_plain = secret == Some(true) && Box::pin(is_plain(&state, (&namespace, &key), &call.wanted)).await;
+    let sent = content.value.clone();
     let op = Op::Set { namespace, key, content };
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (op, secrecy)).await?;
     let Outcome::Set { entry, created } = applied.outcome else {
         return Err(Problem::internal("a set had an outcome of another operation"));
     };
-    Ok(was_set(applied.revision, entry, created))
+    // The client has just sent the value, so it needs no right to see it.
+    let plain = entry.content.is_sealed.then_some(sent);
+    let mut response = was_set(applied.revision, (entry, plain), created);
+    if was_plain {
+        response.headers_mut().insert(shape::X_CONFMAN_WARNING, HeaderValue::from_static(OLD_VALUES));
+    }
+    Ok(response)
 }
 
-/// The response to a write that has set an entry.
-pub(super) fn was_set(revision: LogId, entry: model::Entry, created: bool) -> Response {
+/// Whether the entry exists, and is not a secret. False if this node cannot tell.
+async fn is_plain(state: &HttpState, name: (&Namespace, &Key), wanted: &Wanted) -> bool {
+    let found = state.groups().entry(name, (None, false), wanted).await;
+    found.is_ok_and(|found| found.value.is_some_and(|entry| !entry.content.is_sealed))
+}
+
+/// The response to a write that has set an entry, with the plain text of a secret.
+pub(super) fn was_set(revision: LogId, (entry, plain): (model::Entry, Option<String>), created: bool) -> Response {
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-    let etag = shape::etag(entry.revision);
-    let mut response = shape::entry(status, Some(revision), &entry);
-    response.headers_mut().insert(header::ETAG, etag);
-    response
+    let mut response = shape::entry(status, Some(revision), &entry, (&entry.namespace, plain.as_deref()));
+    response.headers_mut().insert(header::ETAG, shape::etag(entry.revision));
+    secrets::private(response, plain.is_some())
 }
 
 pub(super) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
@@ -288,18 +209,24 @@ pub(super) async fn delete(state: HttpState, call: Call) -> Result<Response, Pro
 }
 
 /// Converts a request to the new content of an entry, if its value passes the check.
-pub(super) fn content(set: SetRequest, check: CheckValue) -> Result<Content, Problem> {
-    let SetRequest { value, value_type, .. } = &set;
+pub(super) fn content(new: NewValue, check: CheckValue) -> Result<Content, Problem> {
+    let NewValue { value, value_type, secret, .. } = &new;
     if value.len() > VALUE_BYTES_MAX {
         let detail = format!("the value has {} bytes, the limit is {VALUE_BYTES_MAX}", value.len());
         return Err(Problem::new(Slug::PayloadTooLarge, detail));
     }
     check(*value_type, value).map_err(|error| {
         let name = value_type.as_str();
+        if *secret == Some(true) {
+            return Problem::new(
+                Slug::InvalidValue,
+                format!("the secret is not valid {name}: correct it, or set it with the type string"),
+            );
+        }
         let detail = format!("invalid {name}: {error}. Correct the value, or set it with the type string");
         Problem::new(Slug::InvalidValue, detail).member("line", error.line).member("column", error.column)
     })?;
-    Content::try_from(set).map_err(|error| Problem::invalid(error.to_string()))
+    Content::try_from(SetRequest::from(new)).map_err(|error| Problem::invalid(error.to_string()))
 }
 
 fn absent(version: Option<LogId>) -> Problem {

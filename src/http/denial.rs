@@ -1,4 +1,4 @@
-//! The problems for commands that a policy or a change request refuses.
+//! The problems for commands that a policy, a change request, inheritance or a secret refuses.
 
 use serde_json::{Value, json};
 
@@ -41,6 +41,10 @@ pub(super) fn problem(denial: Denial, caller: &Caller) -> Problem {
             let why = format!("somebody has changed {first}{others} in the meantime. Edit the draft, or propose a new change");
             refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
         }
+        Denial::Inheritance(why) => refuse(Slug::InheritanceConflict, why),
+        Denial::Secret(why) => refuse(Slug::SecretConflict, why),
+        Denial::SecretTooLarge(why) => refuse(Slug::PayloadTooLarge, why),
+        Denial::Locked(master_key) => super::secrets::locked(&master_key),
         Denial::Conflict(state) => {
             let why = format!("the state of the change is {}, which does not allow this step", state.as_str());
             refuse(Slug::ChangeConflict, why).member("state", state.as_str())

@@ -86,6 +86,8 @@ pub(super) struct Parameter {
     pub schema: fn() -> Value,
     pub description: &'static str,
     pub required: bool,
+    /// Whether it is required unless another one takes its place.
+    pub is_usual: bool,
     /// Adds what the node must have applied before the handler runs.
     pub needs: Option<Needs>,
 }
@@ -171,7 +173,7 @@ pub(super) const fn in_path(name: &'static str, schema: fn() -> Value) -> Parame
 }
 
 pub(super) const fn in_query(name: &'static str, schema: fn() -> Value, description: &'static str) -> Parameter {
-    Parameter { place: "query", name, schema, description, required: false, needs: None }
+    Parameter { place: "query", name, schema, description, required: false, is_usual: false, needs: None }
 }
 
 pub(super) const fn in_header(name: &'static str, schema: fn() -> Value, description: &'static str) -> Parameter {

@@ -11,8 +11,8 @@ use super::conditional;
 use super::endpoint::{JSON, Media};
 use super::parts::{self, Part};
 use super::problem::Problem;
-use super::shape;
-use crate::api::{ListAnswer, Moment, Selection};
+use super::{secrets, shape};
+use crate::api::{Disclosure, ListAnswer, Moment, ReadError, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
 use crate::model::{Content, Entry};
 use crate::wire::{EntryList, EntryView, FileFormat, FileWriter, Slug};
@@ -50,22 +50,23 @@ pub(super) fn format(call: &Call) -> Result<Option<FileFormat>, Problem> {
 pub(super) async fn whole(
     state: &HttpState,
     headers: &HeaderMap,
-    of: Selection<'_>,
-    at: Option<Moment>,
+    (of, at): (Selection<'_>, Option<Moment>),
     format: FileFormat,
+    disclosure: Disclosure,
 ) -> Result<Response, Problem> {
-    let etag = |changed| shape::file_etag(changed, format.as_str());
+    let etag = |changed| shape::for_rights(shape::file_etag(changed, format.as_str()), disclosure.rights());
     if at.is_none()
-        && let Some(response) = conditional::unchanged_list(state, headers, of.namespace, etag).await?
+        && let Some(response) = conditional::unchanged_list(state, headers, of, etag).await?
     {
         return Ok(response);
     }
     let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None };
-    let answer = state.api().fold(of, at, begin, CheckedFile::add).await?;
+    let (checking, sending) = (disclosure.clone(), disclosure.clone());
+    let answer = state.api().fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
     let (changed, file) = answer.value;
-    let (first, length) = file?.finish();
+    let (first, length) = file.map_err(|refusal| refusal.version(answer.applied))?.finish();
     conditional::read(headers, etag(changed), answer.applied, || {
-        let encode = move |answer| later_part(answer, format);
+        let encode = move |answer| later_part(answer, format, &sending);
         let mut response = parts::response(state, answer.applied, format.media_type(), first, encode);
         response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
         response
@@ -81,8 +82,8 @@ struct CheckedFile {
 }
 
 impl CheckedFile {
-    fn add(&mut self, answer: &ListAnswer) -> Result<(), Problem> {
-        answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format))?;
+    fn add(&mut self, answer: &ListAnswer, disclosure: &Disclosure) -> Result<(), Problem> {
+        answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format, disclosure))?;
         if self.writer.bytes() >= RESPONSE_PART_BYTES.get() && answer.unread.is_some() {
             let text = self.writer.take();
             self.first.get_or_insert_with(|| Part { bytes: text.into(), unread: answer.unread.clone() });
@@ -98,18 +99,23 @@ impl CheckedFile {
     }
 }
 
-fn later_part(answer: ListAnswer, format: FileFormat) -> Part {
+fn later_part(answer: ListAnswer, format: FileFormat, disclosure: &Disclosure) -> Result<Part, ReadError> {
     let mut writer = FileWriter::continued(format);
-    for Entry { key, content, .. } in &answer.entries {
-        writer.add(key.as_str(), content.value_type.into(), &content.value).expect("the first pass has accepted it");
+    for entry in &answer.entries {
+        // The first pass has accepted it.
+        add(&mut writer, entry, format, disclosure).map_err(|problem| ReadError::Failed(problem.detail))?;
     }
     let text = if answer.unread.is_some() { writer.take() } else { writer.finish() };
-    Part { bytes: text.into(), unread: answer.unread }
+    Ok(Part { bytes: text.into(), unread: answer.unread })
 }
 
-fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat) -> Result<(), Problem> {
-    let Entry { key, content: Content { value, value_type, .. }, .. } = entry;
-    file.add(key.as_str(), (*value_type).into(), value).map_err(|unsayable| {
+fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat, disclosure: &Disclosure) -> Result<(), Problem> {
+    let Entry { key, content: Content { value, value_type, is_sealed, .. }, .. } = entry;
+    let plain = disclosure.plain(entry).map_err(|why| secrets::hidden(key.as_str(), why))?;
+    if *is_sealed && plain.is_none() {
+        return Err(Problem::invalid(format!("{key} is a secret, and a file cannot be written with reveal=false")));
+    }
+    file.add(key.as_str(), (*value_type).into(), plain.as_ref().unwrap_or(value)).map_err(|unsayable| {
         let detail = format!(
             "cannot be written as {}: {unsayable}. Use another format, or leave it out with prefix or type",
             format.as_str()

@@ -16,7 +16,7 @@ use crate::base::VersionVector;
 use crate::base::limits::limits;
 use crate::hooks;
 use crate::model::{
-    Action, ApiKeyName, Attempt, EventFilter, Hook, HookFormat, HookSecret, HookUrl, Namespace, Record, Role,
+    Action, ApiKeyName, Attempt, EventFilter, Grants, Hook, HookFormat, HookSecret, HookUrl, Namespace, Record, Role,
     key_matches,
 };
 use crate::wire::{self, HookResponse, ResourceList, SetHookRequest, Slug};
@@ -87,7 +87,7 @@ impl Served for Hook {
         ApiKeyName::parse(call.param("name")).map(|name| name.to_string()).map_err(|_| Problem::invalid(rule))
     }
 
-    fn show(state: &HttpState, found: Found) -> Option<wire::Hook> {
+    fn show(state: &HttpState, _: &Grants, found: Found) -> Option<wire::Hook> {
         if let Found::Record(record) = found { Some(of_wire(state, record)) } else { None }
     }
 }

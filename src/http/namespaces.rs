@@ -4,16 +4,17 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 
 use super::admit::Call;
+use super::auth::Caller;
 use super::endpoint::{Access, Endpoint, answer, in_query, json, reads, writes};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
-use super::write::write;
-use super::{HttpState, body, conditional, session, shape};
+use super::write::{OVERRIDE, write};
+use super::{HttpState, body, conditional, denial, resources, session, shape};
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
-use crate::model::{Op, Outcome, Role};
-use crate::wire::{Namespace, NamespaceList, SetNamespaceRequest, Slug};
+use crate::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
+use crate::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
 
 const NAMESPACE: &str = "/api/v1/namespaces/{namespace}";
 
@@ -32,7 +33,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getNamespace",
         summary: "Get a namespace",
-        description: "Its description and owner, as this node has them unless `consistency` asks for more.",
+        description: "Its description, owner and parents, as this node has them unless `consistency` asks for more.",
         has_etag: true,
         answers: &[answer(200, "The namespace.", &[json::<Namespace>()])],
         problems: &[Slug::NotFound],
@@ -40,10 +41,19 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     },
     Endpoint {
         id: "setNamespace",
-        summary: "Create a namespace, or set its description and owner",
-        description: "Entries do not change.",
+        summary: "Create a namespace, or set its description, owner and parents",
+        description: "Entries do not change. Changing the parents requires admin on the namespace, reader on all new \
+                      ancestors, and `override` where a policy wants approvals.",
+        parameters: &[OVERRIDE],
+        problems: &[
+            Slug::InheritanceConflict,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::DifferentGroups,
+            Slug::UpgradeInProgress,
+        ],
         has_etag: true,
-        body: &[json::<SetNamespaceRequest>()],
+        body: &[json::<NamespaceSettings>()],
         answers: &[
             answer(200, "The namespace existed, and was set.", &[json::<Namespace>()]),
             answer(201, "The namespace did not exist, and was created.", &[json::<Namespace>()]),
@@ -53,10 +63,18 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "deleteNamespace",
         summary: "Delete an empty namespace",
-        description: "Refused while the namespace has entries.",
+        description: "Refused while the namespace has entries, or is a parent. With parents, it requires admin, and \
+                      `override` where a policy wants approvals.",
+        parameters: &[OVERRIDE],
         has_etag: true,
         answers: &[answer(204, "The namespace was deleted.", &[])],
-        problems: &[Slug::NotFound, Slug::NamespaceNotEmpty],
+        problems: &[
+            Slug::NotFound,
+            Slug::NamespaceNotEmpty,
+            Slug::InheritanceConflict,
+            Slug::ChangeRequired,
+            Slug::UpgradeInProgress,
+        ],
         ..writes("DELETE", NAMESPACE, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
 ];
@@ -86,17 +104,28 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     })
 }
 
-pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Problem> {
+pub(super) async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, hop) = (call.namespace()?, call.query.hop()?);
     let example = r#"{"description":"...","owner":"team@example.org"}"#;
-    let set: SetNamespaceRequest = body::json(state.host(), &call.headers, call.body, example).await?;
-    let SetNamespaceRequest { description, owner } = set;
-    must_fit("a description", &description, DESCRIPTION_BYTES_MAX)?;
-    must_fit("an owner", &owner, OWNER_BYTES_MAX)?;
-    if owner.is_empty() {
+    let body = std::mem::take(&mut call.body);
+    let NamespaceSettings { description, owner, parents } =
+        body::json(state.host(), &call.headers, body, example).await?;
+    must_fit("a description", description.as_deref().unwrap_or_default(), DESCRIPTION_BYTES_MAX)?;
+    must_fit("an owner", owner.as_deref().unwrap_or_default(), OWNER_BYTES_MAX)?;
+    if owner.as_ref().is_some_and(String::is_empty) {
         return Err(Problem::invalid("a namespace requires an owner"));
     }
-    let op = Op::SetNamespace { namespace, description, owner };
+    let op = match (description, owner, parents) {
+        (Some(description), Some(owner), None) => Op::SetNamespace { namespace, description, owner },
+        (description, _, None) => {
+            let missing = if description.is_none() { "description" } else { "owner" };
+            return Err(Problem::invalid(format!("invalid body: missing field `{missing}`. Send one like {example}")));
+        }
+        (description, owner, Some(parents)) => {
+            let parents = Some(checked_parents(&state, call.caller(), &namespace, parents).await?);
+            Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
+        }
+    };
     let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
     let Outcome::NamespaceSet { namespace, created } = applied.outcome else {
         return Err(Problem::internal("the set of a namespace had an outcome of another operation"));
@@ -106,6 +135,37 @@ pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Proble
     let mut response = shape::json(status, Some(applied.revision), &shape::namespace(namespace));
     response.headers_mut().insert(header::ETAG, etag);
     Ok(response)
+}
+
+/// Parses the parents of a namespace, and checks what it would inherit against its schemas. Apply checks the rest.
+async fn checked_parents(
+    state: &HttpState,
+    caller: &Caller,
+    namespace: &model::Namespace,
+    names: Vec<String>,
+) -> Result<Vec<model::Namespace>, Problem> {
+    if names.len() > PARENTS_MAX {
+        return Err(denial::problem(
+            Denial::Inheritance(format!("a namespace has at most {PARENTS_MAX} parents")),
+            caller,
+        ));
+    }
+    let mut parents = Vec::new();
+    for name in names {
+        let parent = model::Namespace::parse(&name).map_err(|error| Problem::invalid(format!("parents: {error}")))?;
+        if parents.contains(&parent) {
+            return Err(Problem::invalid(format!("parents has {parent} twice: name it once")));
+        }
+        parents.push(parent);
+    }
+    resources::require_level(state).await?;
+    if caller.grants.allow(Role::Admin, namespace) {
+        let violations = state.groups().violations_of_parents((namespace, &parents), &caller.rights).await?;
+        if !violations.is_empty() {
+            return Err(denial::violations(violations, "Correct these entries of the new ancestors first"));
+        }
+    }
+    Ok(parents)
 }
 
 pub(super) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {

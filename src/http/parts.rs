@@ -25,7 +25,7 @@ pub(super) fn response(
     version: Option<LogId>,
     media_type: &'static str,
     first: Part,
-    encode: impl Fn(ListAnswer) -> Part + Clone + Send + 'static,
+    encode: impl Fn(ListAnswer) -> Result<Part, ReadError> + Clone + Send + 'static,
 ) -> Response {
     let mut response = shape::empty(StatusCode::OK, version);
     response.headers_mut().insert(header::CONTENT_TYPE, content_type(media_type));
@@ -35,7 +35,7 @@ pub(super) fn response(
     response.extensions_mut().insert(PartBytes(first.bytes.len().max(RESPONSE_PART_BYTES.get())));
     let rest = stream::try_unfold((state.api().clone(), first.unread, encode), |(api, unread, encode)| async move {
         let Some(unread) = unread else { return Ok::<_, ReadError>(None) };
-        let part = api.next_part(unread, encode.clone()).await;
+        let part = api.next_part(unread, encode.clone()).await.flatten();
         let part = part.inspect_err(|error| tracing::info!(%error, "cannot send the rest of a response"))?;
         Ok(Some((part.bytes, (api, part.unread, encode))))
     });

@@ -15,7 +15,7 @@ use super::{HttpState, body, denial, shape};
 use crate::api::Found;
 use crate::base::limits::limits;
 use crate::host::Work;
-use crate::model::{Key, Policy, Role};
+use crate::model::{Grants, Key, Namespace, Policy, Role, Violation};
 use crate::schema::Schemas;
 use crate::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
 
@@ -55,7 +55,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The policy was replaced.", &[json::<wire::Policy>()]).with(&[shape::VERSION]),
             answer(201, "The policy was created.", &[json::<wire::Policy>()]).with(&[shape::VERSION]),
         ],
-        problems: &[Slug::SchemaViolation, Slug::UpgradeInProgress, Slug::DifferentGroups],
+        problems: &[Slug::SchemaViolation, Slug::InheritanceConflict, Slug::UpgradeInProgress, Slug::DifferentGroups],
         ..administers("PUT", POLICY, Access::Namespace(Role::Admin), |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -63,7 +63,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         summary: "Delete the policy of a namespace",
         description: "Entries and changes remain.",
         answers: &[answer(204, "The policy was deleted.", &[]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::InheritanceConflict, Slug::UpgradeInProgress],
         ..administers("DELETE", POLICY, Access::Namespace(Role::Admin), |s, c| {
             Box::pin(resources::delete::<Policy>(s, c))
         })
@@ -71,7 +71,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "checkPolicy",
         summary: "List the values that a policy refuses",
-        description: "Reads all current entries of the namespace and of those below it.",
+        description: "Reads all current entries of the namespace, of those below it, and of their ancestors.",
         answers: &[answer(200, "The result.", &[json::<PolicyCheck>()])],
         problems: &[Slug::NotFound],
         spans_groups: true,
@@ -86,7 +86,7 @@ impl Served for Policy {
         Ok(call.namespace()?.to_string())
     }
 
-    fn show(_: &HttpState, found: Found) -> Option<wire::Policy> {
+    fn show(_: &HttpState, _: &Grants, found: Found) -> Option<wire::Policy> {
         let Found::Record(record) = found else { return None };
         let Policy { approvals, self_approval, schemas } = record.body();
         let parsed =
@@ -117,7 +117,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         };
         let mut new = policy.schemas.clone();
         new.retain(|pattern, schema| before.schemas.get(pattern) != Some(schema));
-        let (violations, _) = state.groups().violations(&prefix, &new).await?;
+        let (violations, _) = violations(&state, (&prefix, &new), &call.caller().rights.clone()).await?;
         if !violations.is_empty() {
             return Err(denial::violations(
                 violations,
@@ -125,8 +125,9 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
             ));
         }
     }
+    let grants = call.caller().grants.clone();
     let (status, record) = resources::set(&state, call, Some(prefix), &policy).await?;
-    Ok(shape::json(status, Some(record.revision), &Policy::show(&state, Found::Record(record))))
+    Ok(shape::json(status, Some(record.revision), &Policy::show(&state, &grants, Found::Record(record))))
 }
 
 fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyRequest) -> Result<Policy, Problem> {
@@ -145,7 +146,23 @@ fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyReque
 
 async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Policy>(&state, &mut call).await?;
-    let (found, has_more) = state.groups().violations(&call.namespace()?, &record.body::<Policy>().schemas).await?;
+    let (prefix, rights) = (call.namespace()?, call.caller().rights.clone());
+    let (found, has_more) = violations(&state, (&prefix, &record.body::<Policy>().schemas), &rights).await?;
     let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more };
     Ok(shape::json(StatusCode::OK, version, &check))
+}
+
+/// The current values that the schemas refuse, stored or inherited, and whether there may be more.
+async fn violations(
+    state: &HttpState,
+    policy: (&Namespace, &BTreeMap<String, String>),
+    rights: &Grants,
+) -> Result<(Vec<Violation>, bool), Problem> {
+    let (mut found, has_more) = state.groups().violations(policy.0, policy.1).await?;
+    if has_more || policy.1.is_empty() {
+        return Ok((found, has_more));
+    }
+    let (inherited, has_more) = state.groups().inherited_violations(policy, rights).await?;
+    found.extend(inherited);
+    Ok((found, has_more))
 }

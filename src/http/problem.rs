@@ -141,8 +141,8 @@ impl From<WriteError> for Problem {
             .member("freeBytes", free_bytes),
             WriteError::UpgradeInProgress => Problem::new(
                 Slug::UpgradeInProgress,
-                "nothing was written: policies, changes, hooks, dry runs, API keys of the cluster, tokens of an identity \
-                 provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
+                "nothing was written: parents, secrets, policies, changes, hooks, dry runs, API keys of the cluster, \
+                 tokens of an identity provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
                  need the new version on all nodes. See `confman status` for what the upgrade waits for",
             ),
             WriteError::Conflict(why) => Problem::new(Slug::MembershipConflict, why),
@@ -256,6 +256,10 @@ impl From<ReadError> for Problem {
                 ),
             )
             .member("groups", vec![revision.group().0, group.0]),
+            ReadError::UpgradeInProgress => Problem::new(
+                Slug::UpgradeInProgress,
+                "this read needs the new version on all nodes. See `confman status` for what the upgrade waits for",
+            ),
             ReadError::GroupUnavailable(group) => Problem::new(
                 Slug::NoLeader,
                 format!(

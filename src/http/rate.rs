@@ -70,7 +70,13 @@ mod tests {
         } else {
             Proof::KeyInFile { name: name.to_owned(), sha256 }
         };
-        Caller { principal: principal.to_owned(), grants: Grants::everywhere(Role::Reader).into(), proof, until: None }
+        Caller {
+            rights: Grants::everywhere(Role::Reader).into(),
+            principal: principal.to_owned(),
+            grants: Grants::everywhere(Role::Reader).into(),
+            proof,
+            until: None,
+        }
     }
 
     #[test]

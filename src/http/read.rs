@@ -4,6 +4,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 
 use super::admit::Call;
+use super::diff::AGAINST;
 use super::endpoint::{Access, Effect, Endpoint};
 use super::problem::Problem;
 use super::query::Query;
@@ -51,7 +52,7 @@ pub(super) async fn serve(
 async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
     let groups = state.groups();
     let has_cluster_key = call.caller.as_ref().is_some_and(|caller| caller.has_key_in_cluster());
-    if endpoint.spans_groups {
+    if endpoint.spans_groups || call.query.get(AGAINST).is_some() {
         // The handler asks the quorum of each group.
         let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
         let of_main = Freshness { linearizable: call.wanted.linearizable && has_cluster_key, ..of_main };

@@ -17,8 +17,8 @@ use super::consistency::{X_CONFMAN_CONSISTENCY, X_CONFMAN_MIN_VERSION};
 use super::problem::Problem;
 use super::session::X_CONFMAN_SESSION;
 use super::{HttpState, RestApi};
-use crate::api::{ApiHandle, ReadError};
-use crate::base::{GroupId, RequestId};
+use crate::api::{ApiHandle, Audience, Keys, ReadError};
+use crate::base::{GroupId, Level, RequestId};
 use crate::wire;
 
 /// The headers that the handlers of reads use.
@@ -33,9 +33,13 @@ const PASSED: [HeaderName; 6] = [
 
 /// An extension of a relayed request: the replica to read from. Clients cannot set extensions.
 #[derive(Clone)]
-pub(super) struct Relayed(pub ApiHandle);
+pub(super) struct Relayed(pub ApiHandle, pub Option<Audience>);
 
-/// These types are sent between nodes, so the order of their fields is fixed.
+/// Marks a response whose body is encrypted, because it contains secrets.
+const SEALED: HeaderName = HeaderName::from_static("x-confman-sealed");
+
+/// These types are sent between nodes, so the order of their fields is fixed. From format level 3 on, an [`Audience`]
+/// follows a request.
 #[derive(Serialize, Deserialize)]
 struct RelayedRequest {
     uri: String,
@@ -71,10 +75,19 @@ impl Headers {
 pub(super) async fn send(state: &HttpState, group: GroupId, call: Call) -> Result<Response, Problem> {
     let (uri, request_id) = (call.context.uri.to_string(), call.context.request_id.clone());
     let request = RelayedRequest { uri, request_id, headers: Headers::of(&call.headers, |name| PASSED.contains(name)) };
-    let response = state.groups().relay(group, encode(&request), call.wanted.timeout).await?;
+    let mut audience = call.audience()?;
+    if let Keys::Locked(master_key) = state.groups().vault().keys().await? {
+        audience.locked = Some(master_key);
+    }
+    let request =
+        if state.groups().level() >= Level::ENVIRONMENTS { encode(&(request, audience)) } else { encode(&request) };
+    let response = state.groups().relay(group, request, call.wanted.timeout).await?;
     let invalid = || Problem::internal("another node has sent an invalid response to a relayed read");
-    let RelayedResponse { status, headers, body } = postcard::from_bytes(&response).map_err(|_| invalid())?;
-    let headers = headers.parse();
+    let RelayedResponse { status, headers, mut body } = postcard::from_bytes(&response).map_err(|_| invalid())?;
+    let mut headers = headers.parse();
+    if headers.remove(SEALED).is_some() {
+        body = state.groups().open_response(String::from_utf8(body.into()).map_err(|_| invalid())?).await?.into();
+    }
     let mut response = if headers.get(header::CONTENT_TYPE).is_some_and(|it| it == wire::PROBLEM_CONTENT_TYPE) {
         let told: wire::Problem = serde_json::from_slice(&body).map_err(|_| invalid())?;
         let mut problem = Problem::new(told.slug().ok_or_else(invalid)?, told.detail);
@@ -90,20 +103,26 @@ pub(super) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
 
 /// Executes a relayed read. A `HEAD` arrives as a `GET`, and the other node omits the body.
 pub(super) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes) -> Result<Bytes, ReadError> {
-    let RelayedRequest { uri, request_id, headers } = postcard::from_bytes(&request).map_err(failed)?;
+    let (RelayedRequest { uri, request_id, headers }, tail) = postcard::take_from_bytes(&request).map_err(failed)?;
+    let audience: Option<Audience> =
+        (!tail.is_empty()).then(|| postcard::from_bytes(tail)).transpose().map_err(failed)?;
     let mut request = Request::get(uri).body(Body::empty()).map_err(failed)?;
     let context = Arc::new(Context::new(request_id, request.uri().clone(), None));
     make_canonical(request.uri_mut()).map_err(failed)?;
     *request.headers_mut() = headers.parse();
     request.extensions_mut().insert(context.clone());
-    request.extensions_mut().insert(Relayed(replica));
+    request.extensions_mut().insert(Relayed(replica, audience.clone()));
     let Ok(mut response) = rest.endpoints.call(request).await;
     if let Some(reason) = complete(&mut response, &context, &Method::GET).and_then(|refusal| refusal.reason) {
         return Err(failed(format!("on node {}: {reason}", rest.state.api().identity().node)));
     }
-    let (parts, body) = response.into_parts();
+    let (mut parts, body) = response.into_parts();
     // Pages and files have limits of their own. One ends early if its history is removed in the meantime.
-    let body = axum::body::to_bytes(body, usize::MAX).await.map_err(|_| ReadError::Overloaded)?;
+    let mut body = axum::body::to_bytes(body, usize::MAX).await.map_err(|_| ReadError::Overloaded)?;
+    if audience.is_some_and(|audience| audience.has_seen_secrets()) {
+        body = rest.state.groups().seal_response(String::from_utf8(body.into()).map_err(failed)?).await?.into();
+        parts.headers.insert(SEALED, HeaderValue::from_static("1"));
+    }
     Ok(encode(&RelayedResponse { status: parts.status.as_u16(), headers: Headers::of(&parts.headers, |_| true), body }))
 }
 

@@ -11,7 +11,7 @@ use super::{HttpState, session, shape};
 use crate::api::{Found, ResourceQuery, WriteError};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::base::{GroupId, LogId, VersionVector};
-use crate::model::{Namespace, Outcome, Record, Resource, ResourceOp};
+use crate::model::{Grants, Namespace, Outcome, Record, Resource, ResourceOp};
 use crate::wire::{ResourceList, Slug};
 
 /// How the API shows a kind of resource.
@@ -21,7 +21,7 @@ pub(super) trait Served: Resource {
     /// The name in the path.
     fn name(call: &Call) -> Result<String, Problem>;
 
-    fn show(state: &HttpState, found: Found) -> Option<Self::Wire>;
+    fn show(state: &HttpState, grants: &Grants, found: Found) -> Option<Self::Wire>;
 }
 
 /// A resource that the request may read, and the version in which it was found.
@@ -42,7 +42,7 @@ pub(super) async fn record<R: Served>(state: &HttpState, call: &mut Call) -> Res
 
 pub(super) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, found) = find::<R>(&state, &mut call).await?;
-    Ok(respond(&state, StatusCode::OK, version, R::show(&state, found)).await)
+    Ok(respond(&state, StatusCode::OK, version, R::show(&state, &call.caller().grants, found)).await)
 }
 
 pub(super) async fn list<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
@@ -61,7 +61,7 @@ pub(super) async fn page<R: Served>(state: HttpState, call: Call, query: Resourc
     let query = ResourceQuery { after, limit: asked.limit, ..query };
     let (versions, page): (VersionVector, _) = state.groups().resources(&query, &call.wanted).await?;
     let list = ResourceList {
-        items: page.found.into_iter().filter_map(|found| R::show(&state, found)).collect(),
+        items: page.found.into_iter().filter_map(|found| R::show(&state, &call.caller().grants, found)).collect(),
         revision: (!versions.is_empty()).then(|| versions.to_string()),
         pagination: shape::pagination(asked.limit, page.next.map(hex::encode)),
     };

@@ -12,8 +12,8 @@ use super::answer::{Context, Matched};
 use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
-    HttpState, admit, api_keys, audit, backup, changes, cluster, config, groups, health, hooks, members, metrics,
-    namespaces, openapi, past, path, policies, quotas, swagger, tickets, txn, watch,
+    HttpState, admit, api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, list, members,
+    metrics, namespaces, openapi, past, path, policies, quotas, search, secrets, swagger, tickets, txn, watch,
 };
 use crate::wire::Slug;
 
@@ -30,15 +30,28 @@ const fn group(name: &'static str, description: &'static str, endpoints: &'stati
 
 /// Each endpoint is declared next to its handler.
 pub(super) static GROUPS: &[Group] = &[
-    group("Entries", "Configuration: values by namespace and key.", &[config::ENDPOINTS, txn::ENDPOINTS]),
-    group("History", "Revision history, comparison of two revisions, and rollback.", &[past::ENDPOINTS]),
+    group(
+        "Entries",
+        "Configuration: values by namespace and key.",
+        &[config::ENDPOINTS, list::ENDPOINTS, txn::ENDPOINTS, search::ENDPOINTS],
+    ),
+    group(
+        "History",
+        "Revision history, comparison of two revisions, and rollback.",
+        &[past::ENDPOINTS, diff::ENDPOINTS],
+    ),
     group("Watch", "Changes as they happen.", &[watch::ENDPOINTS, tickets::ENDPOINTS]),
-    group("Namespaces", "Namespaces, each with a description and an owner.", &[namespaces::ENDPOINTS]),
+    group(
+        "Namespaces",
+        "Namespaces, each with a description, an owner, and parents to inherit from.",
+        &[namespaces::ENDPOINTS],
+    ),
     group("Changes", "Drafts that are reviewed before they are published.", &[changes::ENDPOINTS]),
     group("Policies", "The approvals and schemas that namespaces require.", &[policies::ENDPOINTS]),
     group("Hooks", "Receivers of audit events.", &[hooks::ENDPOINTS]),
     group("Quotas", "Limits of entries and bytes for namespaces.", &[quotas::ENDPOINTS]),
     group("Keys", "API keys of the cluster, each with grants on namespaces.", &[api_keys::ENDPOINTS]),
+    group("Secrets", "The keys that encrypt secrets.", &[secrets::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),
     group("Cluster", "The nodes and their state.", &[backup::ENDPOINTS, cluster::ENDPOINTS, members::ENDPOINTS]),
     group("Groups", "Raft groups: namespaces with a log and a leader of their own.", &[groups::ENDPOINTS]),

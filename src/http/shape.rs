@@ -7,8 +7,8 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::endpoint::Header;
+use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
-use crate::base::{JsonValue, LogId};
 use crate::model;
 use crate::wire;
 
@@ -18,6 +18,15 @@ pub(super) const VERSION: Header = Header {
     name: "X-Confman-Version",
     description: "The revision of the write, or what this node had applied when it read.",
     example: "5:57",
+    required: false,
+};
+
+pub(super) const X_CONFMAN_WARNING: HeaderName = HeaderName::from_static("x-confman-warning");
+
+pub(super) const WARNING: Header = Header {
+    name: "X-Confman-Warning",
+    description: "Why the groups of a backup are not at one moment, or that a new secret has plain values in its history.",
+    example: "the groups are not at one moment",
     required: false,
 };
 
@@ -50,9 +59,18 @@ pub(super) fn filtered_list_etag(changed: Option<LogId>, grants: &model::Grants)
     if grants.require(model::Role::Reader, None).is_ok() {
         return list_etag(changed);
     }
-    let (changed, digest) = (changed.unwrap_or_default(), Sha256::digest(grants.to_string()));
-    let etag = format!("W/\"{changed};{}\"", hex::encode(&digest[..8]));
-    HeaderValue::from_str(&etag).expect("a version token and hexadecimal digits are ASCII")
+    varied(list_etag(changed), &grants.to_string())
+}
+
+/// The ETag of a list or file that shows the secrets of these rights.
+pub(super) fn for_rights(etag: HeaderValue, rights: Option<&model::Grants>) -> HeaderValue {
+    if let Some(rights) = rights { varied(etag, &rights.to_string()) } else { etag }
+}
+
+/// An ETag that also depends on a text.
+pub(super) fn varied(etag: HeaderValue, text: &str) -> HeaderValue {
+    let (open, digest) = (&etag.as_bytes()[..etag.len() - 1], hex::encode(&Sha256::digest(text)[..8]));
+    HeaderValue::from_bytes(&[open, b";", digest.as_bytes(), b"\""].concat()).expect("hexadecimal digits are ASCII")
 }
 
 /// The ETag of a page over several groups, which no single revision identifies.
@@ -118,10 +136,15 @@ fn with_version(mut response: Response, version_seen: Option<LogId>) -> Response
     response
 }
 
-/// A response with an entry.
-pub(super) fn entry(status: StatusCode, version_seen: Option<LogId>, entry: &model::Entry) -> Response {
+/// A response with an entry. See [`wire::EntryView::write_as`].
+pub(super) fn entry(
+    status: StatusCode,
+    version_seen: Option<LogId>,
+    entry: &model::Entry,
+    (heir, plain): (&model::Namespace, Option<&str>),
+) -> Response {
     let mut json = Vec::with_capacity(entry.content.value.len() + ENTRY_JSON_BYTES);
-    wire::EntryView { entry, members: None }.write_json(&mut json);
+    wire::EntryView { entry, members: None }.write_as(heir, plain, &mut json);
     json_bytes(status, version_seen, json)
 }
 
@@ -132,6 +155,7 @@ pub(super) fn namespace(namespace: model::NamespaceState) -> wire::Namespace {
         owner: namespace.owner,
         created_at: namespace.created_at.to_string(),
         revision: namespace.revision.to_string(),
+        parents: namespace.parents.iter().map(model::Namespace::to_string).collect(),
     }
 }
 

@@ -13,7 +13,7 @@ use super::openapi::forms;
 use super::problem::Problem;
 use super::query::Query;
 use super::shape;
-use super::write::{DRY_RUN, OVERRIDE, write};
+use super::write::{DRY_RUN, OVERRIDE, Secrecy, write_values};
 use crate::base::LogId;
 use crate::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
 use crate::wire::{self, CheckValue, Slug, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, ValueType};
@@ -41,6 +41,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         Slug::DifferentGroups,
         Slug::ChangeRequired,
         Slug::SchemaViolation,
+        Slug::SecretConflict,
+        Slug::SecretUnavailable,
         Slug::UpgradeInProgress,
     ],
     ..writes("POST", "/api/v1/txn", Access::Somewhere(Role::Writer), |s, c| Box::pin(post(s, c)))
@@ -51,12 +53,12 @@ const EXAMPLE: &str = r#"{"compare":[{"namespace":"a","key":"k","revision":"5:42
 pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
     let asked: TxnRequest = body::json(state.host(), &call.headers, call.body, EXAMPLE).await?;
-    let txn = checked(&state, &call.query, asked).await?;
+    let (txn, secrecy) = checked(&state, &call.query, asked).await?;
     // The response needs only the names, not the values.
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();
     let compares = txn.compare().to_vec();
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, Op::Txn(txn)).await?;
+    let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (Op::Txn(txn), secrecy)).await?;
     match applied.outcome {
         Outcome::Txn { results } => {
             let results = names.into_iter().zip(results).map(|(name, result)| result_of(name, result)).collect();
@@ -69,19 +71,14 @@ pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Probl
 }
 
 /// Checks the names and values of a transaction, on another thread if that takes long.
-pub(super) async fn checked(state: &HttpState, query: &Query, asked: TxnRequest) -> Result<Txn, Problem> {
+pub(super) async fn checked(state: &HttpState, query: &Query, asked: TxnRequest) -> Result<(Txn, Secrecy), Problem> {
     let check: CheckValue = if query.is_true("duplicates")? { ValueType::check } else { ValueType::check_new };
-    let costs = asked.ops.iter().map(|op| match op {
-        wire::TxnOp::Set { value, value_type, .. } | wire::TxnOp::SetLabelled { value, value_type, .. } => {
-            value_type.check_cost(value)
-        }
-        wire::TxnOp::Delete { .. } => 0,
-    });
+    let costs = asked.ops.iter().filter_map(wire::TxnOp::value).map(|(value, value_type)| value_type.check_cost(value));
     state.host().compute(costs.sum(), move || txn(asked, check)).await
 }
 
 /// Converts the request to a transaction. An error names the invalid operation or comparison.
-fn txn(asked: TxnRequest, check: CheckValue) -> Result<Txn, Problem> {
+fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Secrecy), Problem> {
     let compare = asked.compare.into_iter().enumerate().map(|(n, wire::Compare { namespace, key, revision })| {
         let (namespace, key) = name("compare", n, &namespace, &key)?;
         let revision = revision.map(|text| text.parse::<LogId>()).transpose();
@@ -89,11 +86,13 @@ fn txn(asked: TxnRequest, check: CheckValue) -> Result<Txn, Problem> {
         Ok(Compare { namespace, key, revision })
     });
     let compare = compare.collect::<Result<Vec<_>, Problem>>()?;
+    let mut secrecy = Secrecy::new();
     let ops = asked.ops.into_iter().enumerate().map(|(n, op)| {
-        let (namespace, key, set) = op.into_parts();
+        let (namespace, key, set) = op.into_new_value();
         let (namespace, key) = name("op", n, &namespace, &key).map_err(|problem| problem.member("op", n))?;
         Ok(match set {
             Some(set) => {
+                secrecy.extend(set.secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
                 let content = content(set, check).map_err(|problem| problem.of_op(n))?;
                 TxnOp::Set { namespace, key, content }
             }
@@ -101,7 +100,7 @@ fn txn(asked: TxnRequest, check: CheckValue) -> Result<Txn, Problem> {
         })
     });
     let ops = ops.collect::<Result<Vec<_>, Problem>>()?;
-    Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))
+    Ok((Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))?, secrecy))
 }
 
 fn name(what: &str, n: usize, namespace: &str, key: &str) -> Result<(Namespace, Key), Problem> {

@@ -1,6 +1,6 @@
 //! Watches: a stream of server-sent events, or long polling.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,15 +14,17 @@ use schemars::json_schema;
 use super::admit::Call;
 use super::answer::Context;
 use super::auth::Caller;
+use super::config::EFFECTIVE;
 use super::endpoint::{Access, Endpoint, Header, Media, Parameter, answer, in_header, in_query, json, reads};
 use super::openapi::forms;
 use super::problem::{Problem, no_leader};
 use super::query::Query;
+use super::secrets::{self, REVEAL};
 use super::{HttpState, consistency, session, shape};
-use crate::api::{Filter, GroupWatcher, ReadAnswer, ReadError};
+use crate::api::{Feed, Filter, Message, ReadAnswer, ReadError};
 use crate::base::VersionVector;
-use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::limits::limits;
+use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::config::parse_duration;
 use crate::model::{Namespace, Role};
 use crate::wire::{self, Slug};
@@ -58,6 +60,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     parameters: &[
         in_query("namespace", || forms::reference("NamespacePath"), "Only changes in this namespace."),
         in_query("prefix", forms::text, "Only entries whose keys begin with this."),
+        EFFECTIVE,
+        REVEAL,
         Parameter {
             needs: Some(|headers, query, group, freshness| {
                 freshness.min_version = freshness.min_version.max(Asked::parse(headers, query)?.from.get(group));
@@ -110,6 +114,7 @@ const EVENTS: Media = Media {
 /// The parameters of a watch.
 struct Asked {
     filter: Filter,
+    is_effective: bool,
     /// The last revision that the client has seen. It defaults to the newest one.
     from: VersionVector,
     wait: Duration,
@@ -120,14 +125,18 @@ impl Asked {
         let namespace = query.get("namespace").map(Namespace::parse).transpose();
         let namespace = namespace.map_err(|error| Problem::invalid(error.to_string()))?;
         let prefix = query.get("prefix").unwrap_or_default().to_owned();
-        let filter = Filter { namespace, prefix, grants: None };
+        let filter = Filter { namespace, prefix, ..Filter::default() };
+        let is_effective = query.is_true(EFFECTIVE.name)?;
+        if is_effective && filter.namespace.is_none() {
+            return Err(Problem::invalid("an effective watch is of one namespace: add namespace, or omit effective"));
+        }
         // The last event that the client received takes precedence over `from`, which does not change when the client
         // reconnects.
         let last = headers.get(LAST_EVENT_ID).map(|value| value.to_str().unwrap_or_default());
         let from = last.or(query.get("from")).map(consistency::version).transpose()?.unwrap_or_default();
         let wait = query.get("wait").map_or(Some(WAIT.get()), parse_duration);
         let wait = wait.ok_or_else(|| Problem::invalid("wait is a number and a unit: 500ms, 30s, 5m"))?;
-        Ok(Asked { filter, from, wait: wait.min(WAIT_MAX.get()) })
+        Ok(Asked { filter, is_effective, from, wait: wait.min(WAIT_MAX.get()) })
     }
 }
 
@@ -141,7 +150,9 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         let detail = "as many watch at this node as may, so that others can ask it too: watch at another one";
         return Err(Problem::new(Slug::Overloaded, detail).retry_later());
     }
-    let watch = state.groups().watch(asked.from, asked.filter, &call.wanted).await?;
+    let audience = call.audience()?;
+    let watch =
+        state.groups().feed(asked.from, (asked.filter, asked.is_effective), audience.clone(), &call.wanted).await?;
     if call.media_type == EVENT_STREAM {
         return Ok(stream_of(state, call, watch));
     }
@@ -152,11 +163,11 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     // been revoked.
     state.api().may_watch()?;
     state.must_know(call.caller())?;
-    page
+    Ok(secrets::private(page?, audience.has_seen_secrets()))
 }
 
 /// Responds to a long poll as soon as there are changes, or when the time is up.
-async fn page(state: &HttpState, watch: ReadAnswer<GroupWatcher>, wait: Duration) -> Result<Response, Problem> {
+async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Result<Response, Problem> {
     let mut watcher = watch.value;
     let mut was_cut_off = !wait.is_zero() && watcher.is_cut_off();
     let clock = &state.host().clock;
@@ -178,20 +189,27 @@ async fn page(state: &HttpState, watch: ReadAnswer<GroupWatcher>, wait: Duration
         }
     };
     let mut body = br#"{"events":["#.to_vec();
-    let begin = body.len();
-    while let Some(revision) = next {
-        if body.len() > begin {
+    let (begin, mut withheld) = (body.len(), BTreeSet::new());
+    while let Some(message) = next {
+        if body.len() > begin && !message.events.is_empty() {
             body.push(b',');
         }
-        revision.events(watcher.filter()).iter().for_each(|piece| body.extend_from_slice(piece));
-        next = if body.len() < PAGE_ITEMS_BYTES.get() { watcher.next_ready() } else { None };
+        message.events.iter().for_each(|piece| body.extend_from_slice(piece));
+        withheld.extend(message.withheld);
+        let has_room = body.len() < PAGE_ITEMS_BYTES.get() && withheld.len() < PAGE_ITEMS_MAX;
+        next = if has_room { watcher.next_ready().await? } else { None };
     }
     let position = watcher.position();
-    body.extend(format!(r#"],"next":"{position}"}}"#).into_bytes());
+    body.extend(format!(r#"],"next":"{position}"{}}}"#, withheld_member(&Vec::from_iter(withheld))).into_bytes());
     let mut response = shape::empty(StatusCode::OK, watch.applied.max(position.iter().next()));
     *response.body_mut() = Body::from(body);
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(session::showing(response, position))
+}
+
+/// The member `withheld` with a comma before it, or nothing.
+fn withheld_member(keys: &[String]) -> String {
+    if keys.is_empty() { String::new() } else { format!(r#","withheld":{}"#, serde_json::json!(keys)) }
 }
 
 fn cut_off() -> Problem {
@@ -201,17 +219,17 @@ fn cut_off() -> Problem {
 /// The state of a stream.
 struct Telling {
     state: HttpState,
-    watcher: GroupWatcher,
+    watcher: Feed,
     context: Arc<Context>,
     caller: Arc<Caller>,
     /// The bytes to send next.
     pieces: VecDeque<Bytes>,
-    /// The result of [`GroupWatcher::is_cut_off`] at the last sign of life.
+    /// The result of [`Feed::is_cut_off`] at the last sign of life.
     was_cut_off: bool,
     is_over: bool,
 }
 
-fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<GroupWatcher>) -> Response {
+fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<Feed>) -> Response {
     let watcher = watch.value;
     // The client learns its position at once, so it can resume even if no change comes for a long time.
     let first = format!("retry: 1000\n{}", id_of(watcher.position()));
@@ -249,15 +267,14 @@ impl Telling {
         let next = self.watcher.next(deadline).await;
         // The change is not sent if this node can no longer serve it, or if the key is no longer valid.
         match self.may_go_on().and(next.map_err(Problem::from)) {
-            Ok(Some(revision)) => {
+            Ok(Some(Message { id, events, withheld })) => {
                 self.was_cut_off = false;
-                let id = revision.id;
                 let position = self.watcher.position();
                 let position = if position.len() > 1 { position.to_string() } else { id.to_string() };
                 let head = format!("id: {position}\ndata: {{\"revision\":\"{id}\",\"events\":[");
                 self.pieces.push_back(head.into());
-                self.pieces.extend(revision.events(self.watcher.filter()));
-                self.pieces.push_back(Bytes::from_static(b"]}\n\n"));
+                self.pieces.extend(events);
+                self.pieces.push_back(format!("]{}}}\n\n", withheld_member(&withheld)).into());
                 if self.pieces.iter().map(Bytes::len).sum::<usize>() <= SMALL_BYTES.get() {
                     let whole = self.pieces.make_contiguous().concat();
                     self.pieces.clear();

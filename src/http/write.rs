@@ -1,5 +1,6 @@
 //! Common steps of all writes and membership changes: conditions, redirects to the leader, and errors.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
@@ -15,7 +16,7 @@ use crate::api::{LeaderRequest, OnFollower, Submission, SubmitError, WriteError}
 use crate::base::GroupId;
 use crate::base::limits::limits;
 use crate::config::FollowerWrites;
-use crate::model::{Applied, IdempotencyKey, Op, Outcome};
+use crate::model::{Applied, IdempotencyKey, Key, Namespace, Op, Outcome};
 use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -81,24 +82,39 @@ pub(super) async fn write(
     hop: usize,
     op: Op,
 ) -> Result<Applied, Problem> {
+    write_values(state, headers, context, caller, hop, (op, Secrecy::new())).await
+}
+
+/// See [`Submission::secrecy`].
+pub(super) type Secrecy = BTreeMap<(Namespace, Key), bool>;
+
+/// Like [`write`], of values that may be secrets.
+pub(super) async fn write_values(
+    state: &HttpState,
+    headers: &HeaderMap,
+    context: Arc<Context>,
+    caller: Option<Arc<Caller>>,
+    hop: usize,
+    (op, secrecy): (Op, Secrecy),
+) -> Result<Applied, Problem> {
     let (request_id, on_follower) = (context.request_id.clone(), on_follower(state, headers));
     let caller = caller.expect("a write is on no open route");
     let submission = Submission::new(op, &caller.grants, caller.credential());
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
+    submission.secrecy = secrecy;
     clearance(&context, &mut submission)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
     let (is_once, actor) = (submission.is_once(), caller.principal.clone());
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
     let applied = state.groups().submit(request).await.map_err(|error| match error {
-        SubmitError::SessionAhead => session::ahead(headers),
         SubmitError::Write(WriteError::OutcomeUnknown) if is_once => Problem::new(
             Slug::OutcomeUnknown,
             "the outcome of the write is unknown: repeat the same request with the same Idempotency-Key, to any node. \
              It is applied once, and the response has its result",
         ),
-        SubmitError::Write(error) => or_redirect(error, &context, hop),
+        error => refused(error, &caller, headers, &context, hop),
     })?;
     context.progress.written(applied.revision);
     match applied.outcome {
@@ -125,6 +141,20 @@ pub(super) async fn write(
             "this request had no effect: its API key was revoked, or has expired, before it was applied",
         )),
         _ => Ok(applied),
+    }
+}
+
+pub(super) fn refused(
+    error: SubmitError,
+    caller: &Caller,
+    headers: &HeaderMap,
+    context: &Context,
+    hop: usize,
+) -> Problem {
+    match error {
+        SubmitError::SessionAhead => session::ahead(headers),
+        SubmitError::Denied(denied) => denial::problem(denied, caller),
+        SubmitError::Write(error) => or_redirect(error, context, hop),
     }
 }
 

@@ -163,6 +163,9 @@ pub struct StoreReport {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct StateReport {
+    /// The id of the master key that its secrets need.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub master_key: Option<String>,
     #[serde(rename = "revision", serialize_with = "token")]
     pub applied: Option<LogId>,
     pub log_time: String,

@@ -13,7 +13,7 @@ use crate::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, lists, namespace_changes, namespace_history,
     namespaces, quotas, resources, space_of, terms,
 };
-use crate::model::{KeyState, Namespace, Phase, QuotaState, ReceiptPlace, ResourceKind, Usage};
+use crate::model::{KeyState, Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage};
 use crate::raft;
 
 /// Checks the rows of a store or a snapshot, in key order. Finds rows that are unreadable, out of order or
@@ -211,7 +211,11 @@ impl StateCheck {
                 if is_same { Ok(()) } else { Err("its value has another namespace".to_owned()) }
             }
             Space::Resources => {
-                let id = resources::decode(value).map_err(text)?.id;
+                let record = resources::decode(value).map_err(text)?;
+                if record.id.kind == Keyring::KIND.byte {
+                    self.found.master_key = Some(record.body::<Keyring>().master_key);
+                }
+                let id = record.id;
                 let is_same = resources::decode_key(group, key).map_err(text)? == (id.kind, id.name);
                 if is_same { Ok(()) } else { Err("its value has another name".to_owned()) }
             }

@@ -21,7 +21,7 @@
 //! | [`lists`] | namespace, or nothing | the revision that last changed the list of its entries, or of namespaces |
 //! | [`api_keys`] | name | the principal, the grants and the hashes of the secrets of an API key |
 //! | [`quotas`] | namespace | its limits, and how much of them is used |
-//! | [`resources`] | kind, name | a policy, a change request or a hook |
+//! | [`resources`] | kind, name | a policy, a change request, a hook, the keyring, or the way from a parent to its child |
 //!
 //! The two spaces of changes are also the queue of what is removed once the history floor has passed it:
 //! [`Superseded`].
@@ -38,6 +38,7 @@ pub mod changes;
 pub mod config;
 mod current;
 pub mod dedup;
+mod effective;
 mod floor;
 pub mod history;
 mod key;
@@ -52,6 +53,7 @@ mod record;
 pub mod resources;
 mod row_map;
 mod scan;
+mod search;
 mod since;
 mod space;
 pub mod split;
@@ -61,9 +63,11 @@ mod view;
 
 pub use api_keys::ApiKeys;
 pub use current::{CurrentRows, MissedChanges};
+pub use effective::Lineage;
 pub use past::{DiffPage, Difference, HistoryPage};
 pub use record::RowError;
 pub use scan::Steps;
+pub use search::{Match, MatchPage};
 pub use since::{Changed, ChangedPage, KeyChange};
 pub use space::{Space, everything, space_of};
 pub use superseded::Superseded;

@@ -13,6 +13,8 @@ use crate::model::{Namespace, NamespaceRecord, NamespaceState};
 
 const LIVE_FORMAT: u8 = 1;
 const DELETED_FORMAT: u8 = 2;
+/// A [`Record`], and the parents.
+const HEIR_FORMAT: u8 = 3;
 
 #[derive(Serialize, Deserialize)]
 struct Record<'a> {
@@ -42,9 +44,14 @@ pub fn range(group: GroupId, prefix: &str, after: Option<&Namespace>) -> KeyRang
 pub fn encode(record: &NamespaceRecord) -> Bytes {
     match record {
         NamespaceRecord::Live(state) => {
-            let NamespaceState { path: _, description, owner, created_at, revision, entries } = state;
+            let NamespaceState { path: _, description, owner, created_at, revision, entries, parents } = state;
             let (created_at, revision, entries) = (*created_at, *revision, *entries);
-            record::encode(LIVE_FORMAT, &Record { description, owner, created_at, revision, entries })
+            let row = Record { description, owner, created_at, revision, entries };
+            if parents.is_empty() {
+                record::encode(LIVE_FORMAT, &row)
+            } else {
+                record::encode(HEIR_FORMAT, &(row, parents))
+            }
         }
         NamespaceRecord::Deleted { path: _, revision } => record::encode(DELETED_FORMAT, revision),
     }
@@ -71,9 +78,12 @@ pub(super) fn decode_in(space: Space, path: Namespace, value: &[u8]) -> Result<N
         let revision = record::decode(space, DELETED_FORMAT, value)?;
         return Ok(NamespaceRecord::Deleted { path, revision });
     }
-    let Record { description, owner, created_at, revision, entries } = record::decode(space, DELETED_FORMAT, value)?;
+    let (Record { description, owner, created_at, revision, entries }, parents) = match value.first() {
+        Some(&HEIR_FORMAT) => record::decode(space, HEIR_FORMAT, value)?,
+        _ => (record::decode(space, HEIR_FORMAT, value)?, Vec::new()),
+    };
     let (description, owner) = (description.to_owned(), owner.to_owned());
-    Ok(NamespaceRecord::Live(NamespaceState { path, description, owner, created_at, revision, entries }))
+    Ok(NamespaceRecord::Live(NamespaceState { path, description, owner, created_at, revision, entries, parents }))
 }
 
 #[cfg(test)]
@@ -88,7 +98,15 @@ pub(super) mod tests {
         let live = (strategies::namespace(), any::<(String, String, u64, u64)>(), log_id());
         let live = live.prop_map(|(path, (description, owner, created_at, entries), revision)| {
             let created_at = WallTime(created_at);
-            NamespaceRecord::Live(NamespaceState { path, description, owner, created_at, revision, entries })
+            NamespaceRecord::Live(NamespaceState {
+                parents: Vec::new(),
+                path,
+                description,
+                owner,
+                created_at,
+                revision,
+                entries,
+            })
         });
         let deleted = (strategies::namespace(), log_id());
         let deleted = deleted.prop_map(|(path, revision)| NamespaceRecord::Deleted { path, revision });

@@ -1,9 +1,11 @@
+use serde::{Deserialize, Serialize};
+
 use super::view::{StateView, entry_bytes};
 use super::{RowError, Steps, audit, config, history};
 use crate::base::limits::{ENTRY_JSON_BYTES, ROWS_PASSED};
 use crate::base::{LogId, LogIndex, WallTime, json_bytes};
 use crate::host::{Direction, KeyRange, StoreError};
-use crate::model::{Content, Entry, Key, KeyState, Namespace};
+use crate::model::{Entry, Key, KeyState, Namespace};
 
 /// A page of the history of a key, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,11 +16,37 @@ pub struct HistoryPage {
 }
 
 /// A key whose value differs between two revisions.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     pub key: Key,
     pub before: Option<Entry>,
     pub after: Option<Entry>,
+}
+
+impl Difference {
+    /// `None` if both are absent, or if both exist and do not `differ`.
+    pub fn between(
+        before: Option<Entry>,
+        after: Option<Entry>,
+        differ: fn(&Entry, &Entry) -> bool,
+    ) -> Option<Difference> {
+        let key = match (&before, &after) {
+            (Some(before), Some(after)) if !differ(before, after) => return None,
+            _ => before.as_ref().or(after.as_ref())?.key.clone(),
+        };
+        Some(Difference { key, before, after })
+    }
+
+    /// Whether value, type or labels differ. Each write of a secret has another encrypted form.
+    pub fn in_content(one: &Entry, other: &Entry) -> bool {
+        one.content != other.content
+    }
+
+    /// Its maximum length as JSON. A patch is not longer than the value.
+    pub fn bytes(&self) -> usize {
+        let patch = self.after.as_ref().map_or(0, |entry| entry.content.value.len());
+        patch + [&self.before, &self.after].into_iter().flatten().map(entry_bytes).sum::<usize>()
+    }
 }
 
 /// A page of differences, in byte order of the keys.
@@ -99,9 +127,7 @@ impl StateView {
                     passed += 1;
                     continue;
                 };
-                bytes += [&difference.before, &difference.after].into_iter().flatten().map(entry_bytes).sum::<usize>();
-                // The patch is not longer than the value.
-                bytes += difference.after.as_ref().map_or(0, |entry| entry.content.value.len());
+                bytes += difference.bytes();
                 if let Some(before) = differences.last()
                     && (differences.len() == limit || bytes > bytes_max)
                 {
@@ -136,12 +162,7 @@ impl StateView {
             }
             Ok(self.superseded_at(&namespace, &key, at)?.and_then(KeyState::live))
         };
-        let (before, after) = (at(from)?, at(to)?);
-        fn content(entry: &Option<Entry>) -> Option<&Content> {
-            entry.as_ref().map(|entry| &entry.content)
-        }
-        let same = content(&before) == content(&after);
-        Ok((!same).then_some(Difference { key, before, after }))
+        Ok(Difference::between(at(from)?, at(to)?, Difference::in_content))
     }
 
     /// The last revision that changed anything at or before a time. `None` if all changes are later. The result is the

@@ -25,6 +25,11 @@ pub fn range(group: GroupId, kind: u8) -> KeyRange {
     of_kind(group, kind).range_under()
 }
 
+/// The rows of a kind whose names begin with this.
+pub fn range_named(group: GroupId, kind: u8, prefix: &str) -> KeyRange {
+    of_kind(group, kind).name_prefix(prefix).range_under()
+}
+
 /// The row's value.
 pub fn encode(record: &Record) -> Bytes {
     record::encode(FORMAT, record)

@@ -25,6 +25,23 @@ pub struct KeyChange {
 }
 
 impl KeyChange {
+    pub(super) const OF_PARENTS: u32 = u32::MAX;
+
+    /// Whether it only marks that the parents of its namespace have changed. See [`StateView::changed_with_parents`].
+    pub fn is_of_parents(&self) -> bool {
+        self.n == KeyChange::OF_PARENTS
+    }
+
+    /// The entries before and after it.
+    pub fn entries(&self) -> [Option<&Entry>; 2] {
+        [self.before.as_ref(), if let KeyState::Live(entry) = &self.after { Some(entry) } else { None }]
+    }
+
+    /// The length of their values.
+    pub fn value_bytes(&self) -> usize {
+        self.entries().into_iter().flatten().map(|entry| entry.content.value.len()).sum()
+    }
+
     /// The names of the changed key.
     pub fn name(&self) -> (&Namespace, &Key) {
         match &self.after {

@@ -49,6 +49,8 @@ pub struct Selection<'a> {
     pub prefix: &'a str,
     /// The type and the labels of the entries.
     pub content: &'a ContentFilter,
+    /// Whether it includes what the namespace inherits: see [`StateView::effective_list`].
+    pub is_effective: bool,
 }
 
 /// A page of a list of entries, in byte order of their keys.
@@ -248,7 +250,7 @@ impl StateView {
     }
 
     /// The entry at `at` for a row of the current state of a namespace.
-    fn listed(
+    pub(super) fn listed(
         &self,
         namespace: &Namespace,
         row_key: &[u8],
@@ -346,7 +348,12 @@ impl StateView {
     }
 
     /// The namespace at `at` for a row of the current state.
-    fn listed_namespace(&self, row_key: &[u8], row: &[u8], at: LogIndex) -> Result<Option<NamespaceState>, StoreError> {
+    pub(super) fn listed_namespace(
+        &self,
+        row_key: &[u8],
+        row: &[u8],
+        at: LogIndex,
+    ) -> Result<Option<NamespaceState>, StoreError> {
         let path = namespaces::decode_key(self.group, row_key).map_err(|e| self.unreadable(e))?;
         let record = namespaces::decode(path, row).map_err(|e| self.unreadable(e))?;
         if record.revision().index <= at {
@@ -457,4 +464,5 @@ pub fn namespace_bytes(namespace: &NamespaceState) -> usize {
         + namespace.path.as_str().len()
         + json_bytes(&namespace.owner)
         + json_bytes(&namespace.description)
+        + namespace.parents.iter().map(|parent| parent.as_str().len() + 16).sum::<usize>()
 }

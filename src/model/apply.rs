@@ -1,8 +1,11 @@
 mod api_keys;
 mod groups;
+mod inheritance;
+mod namespaces;
 mod quotas;
 mod resources;
 mod reviews;
+mod secrets;
 
 use std::collections::BTreeMap;
 
@@ -13,8 +16,8 @@ use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
     Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, CursorKey, Digest, Effects,
-    Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, NamespaceState,
-    Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Tombstone, Txn, TxnOp,
+    Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Notes, Op,
+    OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn, TxnOp,
     Usage,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
@@ -68,7 +71,11 @@ pub trait View {
         Ok(None)
     }
     /// The first `limit` resources of a kind in this group, in the order of their names.
-    fn resources(&self, _kind: u8, _limit: usize) -> Result<Vec<Record>, Self::Error> {
+    fn resources(&self, kind: u8, limit: usize) -> Result<Vec<Record>, Self::Error> {
+        self.resources_named(kind, "", limit)
+    }
+    /// The same, of those whose names begin with a prefix.
+    fn resources_named(&self, _kind: u8, _prefix: &str, _limit: usize) -> Result<Vec<Record>, Self::Error> {
         Ok(Vec::new())
     }
     /// The last entry of the backup from which the group was last restored.
@@ -211,8 +218,7 @@ impl<V: View> Transition<'_, V> {
                 if !self.command.write.condition.holds(current) {
                     return Ok(Outcome::PreconditionFailed { current });
                 }
-                let (entry, created) = self.set(before, namespace, key, content)?;
-                Ok(Outcome::Set { entry, created })
+                self.set_one(before, (namespace, key), content, None)
             }
             Op::Delete { namespace, key } => {
                 // Deleting an absent entry has no effect, whatever the condition (RFC 9110, section 13.2.1).
@@ -226,7 +232,11 @@ impl<V: View> Transition<'_, V> {
                 self.delete(before)?;
                 Ok(Outcome::Deleted)
             }
-            Op::SetNamespace { namespace, description, owner } => self.set_namespace(namespace, description, owner),
+            Op::SetNamespace { namespace, description, owner } => {
+                let (description, owner) = (Some(description.clone()), Some(owner.clone()));
+                self.set_namespace(&Settings { namespace: namespace.clone(), description, owner, parents: None })
+            }
+            Op::Settings(settings) => self.set_namespace(settings),
             Op::DeleteNamespace { namespace } => self.delete_namespace(namespace),
             Op::Bootstrap { cursor_key } => Ok(self.bootstrap(*cursor_key)),
             Op::Txn(txn) => self.txn(txn),
@@ -266,7 +276,10 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn txn(&mut self, txn: &Txn) -> Result<Outcome, V::Error> {
-        self.failed_compare(txn)?.map_or_else(|| self.perform(txn.ops()), Ok)
+        if let Some(failed) = self.failed_compare(txn)? {
+            return Ok(failed);
+        }
+        self.kept_secrets(txn.ops(), None)?.map_or_else(|refusal| Ok(*refusal), |ops| self.perform(&ops))
     }
 
     fn failed_compare(&self, txn: &Txn) -> Result<Option<Outcome>, V::Error> {
@@ -304,6 +317,21 @@ impl<V: View> Transition<'_, V> {
             });
         }
         Ok(Outcome::Txn { results })
+    }
+
+    fn set_one(
+        &mut self,
+        before: Option<KeyState>,
+        name: (&Namespace, &Key),
+        content: &Content,
+        source: Option<LogId>,
+    ) -> Result<Outcome, V::Error> {
+        match self.kept_secret(name, content, before.as_ref(), source) {
+            Ok(content) => {
+                self.set(before, name.0, name.1, &content).map(|(entry, created)| Outcome::Set { entry, created })
+            }
+            Err(refusal) => Ok(*refusal),
+        }
     }
 
     fn set(
@@ -389,8 +417,7 @@ impl<V: View> Transition<'_, V> {
             (KeyState::Live(old), before) => {
                 // A rollback also removes labels that were added later.
                 let content = Content { labels: Some(old.content.labels.unwrap_or_default()), ..old.content };
-                let (entry, created) = self.set(before, namespace, key, &content)?;
-                Ok(Outcome::Set { entry, created })
+                self.set_one(before, (namespace, key), &content, Some(revision))
             }
             (KeyState::Deleted(_), Some(KeyState::Live(before))) => {
                 self.delete(before)?;
@@ -398,41 +425,6 @@ impl<V: View> Transition<'_, V> {
             }
             (KeyState::Deleted(_), Some(KeyState::Deleted(_)) | None) => Ok(Outcome::Absent),
         }
-    }
-
-    fn set_namespace(&mut self, namespace: &Namespace, description: &str, owner: &str) -> Result<Outcome, V::Error> {
-        let before = self.namespace(namespace)?;
-        let live = before.clone().and_then(NamespaceRecord::live);
-        let current = live.as_ref().map(|row| row.revision);
-        if !self.command.write.condition.holds(current) {
-            return Ok(Outcome::PreconditionFailed { current });
-        }
-        let namespace = self.write_namespace(before, namespace, description, owner, 0);
-        Ok(Outcome::NamespaceSet { namespace, created: live.is_none() })
-    }
-
-    fn delete_namespace(&mut self, namespace: &Namespace) -> Result<Outcome, V::Error> {
-        let Some(NamespaceRecord::Live(before)) = self.namespace(namespace)? else {
-            return Ok(Outcome::Absent);
-        };
-        if before.entries > 0 {
-            return Ok(Outcome::NamespaceNotEmpty);
-        }
-        let current = Some(before.revision);
-        if !self.command.write.condition.holds(current) {
-            return Ok(Outcome::PreconditionFailed { current });
-        }
-        self.record(ChangeDetails {
-            action: Action::NamespaceDelete,
-            namespace: Some(namespace),
-            key: None,
-            old_digest: Some(Digest::of_namespace(&before.description, &before.owner)),
-            new_digest: None,
-            old_revision: Some(before.revision),
-        });
-        let record = NamespaceRecord::Deleted { path: namespace.clone(), revision: self.at };
-        self.change_namespace(record, Some(before.revision));
-        Ok(Outcome::Deleted)
     }
 
     fn bootstrap(&mut self, cursor_key: CursorKey) -> Outcome {
@@ -451,68 +443,6 @@ impl<V: View> Transition<'_, V> {
             self.remove_closed_changes(floor)?;
         }
         Ok(Outcome::None)
-    }
-
-    /// Counts a new live entry. Its namespace is created with its first entry, and is owned by the author.
-    fn count_new_entry(&mut self, namespace: &Namespace) -> Result<(), V::Error> {
-        match self.namespace(namespace)? {
-            Some(NamespaceRecord::Live(mut row)) => {
-                row.entries += 1;
-                self.change_namespace(NamespaceRecord::Live(row), None);
-            }
-            absent => {
-                let owner = &self.command.actor;
-                self.write_namespace(absent, namespace, "", owner, 1);
-            }
-        }
-        Ok(())
-    }
-
-    fn write_namespace(
-        &mut self,
-        before: Option<NamespaceRecord>,
-        namespace: &Namespace,
-        description: &str,
-        owner: &str,
-        entries_added: u64,
-    ) -> NamespaceState {
-        let replaces = before.as_ref().map(NamespaceRecord::revision);
-        let before = before.and_then(NamespaceRecord::live);
-        let digest = |row: &NamespaceState| Digest::of_namespace(&row.description, &row.owner);
-        let row = NamespaceState {
-            path: namespace.clone(),
-            description: description.to_owned(),
-            owner: owner.to_owned(),
-            created_at: before.as_ref().map_or(self.effects.log_time, |row| row.created_at),
-            revision: self.at,
-            entries: before.as_ref().map_or(0, |row| row.entries) + entries_added,
-        };
-        self.record(ChangeDetails {
-            action: Action::NamespaceSet,
-            namespace: Some(namespace),
-            key: None,
-            old_digest: before.as_ref().map(digest),
-            new_digest: Some(digest(&row)),
-            old_revision: before.as_ref().map(|row| row.revision),
-        });
-        self.change_namespace(NamespaceRecord::Live(row.clone()), replaces);
-        row
-    }
-
-    /// A namespace, as changed so far by this command.
-    fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, V::Error> {
-        match self.namespaces.get(namespace) {
-            Some(changed) => Ok(Some(changed.record.clone())),
-            None => self.view.namespace(namespace),
-        }
-    }
-
-    fn change_namespace(&mut self, record: NamespaceRecord, replaces: Option<LogId>) {
-        let path = record.path().clone();
-        // If this command created the namespace, it still replaces the state before the command, however often its
-        // entries are counted.
-        let replaces = self.namespaces.get(&path).and_then(|changed| changed.replaces).or(replaces);
-        self.namespaces.insert(path, NamespaceChange { record, replaces });
     }
 
     fn change_key(&mut self, state: KeyState, replaces: Option<LogId>) {

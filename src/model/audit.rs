@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyState, Content, Key, Limits, Namespace, ResourceKind, Take};
+use super::{ApiKeyState, Content, Key, Limits, Namespace, NamespaceState, ResourceKind, Take};
 use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
@@ -157,7 +157,7 @@ pub struct Digest(pub [u8; 32]);
 impl Digest {
     /// The digest of the content of an entry. With labels, it covers `labelled` and the type, a zero byte, the labels
     /// as canonical JSON, a zero byte, and the value.
-    pub fn of_content(Content { value, value_type, labels }: &Content) -> Digest {
+    pub fn of_content(Content { value, value_type, labels, .. }: &Content) -> Digest {
         match labels {
             None => Digest::of(value_type.as_str(), value.as_bytes()),
             Some(labels) => {
@@ -176,6 +176,15 @@ impl Digest {
             owner: &'a str,
         }
         Digest::of("namespace", &canonical_json(&Settings { description, owner }))
+    }
+
+    /// Like [`Digest::of_namespace`]. With parents, the JSON also has their list.
+    pub fn of_settings(NamespaceState { description, owner, parents, .. }: &NamespaceState) -> Digest {
+        if parents.is_empty() {
+            return Digest::of_namespace(description, owner);
+        }
+        let settings = serde_json::json!({ "description": description, "owner": owner, "parents": parents });
+        Digest::of("namespace", &canonical_json(&settings))
     }
 
     /// The digest of [`ApiKeyState::describe`].

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Compare, Content, Digest, Entry, Key, KeyState, Namespace, NewValues, Op, Policies, Record, Resource, ResourceKind,
-    Role, Scope, Txn, TxnOp, View,
+    Compare, Content, Digest, Entry, Key, KeyState, Namespace, NewValues, Op, Policies, Reach, Record, Resource,
+    ResourceKind, Role, Scope, Txn, TxnOp, View,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -108,6 +108,8 @@ pub struct ChangeView {
     pub approvals_needed: u32,
     /// The entries that prevent its publishing.
     pub moved: Vec<Moved>,
+    /// For each operation, while the change request is open.
+    pub reach: Vec<Reach>,
 }
 
 /// An entry that has changed since a change request has recorded it.
@@ -321,7 +323,8 @@ impl ChangeView {
         let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
         let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
         let (id, revision, updated_at) = (record.id.name.clone(), record.revision, record.updated_at);
-        Ok(ChangeView { id, revision, updated_at, change, approvals_needed, moved })
+        let reach = if change.state.is_open() { Reach::of(view, change.draft.txn.ops())? } else { Vec::new() };
+        Ok(ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach })
     }
 
     /// The size of its values and comments.
@@ -329,6 +332,7 @@ impl ChangeView {
         let live = self.moved.iter().filter_map(|moved| moved.live.as_ref());
         let entries = self.change.base.iter().flatten().chain(live).map(|entry| entry.content.value.len());
         let comments = self.change.comments.iter().map(|comment| comment.text.len());
-        entries.chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
+        let reached = self.reach.iter().flat_map(|reach| &reach.named).map(|namespace| namespace.as_str().len());
+        entries.chain(reached).chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::{
     ApiKeyName, ApiKeyState, AuditEvent, Change, ChangeView, Clearance, Condition, Content, Credential, Denial, Entry,
     FailedCompare, GroupOp, HookProgress, Key, Limits, Namespace, NamespaceState, NewApiKey, Once, OpResult,
-    QuotaState, Record, ResourceKind, ResourceOp, Review, SecretHash, Txn, TxnOp,
+    QuotaState, Record, ResourceKind, ResourceOp, Review, SecretHash, Settings, Step, Txn, TxnOp,
 };
 use crate::base::limits::{TRIMMED_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::base::{GroupId, Level, LogId, RequestId, WallTime};
@@ -191,6 +191,8 @@ pub enum Op {
     Review(Box<Review>),
     /// Records how far a hook has got.
     Delivered(Box<HookProgress>),
+    /// Like [`Op::SetNamespace`], with parents, or with only some of the settings.
+    Settings(Box<Settings>),
 }
 
 /// 32 secret bytes in the replicated state, with which every node creates and checks cursors. Never printed.
@@ -288,8 +290,8 @@ pub enum Outcome {
         created: bool,
     },
     Denied(Box<Denial>),
-    /// The values were not checked against the current schemas. Nothing changed: the leader checks them, and proposes
-    /// the write again.
+    /// The values were not checked against the current schemas, or a plain one would replace a secret. Nothing changed:
+    /// the leader sees to that, and proposes the write again.
     Unchecked,
 }
 
@@ -308,6 +310,8 @@ impl Op {
             Op::Txn(txn) => txn.level(),
             Op::Delete { key, .. } | Op::Rollback { key, .. } => key.level(),
             Op::RaiseLevel { level, .. } => *level,
+            Op::CreateApiKey(new) if new.grants.secrets().next().is_some() => Level::ENVIRONMENTS,
+            Op::Settings(_) => Level::ENVIRONMENTS,
             Op::CreateApiKey(_) | Op::RotateApiKey { .. } | Op::RevokeApiKey { .. } => Level::API_KEYS,
             Op::SetQuota { .. } | Op::DeleteQuota { .. } => Level::QUOTAS,
             Op::Group(_) | Op::Inherit { .. } => Level::GROUPS,
@@ -346,6 +350,7 @@ impl Op {
             | Op::SetQuota { .. }
             | Op::DeleteQuota { .. }
             | Op::Delivered(_)
+            | Op::Settings(_)
             | Op::Group(_) => 0,
         }
     }
@@ -361,6 +366,19 @@ impl Op {
         }
     }
 
+    /// The values that the operation itself contains.
+    pub fn contents_mut(&mut self) -> Vec<(&Namespace, &Key, &mut Content)> {
+        match self {
+            Op::Set { namespace, key, content } => vec![(namespace, key, content)],
+            Op::Txn(txn) => txn.contents_mut(),
+            Op::Review(review) => match &mut review.step {
+                Step::Create(draft) | Step::Edit(draft) => draft.txn.contents_mut(),
+                _ => Vec::new(),
+            },
+            _ => Vec::new(),
+        }
+    }
+
     /// The namespaces whose entries or settings the operation reads or changes, in byte order.
     pub fn namespaces(&self) -> BTreeSet<&Namespace> {
         match self {
@@ -373,6 +391,7 @@ impl Op {
             | Op::DeleteQuota { prefix: namespace } => BTreeSet::from([namespace]),
             Op::Txn(txn) => txn.namespaces(),
             Op::Resource(op) => op.id.home.iter().collect(),
+            Op::Settings(settings) => settings.parents.iter().flatten().chain([&settings.namespace]).collect(),
             Op::Review(review) => {
                 review.draft().into_iter().flat_map(|draft| draft.txn.namespaces()).chain([&review.home]).collect()
             }
@@ -399,6 +418,7 @@ impl fmt::Display for Command {
             }
             Op::Delete { namespace, key } => write!(f, "delete {namespace}/-/{key}"),
             Op::SetNamespace { namespace, .. } => write!(f, "set namespace {namespace}"),
+            Op::Settings(settings) => write!(f, "set namespace {}", settings.namespace),
             Op::DeleteNamespace { namespace } => write!(f, "delete namespace {namespace}"),
             Op::Bootstrap { .. } => f.write_str("bootstrap"),
             Op::Txn(txn) => write!(f, "transaction of {}", txn.ops().len()),

@@ -14,22 +14,33 @@ pub struct Content {
     pub value_type: ValueType,
     /// `None` in a write keeps the existing labels. An entry without labels has `None`.
     pub labels: Option<Labels>,
+    /// Whether it is a secret. `value` is then its encrypted form, which only fits its own namespace and key.
+    pub is_sealed: bool,
 }
 
 impl Content {
     pub fn new(value: impl Into<String>, value_type: ValueType) -> Content {
-        Content { value: value.into(), value_type, labels: None }
+        Content { value: value.into(), value_type, labels: None, is_sealed: false }
     }
 
     /// The content that is stored if the entry had these labels before.
     pub fn stored(&self, labels_before: Option<&Labels>) -> Content {
         let labels = self.labels.as_ref().or(labels_before).filter(|labels| !labels.is_empty()).cloned();
-        Content { value: self.value.clone(), value_type: self.value_type, labels }
+        Content { value: self.value.clone(), value_type: self.value_type, labels, is_sealed: self.is_sealed }
+    }
+
+    /// Replaces the value with its encrypted form.
+    pub fn seal(&mut self, sealed: String) {
+        (self.value, self.is_sealed) = (sealed, true);
     }
 
     /// The lowest format level whose nodes can read it.
     pub fn level(&self) -> Level {
-        if self.labels.is_some() { Level::LABELS } else { Level::FIRST }
+        match self {
+            Content { is_sealed: true, .. } => Level::ENVIRONMENTS,
+            Content { labels: Some(_), .. } => Level::LABELS,
+            _ => Level::FIRST,
+        }
     }
 }
 
@@ -146,11 +157,13 @@ pub enum Kind {
     Json,
     Yaml,
     Labelled(ValueType, Labels),
+    Sealed(ValueType, Option<Labels>),
 }
 
 impl Kind {
     pub fn of(content: &Content) -> Kind {
         match (&content.labels, content.value_type) {
+            (labels, value_type) if content.is_sealed => Kind::Sealed(value_type, labels.clone()),
             (Some(labels), value_type) => Kind::Labelled(value_type, labels.clone()),
             (None, ValueType::String) => Kind::String,
             (None, ValueType::Number) => Kind::Number,
@@ -162,6 +175,7 @@ impl Kind {
 
     /// The content with this value.
     pub fn with(self, value: String) -> Content {
+        let is_sealed = matches!(self, Kind::Sealed(..));
         let (value_type, labels) = match self {
             Kind::String => (ValueType::String, None),
             Kind::Number => (ValueType::Number, None),
@@ -169,8 +183,9 @@ impl Kind {
             Kind::Json => (ValueType::Json, None),
             Kind::Yaml => (ValueType::Yaml, None),
             Kind::Labelled(value_type, labels) => (value_type, Some(labels)),
+            Kind::Sealed(value_type, labels) => (value_type, labels),
         };
-        Content { value, value_type, labels }
+        Content { value, value_type, labels, is_sealed }
     }
 }
 
@@ -203,6 +218,7 @@ pub(crate) mod tests {
         let labels = labels.prop_map(|labels| Labels::try_from(labels).expect("labels"));
         let types = prop::sample::select(ValueType::ALL.to_vec());
         (any::<String>(), types, proptest::option::of(labels)).prop_map(|(value, value_type, labels)| Content {
+            is_sealed: false,
             value,
             value_type,
             labels,

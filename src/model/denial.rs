@@ -34,4 +34,12 @@ pub enum Denial {
     Stale(Vec<(Namespace, Key)>),
     /// The change request is in this state, which does not allow the step.
     Conflict(ChangeState),
+    /// It would break a rule of inheritance. Says which, and what to do.
+    Inheritance(String),
+    /// It would break a rule of secrets. Says which, and what to do.
+    Secret(String),
+    /// Says which limit it exceeds.
+    SecretTooLarge(String),
+    /// The node cannot use the master key with this id. It has not proposed the write.
+    Locked(String),
 }

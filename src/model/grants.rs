@@ -4,12 +4,12 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Namespace, Op, Step, Txn};
+use super::{InvalidName, Namespace, Op, Step, Txn};
 
 /// The maximum number of grants of a key.
 pub const GRANTS_MAX: usize = 32;
 
-/// What a key may do within a prefix. Each role includes those before it. Stored: the order is fixed.
+/// What a key may do within a prefix. Each role up to admin includes those before it. Stored: the order is fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Role {
     /// Reads.
@@ -18,8 +18,10 @@ pub enum Role {
     Writer,
     /// Also approves reviewed changes.
     Publisher,
-    /// Also manages API keys.
+    /// Also manages API keys, and reads secrets.
     Admin,
+    /// The right to read the plain text of secrets, beside the other roles. It includes none of them.
+    Secrets,
 }
 
 /// A role on a namespace and all namespaces below it.
@@ -55,14 +57,24 @@ impl Role {
             Role::Writer => "writer",
             Role::Publisher => "publisher",
             Role::Admin => "admin",
+            Role::Secrets => "secrets",
         }
+    }
+
+    fn includes(self, other: Role) -> bool {
+        self == other || self == Role::Admin || (self != Role::Secrets && self > other)
     }
 }
 
 impl Grant {
+    /// The right to read the secrets of a namespace and of those below it, or with `*` of all.
+    pub fn of_secrets(prefix: &str) -> Result<Grant, InvalidName> {
+        Ok(Grant { prefix: (prefix != "*").then(|| Namespace::parse(prefix)).transpose()?, role: Role::Secrets })
+    }
+
     /// Whether this grant has the role, or a higher one, on everything that `other` covers.
     pub fn includes(&self, other: &Grant) -> bool {
-        self.role >= other.role && is_within(other.prefix.as_ref(), self.prefix.as_ref())
+        self.role.includes(other.role) && is_within(other.prefix.as_ref(), self.prefix.as_ref())
     }
 }
 
@@ -100,6 +112,17 @@ impl Grants {
         self.0.iter()
     }
 
+    /// The prefixes of [`Role::Secrets`], as [`Grant::of_secrets`] takes them.
+    pub fn secrets(&self) -> impl Iterator<Item = &str> {
+        let rights = self.0.iter().filter(|grant| grant.role == Role::Secrets);
+        rights.map(|grant| grant.prefix.as_ref().map_or("*", Namespace::as_str))
+    }
+
+    /// Without [`Role::Secrets`], which nodes of older versions cannot decode.
+    pub fn roles(&self) -> Grants {
+        Grants(self.0.iter().filter(|grant| grant.role != Role::Secrets).cloned().collect())
+    }
+
     /// Whether they have the role, or a higher one, on the namespace.
     pub fn allow(&self, role: Role, namespace: &Namespace) -> bool {
         self.require(role, Some(namespace)).is_ok()
@@ -107,7 +130,7 @@ impl Grants {
 
     /// Whether they have the role, or a higher one, on some prefix.
     pub fn allow_somewhere(&self, role: Role) -> bool {
-        self.0.iter().any(|grant| grant.role >= role)
+        self.0.iter().any(|grant| grant.role.includes(role))
     }
 
     /// Fails if they do not have the role, or a higher one, on this prefix. `None` is everything.
@@ -134,6 +157,8 @@ impl Grants {
             | Op::Rollback { .. } => {
                 op.namespaces().into_iter().try_for_each(|namespace| self.require(Role::Writer, Some(namespace)))
             }
+            // Apply checks what a change of the parents requires.
+            Op::Settings(settings) => self.require(Role::Writer, Some(&settings.namespace)),
             Op::Txn(txn) => self.require_txn(txn),
             Op::Resource(op) => op.require(self),
             // Apply also checks the namespaces of the stored change request.
@@ -209,7 +234,7 @@ pub(crate) mod tests {
     pub fn grants(text: &str) -> Grants {
         let grant = |text: &str| {
             let (role, prefix) = text.split_once(':').map_or((text, None), |(role, prefix)| (role, Some(prefix)));
-            let role = Role::ALL.into_iter().find(|it| it.as_str() == role).unwrap();
+            let role = Role::ALL.into_iter().chain([Role::Secrets]).find(|it| it.as_str() == role).unwrap();
             Grant { prefix: prefix.map(namespace), role }
         };
         Grants::try_from(text.split(' ').map(grant).collect::<Vec<_>>()).unwrap()

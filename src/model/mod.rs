@@ -15,6 +15,8 @@ mod effects;
 mod entry;
 mod grants;
 mod hook;
+mod inheritance;
+mod keyring;
 mod name;
 mod namespace;
 mod once;
@@ -46,12 +48,16 @@ pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub(crate) use grants::tests as grants_tests;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
 pub use hook::{Attempt, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl};
+pub use inheritance::{HeirPolicies, Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage, lineage_in};
+pub use keyring::Keyring;
 pub use name::{InvalidName, Key, Namespace};
 pub use namespace::{NamespaceRecord, NamespaceState};
 pub use once::{
     Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, Receipt, ReceiptPlace, StoredOutcome,
 };
-pub use policy::{Checked, Clearance, NewValues, Policies, Policy, Violation, key_matches};
+pub use policy::{
+    Checked, Clearance, NewValues, Policies, Policy, SchemaPolicies, SealedValues, Violation, key_matches,
+};
 pub use quota::{Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
 pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope, obstacle_to_split};

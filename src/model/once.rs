@@ -139,6 +139,11 @@ pub enum StoredOutcome {
         created: bool,
     },
     Denied(Box<Denial>),
+    /// Like `NamespaceSet`, if the request does not contain all that the namespace has.
+    Settings {
+        namespace: NamespaceState,
+        created: bool,
+    },
 }
 
 /// A row in the index of receipts by time.
@@ -173,6 +178,11 @@ impl StoredOutcome {
             }
             Outcome::Deleted => StoredOutcome::Deleted,
             Outcome::Absent => StoredOutcome::Absent,
+            Outcome::NamespaceSet { namespace, created }
+                if matches!(op, Op::Settings(_)) || !namespace.parents.is_empty() =>
+            {
+                StoredOutcome::Settings { namespace: namespace.clone(), created: *created }
+            }
             Outcome::NamespaceSet { namespace, created } => StoredOutcome::NamespaceSet {
                 created: *created,
                 created_at: namespace.created_at,
@@ -241,6 +251,7 @@ impl Receipt {
                     created_at,
                     revision: self.revision,
                     entries,
+                    parents: Vec::new(),
                 },
                 created,
             },
@@ -253,6 +264,7 @@ impl Receipt {
                 | StoredOutcome::NamespaceSet { .. },
                 _,
             ) => Outcome::IdempotencyMismatch,
+            (StoredOutcome::Settings { namespace, created }, _) => Outcome::NamespaceSet { namespace, created },
             (StoredOutcome::Deleted, _) => Outcome::Deleted,
             (StoredOutcome::Absent, _) => Outcome::Absent,
             (StoredOutcome::NamespaceNotEmpty, _) => Outcome::NamespaceNotEmpty,

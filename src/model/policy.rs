@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View};
+use super::{Content, HeirPolicies, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View};
 use crate::base::{Level, LogId};
 
 /// See the module.
@@ -70,6 +70,46 @@ impl Policies {
     }
 }
 
+/// The policies whose schemas apply to the values of some namespaces: those above them, and above their descendants.
+#[derive(Clone, Debug, Default)]
+pub struct SchemaPolicies {
+    pub policies: Policies,
+    /// The last change of [`HeirPolicies`] for one of the namespaces.
+    pub heirs: Option<LogId>,
+    of_heirs: BTreeMap<Namespace, HeirPolicies>,
+}
+
+impl SchemaPolicies {
+    /// `policies` are those above the namespaces.
+    pub fn new<'a, V: View>(
+        view: &V,
+        mut policies: Policies,
+        namespaces: impl IntoIterator<Item = &'a Namespace>,
+    ) -> Result<SchemaPolicies, V::Error> {
+        let (mut heirs, mut of_heirs) = (None, BTreeMap::new());
+        for namespace in namespaces {
+            let Some(record) = view.resource(HeirPolicies::KIND.byte, namespace.as_str())? else { continue };
+            let prefixes: HeirPolicies = record.body();
+            for prefix in &prefixes.0 {
+                let found = view.resource(Policy::KIND.byte, prefix.as_str())?;
+                policies.0.extend(found.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
+            }
+            heirs = heirs.max(Some(record.revision));
+            of_heirs.insert(namespace.clone(), prefixes);
+        }
+        policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
+        Ok(SchemaPolicies { policies, heirs, of_heirs })
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.policies.0.is_empty()
+    }
+
+    pub fn applies(&self, prefix: &Namespace, to: &Namespace) -> bool {
+        to.is_within(prefix) || self.of_heirs.get(to).is_some_and(|prefixes| prefixes.0.contains(prefix))
+    }
+}
+
 /// Whether a key matches a pattern, in which `*` stands for any characters.
 pub fn key_matches(pattern: &str, key: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == key };
@@ -78,7 +118,7 @@ pub fn key_matches(pattern: &str, key: &str) -> bool {
     middle.split('*').fold(inner, |rest, part| Some(rest?.split_once(part)?.1)).is_some()
 }
 
-/// How a write deals with policies.
+/// How a write deals with policies and secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Clearance {
     /// Why an admin writes without approvals.
@@ -86,6 +126,17 @@ pub struct Clearance {
     /// The leader only reports what the write would do. Such a write is never in the log.
     pub is_dry_run: bool,
     pub checked: Option<Checked>,
+    /// The entries that the client wants to be plain. The write is refused if one is a secret.
+    pub plain: BTreeSet<(Namespace, Key)>,
+    pub sealed: Option<SealedValues>,
+}
+
+/// Plain values from the state that a write puts over secrets, as the leader has encrypted them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealedValues {
+    /// See [`NewValues::source`].
+    pub source: LogId,
+    pub values: BTreeMap<(Namespace, Key), String>,
 }
 
 /// The result of checking the values of a write against schemas. Apply uses it only if it is about the same policies
@@ -97,6 +148,8 @@ pub struct Checked {
     /// See [`NewValues::source`].
     pub source: Option<LogId>,
     pub violations: Vec<Violation>,
+    /// See [`SchemaPolicies::heirs`].
+    pub heirs: Option<LogId>,
 }
 
 /// A value that a schema refuses.

@@ -8,7 +8,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::change_request::{ClosedChange, OpenChange};
-use super::{Action, ChangeRequest, Digest, Grants, Hook, Missing, Namespace, Op, Policy, Role, Routes, View};
+use super::{
+    Action, ChangeRequest, Digest, Grants, HeirPolicies, Hook, Inheritance, Keyring, Missing, Namespace, Op, Policy,
+    Role, Routes, View,
+};
 use crate::base::{GroupId, Level, LogId, WallTime};
 
 static KINDS: &[Declared] = &[
@@ -17,6 +20,9 @@ static KINDS: &[Declared] = &[
     declared::<OpenChange>(),
     declared::<ClosedChange>(),
     declared::<Hook>(),
+    declared::<Keyring>(),
+    declared::<Inheritance>(),
+    declared::<HeirPolicies>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.
@@ -236,7 +242,7 @@ pub fn obstacle_to_split<V: View>(view: &V, routes: &Routes, group: GroupId) -> 
                     record.namespaces.iter().any(|namespace| routes.group_of(namespace) != record.id.group(routes))
                 };
                 if let Some(Record { id, .. }) = view.resources(kind.byte, usize::MAX)?.into_iter().find(is_cut) {
-                    let advice = "take all its namespaces, or close it first";
+                    let advice = "take all its namespaces, or end it first";
                     return Ok(Some(format!("the {noun} {} would cover two groups: {advice}", id.name)));
                 }
             }

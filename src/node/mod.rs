@@ -65,6 +65,7 @@ use crate::log::LogError;
 use crate::oidc::IdentityProvider;
 use crate::peer::{self, PeerHandle};
 use crate::raft::{Member, RaftHandle};
+use crate::secrets::MasterKeys;
 
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
@@ -170,6 +171,7 @@ impl Node {
         if let Some(receivers) = &startup.receivers {
             api.groups().set_receivers(receivers.clone());
         }
+        api.groups().vault().set_master_keys(startup.master_keys.clone());
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
@@ -244,6 +246,11 @@ impl Node {
     /// Replaces the API keys.
     pub fn reload_keys(&self, keys: Vec<ApiKey>) {
         self.http.reload_keys(keys);
+    }
+
+    /// Replaces the master keys.
+    pub fn reload_master_keys(&self, keys: MasterKeys) {
+        self.api.groups().vault().set_master_keys(keys);
     }
 
     /// Replaces the grants of tokens.

@@ -8,6 +8,7 @@ use crate::config::NodeConfig;
 use crate::host::{Host, Receivers, Traces, Transport};
 use crate::http::{Entrance, RestApi};
 use crate::metrics::Metrics;
+use crate::secrets::MasterKeys;
 
 /// A node that is starting. It accepts requests from the beginning, and responds with its progress.
 #[derive(Clone)]
@@ -19,6 +20,7 @@ pub struct Startup {
     traces: Option<Arc<dyn Traces>>,
     to_identity_provider: Option<Arc<dyn Transport>>,
     pub(super) receivers: Option<Arc<dyn Receivers>>,
+    pub(super) master_keys: MasterKeys,
 }
 
 /// The stages of a start.
@@ -66,7 +68,16 @@ impl Startup {
             report.gauge("confman_starting", "1 while this node starts.", is_starting.into())
         });
         let entrance = Entrance::new(host, Arc::new(progress));
-        Startup { stage, entrance, metrics, is_done, traces: None, to_identity_provider: None, receivers: None }
+        Startup {
+            stage,
+            entrance,
+            metrics,
+            is_done,
+            traces: None,
+            to_identity_provider: None,
+            receivers: None,
+            master_keys: MasterKeys::default(),
+        }
     }
 
     /// The node exports its traces to this, if its configuration says so.
@@ -95,6 +106,11 @@ impl Startup {
     /// The node calls the receivers of hooks with this. Without it, hooks are off.
     pub fn with_receivers(self, receivers: Arc<dyn Receivers>) -> Startup {
         Startup { receivers: Some(receivers), ..self }
+    }
+
+    /// Without them, the node can neither read nor write secrets.
+    pub fn with_master_keys(self, master_keys: MasterKeys) -> Startup {
+        Startup { master_keys, ..self }
     }
 
     /// The metrics of the node. They can be read as soon as it begins to start.

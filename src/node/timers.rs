@@ -7,6 +7,8 @@ use crate::model::{ClosedChange, Op, OpenChange, Review, Step};
 pub(super) async fn run(duties: Duties) {
     loop {
         duties.host.clock.sleep_until(duties.host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
+        // It warns once if this node lacks the master key.
+        drop(duties.groups.vault().keys().await);
         if duties.leads() {
             fire(&duties).await;
             remove_closed(&duties).await;

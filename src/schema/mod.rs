@@ -88,7 +88,8 @@ impl Schemas {
         self.0.iter().any(|schema| key_matches(&schema.pattern, key))
     }
 
-    /// The violations of all schemas for this key, each a JSON pointer and a message.
+    /// The violations of all schemas for this key, each a JSON pointer and a message. For a secret, `content` has the
+    /// plain text, and they name only the rule.
     pub fn check(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
         let schemas: Vec<_> = self.0.iter().filter(|schema| key_matches(&schema.pattern, key)).collect();
         if schemas.is_empty() {
@@ -118,13 +119,14 @@ fn violations(schemas: &[&Schema], content: &Content, budget: &mut Budget) -> Op
     }
     let documents = match documents {
         Ok(documents) => documents,
+        Err(_) if content.is_sealed => return Some(general("the secret cannot be checked against a schema")),
         Err(cause) => return Some(general(&format!("the value cannot be checked against a schema: {cause}"))),
     };
     let mut found = Vec::new();
     for (index, document) in documents.iter().enumerate() {
         let place = if documents.len() > 1 { format!("document {}: ", index + 1) } else { String::new() };
         for schema in schemas {
-            let violations = schema.check(document, content.value_type, budget)?;
+            let violations = schema.check(document, content, budget)?;
             found.extend(violations.into_iter().map(|(pointer, message)| (pointer, cut(&format!("{place}{message}")))));
             if found.len() >= VIOLATIONS_MAX {
                 found.truncate(VIOLATIONS_MAX);
@@ -151,7 +153,7 @@ impl Schema {
         Ok(Schema { pattern: pattern.to_owned(), validator, prices })
     }
 
-    fn check(&self, value: &Value, value_type: ValueType, budget: &mut Budget) -> Option<Vec<(String, String)>> {
+    fn check(&self, value: &Value, content: &Content, budget: &mut Budget) -> Option<Vec<(String, String)>> {
         if meter::run(&mut budget.left, self.prices, || self.validator.is_valid(meter::visit(value, 0)))? {
             return Some(Vec::new());
         }
@@ -159,7 +161,11 @@ impl Schema {
         let mut left = allowed;
         let found = meter::run(&mut left, self.prices, || {
             let errors = self.validator.iter_errors(meter::visit(value, 0)).take(VIOLATIONS_MAX);
-            errors.map(|error| (cut(error.instance_path().as_str()), message(&error, value_type))).collect::<Vec<_>>()
+            let describe = |error: ValidationError<'_>| match content.is_sealed {
+                true => (String::new(), format!("the secret breaks the rule {:?}", cut(error.kind().keyword()))),
+                false => (cut(error.instance_path().as_str()), message(&error, content.value_type)),
+            };
+            errors.map(describe).collect::<Vec<_>>()
         });
         budget.charge(allowed - left)?;
         match found {
@@ -171,7 +177,7 @@ impl Schema {
     }
 }
 
-/// It does not quote the value, which may be a secret.
+/// It does not quote the value.
 fn message(error: &ValidationError<'_>, value_type: ValueType) -> String {
     let ValidationErrorKind::Type { kind } = error.kind() else {
         return error.masked_with("the value").to_string();

@@ -169,6 +169,7 @@ impl Shared {
         filter: Filter,
         budget: OwnedSemaphorePermit,
     ) -> Result<(Vec<Arc<Revision>>, LogId), Ended> {
+        let filter = if filter.namespaces().len() > 1 { Filter::default() } else { filter };
         match self.source.fetch(after, filter).await? {
             Since::Changed(page) => {
                 Ok(self.read_store(move |hub| (hub.encode_revisions(page.revisions, budget), page.upto)).await)
@@ -241,19 +242,26 @@ impl Shared {
     /// Encodes the changes as events. Each revision holds its part of `budget` until it is dropped.
     fn encode_revisions(&self, changed: Vec<Changed>, mut budget: OwnedSemaphorePermit) -> Vec<Arc<Revision>> {
         let encode_revision = |changed: Changed| {
-            let (mut bytes, mut events) = (Vec::new(), Vec::new());
-            for change in &changed.changes {
+            let (mut bytes, mut events, mut reparented, mut secret_bytes) = (Vec::new(), Vec::new(), None, 0);
+            for change in changed.changes {
+                let (namespace, key) = (change.name().0.clone(), change.name().1.clone());
+                if change.is_of_parents() {
+                    reparented = Some(namespace);
+                    continue;
+                }
                 if !bytes.is_empty() {
                     bytes.push(b',');
                 }
                 let start = bytes.len();
-                bytes.extend((self.encode)(change));
-                let (namespace, key) = change.name();
-                events.push(EventRange { namespace: namespace.clone(), key: key.clone(), bytes: start..bytes.len() });
+                bytes.extend((self.encode)(&change));
+                let is_secret = change.entries().into_iter().flatten().any(|entry| entry.content.is_sealed);
+                secret_bytes += if is_secret { change.value_bytes() } else { 0 };
+                let secret = is_secret.then(|| Box::new(change));
+                events.push(EventRange { namespace, key, bytes: start..bytes.len(), secret });
             }
-            let held = budget.split((units(bytes.len()) as usize).min(budget.num_permits()));
+            let held = budget.split((units(bytes.len() + secret_bytes) as usize).min(budget.num_permits()));
             let json = Bytes::from_owner(EventBytes { bytes: bytes.into_boxed_slice(), _budget: held });
-            Arc::new(Revision { id: changed.revision, json, events })
+            Arc::new(Revision { id: changed.revision, json, events, reparented })
         };
         changed.into_iter().map(encode_revision).collect()
     }

@@ -45,11 +45,20 @@ pub struct Filter {
     pub prefix: String,
     /// The watcher gets changes only in namespaces that these allow to read. `None` for all.
     pub grants: Option<Arc<Grants>>,
+    /// `namespace` and its ancestors. The watcher then gets their changes, and those of their parents. Other nodes are
+    /// asked for all changes instead.
+    #[serde(skip)]
+    pub lineage: Option<Arc<[Namespace]>>,
 }
 
 impl Filter {
+    /// Empty for all namespaces.
+    fn namespaces(&self) -> &[Namespace] {
+        self.lineage.as_deref().unwrap_or(self.namespace.as_slice())
+    }
+
     pub fn matches(&self, namespace: &Namespace, key: &Key) -> bool {
-        self.namespace.as_ref().is_none_or(|wanted| wanted == namespace)
+        (self.namespace.is_none() || self.namespaces().contains(namespace))
             && key.as_str().starts_with(&self.prefix)
             && self.grants.as_ref().is_none_or(|grants| grants.allow(Role::Reader, namespace))
     }
@@ -62,16 +71,49 @@ pub struct Revision {
     /// The events, separated by commas. All watchers share these bytes.
     json: Bytes,
     events: Vec<EventRange>,
+    /// The namespace whose parents it has changed.
+    reparented: Option<Namespace>,
 }
 
 #[derive(Debug)]
 struct EventRange {
     namespace: Namespace,
     key: Key,
+    /// They contain no secret.
     bytes: Range<usize>,
+    /// Present if the entry is or was a secret.
+    secret: Option<Box<KeyChange>>,
+}
+
+/// See [`Revision::each`].
+pub enum Event<'a> {
+    Encoded(Bytes),
+    /// What a watcher sees of it depends on its rights.
+    Secret(&'a KeyChange),
 }
 
 impl Revision {
+    /// The events that match the filter, each with its key.
+    pub fn each<'a>(&'a self, filter: &'a Filter) -> impl Iterator<Item = (&'a Key, Event<'a>)> {
+        self.events.iter().filter(|event| filter.matches(&event.namespace, &event.key)).map(|event| {
+            let encoded = || Event::Encoded(self.json.slice(event.bytes.clone()));
+            (&event.key, event.secret.as_deref().map_or_else(encoded, Event::Secret))
+        })
+    }
+
+    pub fn has_secrets(&self) -> bool {
+        self.events.iter().any(|event| event.secret.is_some())
+    }
+
+    /// Whether it has changed the parents of a namespace.
+    pub fn is_of_parents(&self) -> bool {
+        self.reparented.is_some()
+    }
+
+    fn namespaces(&self) -> impl Iterator<Item = &Namespace> {
+        self.events.iter().map(|event| &event.namespace).chain(&self.reparented)
+    }
+
     /// The events that match the filter, separated by commas. The pieces are to be concatenated.
     pub fn events(&self, filter: &Filter) -> Vec<Bytes> {
         let mut runs: Vec<Range<usize>> = Vec::new();
@@ -93,11 +135,13 @@ impl Revision {
     }
 
     fn bytes(&self) -> usize {
-        self.json.len()
+        let secrets = self.events.iter().filter_map(|event| event.secret.as_ref());
+        self.json.len() + secrets.map(|change| change.value_bytes()).sum::<usize>()
     }
 
     fn matches(&self, filter: &Filter) -> bool {
         self.events.iter().any(|event| filter.matches(&event.namespace, &event.key))
+            || self.reparented.as_ref().zip(filter.lineage.as_ref()).is_some_and(|(it, lineage)| lineage.contains(it))
     }
 }
 

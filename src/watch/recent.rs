@@ -1,3 +1,4 @@
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
@@ -41,6 +42,8 @@ struct WatcherGroup {
     /// The last revision with changes for them. A watcher at or after this position has nothing to look for.
     changed: LogIndex,
     woken: Arc<Notify>,
+    /// What wakes the watchers that are also in other groups, by their namespaces, and how many they are.
+    heirs: BTreeMap<Arc<[Namespace]>, (Arc<Notify>, usize)>,
     watchers: usize,
 }
 
@@ -57,7 +60,11 @@ pub(super) enum Lookup {
 
 impl WatcherGroup {
     fn new(from: LogIndex, changed: LogIndex) -> WatcherGroup {
-        WatcherGroup { from, changed, woken: Arc::new(Notify::new()), watchers: 0 }
+        WatcherGroup { from, changed, woken: Arc::new(Notify::new()), heirs: BTreeMap::new(), watchers: 0 }
+    }
+
+    fn all_woken(&self) -> impl Iterator<Item = Arc<Notify>> {
+        [&self.woken].into_iter().chain(self.heirs.values().map(|(woken, _)| woken)).cloned()
     }
 }
 
@@ -92,25 +99,36 @@ impl Recent {
 
     /// Adds a watcher, and returns what wakes it.
     pub fn add_watcher(&mut self, filter: &Filter) -> Arc<Notify> {
-        let new_group = || WatcherGroup::new(self.all_namespaces.from, self.upto.index);
-        let group = match &filter.namespace {
-            Some(namespace) => self.by_namespace.entry(namespace.clone()).or_insert_with(new_group),
-            None => &mut self.all_namespaces,
-        };
-        group.watchers += 1;
         self.watchers += 1;
         self.empty_since = None;
-        group.woken.clone()
+        let (from, upto, mut woken) = (self.all_namespaces.from, self.upto.index, None::<Arc<Notify>>);
+        for namespace in filter.namespaces() {
+            let group = self.by_namespace.entry(namespace.clone()).or_insert_with(|| WatcherGroup::new(from, upto));
+            group.watchers += 1;
+            let Some(lineage) = several(filter) else { return group.woken.clone() };
+            let (shared, count) = group.heirs.entry(lineage.clone()).or_insert_with(|| (woken.unwrap_or_default(), 0));
+            *count += 1;
+            woken = Some(shared.clone());
+        }
+        woken.unwrap_or_else(|| self.all_namespaces.woken.clone())
     }
 
     pub fn remove_watcher(&mut self, filter: &Filter, now: Monotonic) {
         self.watchers -= 1;
         self.empty_since = (self.watchers == 0).then_some(now);
-        let Some(namespace) = &filter.namespace else { return self.all_namespaces.watchers -= 1 };
-        let group = self.by_namespace.get_mut(namespace).expect("it exists as long as it has watchers");
-        group.watchers -= 1;
-        if group.watchers == 0 {
-            self.by_namespace.remove(namespace);
+        for namespace in filter.namespaces() {
+            let group = self.by_namespace.get_mut(namespace).expect("it exists as long as it has watchers");
+            if let Some(Entry::Occupied(mut heirs)) = several(filter).map(|lineage| group.heirs.entry(lineage.clone()))
+            {
+                heirs.get_mut().1 -= 1;
+                if heirs.get().1 == 0 {
+                    heirs.remove();
+                }
+            }
+            group.watchers -= 1;
+            if group.watchers == 0 {
+                self.by_namespace.remove(namespace);
+            }
         }
     }
 
@@ -122,12 +140,10 @@ impl Recent {
         if position.index >= self.upto.index {
             return Lookup::Nothing;
         }
-        let group = match &filter.namespace {
-            Some(namespace) => self.by_namespace.get(namespace).expect("it exists as long as it has watchers"),
-            None => &self.all_namespaces,
-        };
-        if group.changed > position.index {
-            if position.index < group.from {
+        let groups = filter.namespaces().iter().map(|namespace| &self.by_namespace[namespace]);
+        let groups = groups.chain(filter.namespace.is_none().then_some(&self.all_namespaces));
+        if let Some(from) = groups.filter(|group| group.changed > position.index).map(|group| group.from).max() {
+            if position.index < from {
                 return Lookup::ReadStore;
             }
             let next = self.revisions.partition_point(|revision| revision.id.index <= position.index);
@@ -145,15 +161,15 @@ impl Recent {
         let (before, mut woken) = (self.upto.index, Vec::new());
         let mut touch = |group: &mut WatcherGroup, at: LogIndex| {
             if group.changed <= before {
-                woken.push(group.woken.clone());
+                woken.extend(group.all_woken());
             }
             group.changed = at;
         };
         for revision in revisions {
             assert!(revision.id.index > before, "{} was added before", revision.id);
             touch(&mut self.all_namespaces, revision.id.index);
-            for event in &revision.events {
-                if let Some(group) = self.by_namespace.get_mut(&event.namespace) {
+            for namespace in revision.namespaces() {
+                if let Some(group) = self.by_namespace.get_mut(namespace) {
                     touch(group, revision.id.index);
                 }
             }
@@ -167,8 +183,8 @@ impl Recent {
             let oldest = self.revisions.pop_front().expect("it is not empty");
             self.bytes -= oldest.bytes();
             self.all_namespaces.from = oldest.id.index;
-            for event in &oldest.events {
-                if let Some(group) = self.by_namespace.get_mut(&event.namespace) {
+            for namespace in oldest.namespaces() {
+                if let Some(group) = self.by_namespace.get_mut(namespace) {
                     group.from = oldest.id.index;
                 }
             }
@@ -182,9 +198,9 @@ impl Recent {
         self.revisions.clear();
         (self.upto, self.bytes) = (at, 0);
         let all = self.by_namespace.values_mut().chain([&mut self.all_namespaces]);
-        all.map(|group| {
+        all.flat_map(|group| {
             (group.from, group.changed) = (at.index, at.index);
-            group.woken.clone()
+            group.all_woken()
         })
         .collect()
     }
@@ -194,4 +210,9 @@ impl Recent {
         self.ended.get_or_insert(why);
         self.reset(self.upto)
     }
+}
+
+/// The namespaces of a watcher that is in several groups.
+fn several(filter: &Filter) -> Option<&Arc<[Namespace]>> {
+    filter.lineage.as_ref().filter(|lineage| lineage.len() > 1)
 }

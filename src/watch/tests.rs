@@ -131,7 +131,7 @@ fn hub(log: &Arc<Log>) -> (FakeHost, Hub) {
 
 fn filter(namespace: &str, prefix: &str) -> Filter {
     let namespace = (!namespace.is_empty()).then(|| Namespace::parse(namespace).unwrap());
-    Filter { namespace, prefix: prefix.to_owned(), grants: None }
+    Filter { lineage: None, namespace, prefix: prefix.to_owned(), grants: None }
 }
 
 fn watch_from(hub: &Hub, log: &Log, from: u64, filter: Filter) -> Watcher {

@@ -117,7 +117,8 @@ impl Watcher {
 
     /// Reads the next changes, which are not in memory.
     pub async fn read_store(&mut self) -> Result<(), Ended> {
-        let (revisions, upto) = self.hub.read(self.position.index, &self.filter).await?;
+        let (mut revisions, upto) = self.hub.read(self.position.index, &self.filter).await?;
+        revisions.retain(|revision| revision.matches(&self.filter));
         (self.buffered, self.buffered_upto) = (revisions.into(), upto);
         if self.buffered.is_empty() {
             self.position = upto;

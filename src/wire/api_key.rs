@@ -29,6 +29,30 @@ pub enum Role {
 
 /// The API key to create.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "CreateApiKeyRequest"))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NewApiKey {
+    pub name: String,
+    /// The author of what is written with the key. By default its name. Another one requires the role admin on
+    /// everything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[!-~]{1,128}$")))]
+    pub principal: Option<String>,
+    /// 1 to 32 grants. They add up.
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 32)))]
+    pub grants: Vec<Grant>,
+    /// When the key expires. By default it does not.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub expires_at: Option<String>,
+    /// The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<String>,
+}
+
+/// A [`NewApiKey`] without `secrets`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct CreateApiKeyRequest {
@@ -73,6 +97,10 @@ pub struct ApiKey {
     pub expires_at: Option<String>,
     /// The write that created the key or last rotated it.
     pub revision: String,
+    /// The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<String>,
 }
 
 /// A new API key, or one with a new secret.

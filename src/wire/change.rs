@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::object::objects;
-use super::{Compare, Entry, SetRequest, TxnOp};
+use super::{Compare, Entry, Labels, TxnOp, ValueType};
 #[cfg(feature = "node")]
 use crate::base::limits::TXN_OPS_MAX;
 
@@ -146,12 +146,40 @@ pub struct ChangeDiff {
     pub base: Option<Entry>,
     /// Absent if the change deletes the entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub proposed: Option<SetRequest>,
+    pub proposed: Option<Proposed>,
     /// Whether the entry has changed since.
     pub stale: bool,
     /// The current entry, if it is stale and exists. Absent after 4 MiB of such values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub live: Option<Entry>,
+    /// The namespaces that inherit the entry, while the change is open. Only those that the key may read, and not all of
+    /// many.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reaches: Vec<String>,
+    /// The number of further namespaces that inherit it.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reaches_others: Option<u64>,
+}
+
+/// What a change sets an entry to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+pub struct Proposed {
+    /// Absent from a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    #[serde(rename = "type")]
+    pub value_type: ValueType,
+    /// Absent: the entry keeps the labels that it has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub labels: Option<Labels>,
+    /// Present only in a secret.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<bool>,
 }
 
 /// Who has approved a change.

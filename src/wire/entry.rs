@@ -17,7 +17,7 @@ pub type Labels = BTreeMap<String, String>;
 
 /// Adds the rules of [`model::Labels`] to the schema of a request.
 #[cfg(feature = "node")]
-fn limit_labels(schema: &mut schemars::Schema) {
+pub(super) fn limit_labels(schema: &mut schemars::Schema) {
     schema.insert("maxProperties".to_owned(), model::LABELS_MAX.into());
     let name = serde_json::json!({ "pattern": "^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$" });
     schema.insert("propertyNames".to_owned(), name);
@@ -26,7 +26,7 @@ fn limit_labels(schema: &mut schemars::Schema) {
     schema.insert("examples".to_owned(), serde_json::json!([{ "env": "prod" }]));
 }
 
-/// What to set an entry to.
+/// A [`NewValue`] that does not say whether it is a secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -40,6 +40,36 @@ pub struct SetRequest {
     pub labels: Option<Labels>,
 }
 
+/// What to set an entry to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetRequest"))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NewValue {
+    pub value: String,
+    #[serde(rename = "type", default)]
+    pub value_type: ValueType,
+    /// Absent: the entry keeps the labels that it has. `{}` removes them.
+    #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub labels: Option<Labels>,
+    /// True makes the entry a secret. Absent: a secret remains one. False is refused for a secret.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<bool>,
+}
+
+impl From<SetRequest> for NewValue {
+    fn from(SetRequest { value, value_type, labels }: SetRequest) -> NewValue {
+        NewValue { value, value_type, labels, secret: None }
+    }
+}
+
+impl From<NewValue> for SetRequest {
+    fn from(NewValue { value, value_type, labels, .. }: NewValue) -> SetRequest {
+        SetRequest { value, value_type, labels }
+    }
+}
+
 /// Does not check whether the value parses as its type.
 impl TryFrom<SetRequest> for model::Content {
     type Error = model::InvalidLabels;
@@ -47,74 +77,18 @@ impl TryFrom<SetRequest> for model::Content {
     fn try_from(request: SetRequest) -> Result<model::Content, model::InvalidLabels> {
         let SetRequest { value, value_type, labels } = request;
         let labels = labels.map(model::Labels::try_from).transpose()?;
-        Ok(model::Content { value, value_type: value_type.into(), labels })
-    }
-}
-
-/// One operation of a transaction.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub enum TxnOp {
-    /// Sets an entry, which keeps its labels.
-    #[serde(skip_deserializing)]
-    Set {
-        namespace: String,
-        key: String,
-        value: String,
-        #[serde(rename = "type")]
-        value_type: ValueType,
-    },
-    /// Sets an entry.
-    #[serde(rename = "set")]
-    SetLabelled {
-        namespace: String,
-        key: String,
-        value: String,
-        #[serde(rename = "type", default)]
-        value_type: ValueType,
-        /// Absent: the entry keeps the labels that it has. `{}` removes them.
-        #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        labels: Option<Labels>,
-    },
-    /// Deletes an entry.
-    Delete { namespace: String, key: String },
-}
-
-impl TxnOp {
-    /// The namespace and the key.
-    pub fn name(&self) -> (&str, &str) {
-        match self {
-            TxnOp::Set { namespace, key, .. }
-            | TxnOp::SetLabelled { namespace, key, .. }
-            | TxnOp::Delete { namespace, key } => (namespace, key),
-        }
-    }
-
-    /// The namespace, the key, and what to set the entry to. `None` deletes it.
-    pub fn into_parts(self) -> (String, String, Option<SetRequest>) {
-        match self {
-            TxnOp::Set { namespace, key, value, value_type } => {
-                (namespace, key, Some(SetRequest { value, value_type, ..SetRequest::default() }))
-            }
-            TxnOp::SetLabelled { namespace, key, value, value_type, labels } => {
-                (namespace, key, Some(SetRequest { value, value_type, labels }))
-            }
-            TxnOp::Delete { namespace, key } => (namespace, key, None),
-        }
+        Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false })
     }
 }
 
 /// One entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
+#[serde(from = "EntryForm", into = "EntryForm")]
 pub struct Entry {
     pub namespace: String,
     pub key: String,
+    /// Empty if the entry is `masked`.
     pub value: String,
-    #[serde(rename = "type")]
     pub value_type: ValueType,
     pub version: u64,
     /// The write that made this state.
@@ -124,22 +98,163 @@ pub struct Entry {
     /// The principal that wrote it.
     pub updated_by: String,
     /// Absent if there are none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub labels: Option<Labels>,
+    pub secret: bool,
+    /// Whether it is a secret whose value is not shown.
+    pub masked: bool,
+    /// The namespace that it is inherited from.
+    pub from: Option<String>,
+}
+
+/// One entry.
+#[derive(Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+struct EntryForm {
+    namespace: String,
+    key: String,
+    /// Absent only from a secret that is shown without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    value: Option<String>,
+    #[serde(rename = "type")]
+    value_type: ValueType,
+    version: u64,
+    /// The write that made this state.
+    revision: String,
+    created_at: String,
+    updated_at: String,
+    /// The principal that wrote it.
+    updated_by: String,
+    /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    labels: Option<Labels>,
+    /// Present only in a secret.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    secret: Option<bool>,
+    /// The namespace that it is inherited from. Absent if it is an entry of the namespace itself.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [], "pattern" = "^[A-Za-z0-9][A-Za-z0-9._/-]*$")))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    from: Option<String>,
+}
+
+#[cfg(feature = "node")]
+impl schemars::JsonSchema for Entry {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Entry".into()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        EntryForm::json_schema(generator)
+    }
+}
+
+impl From<EntryForm> for Entry {
+    fn from(form: EntryForm) -> Entry {
+        let EntryForm {
+            namespace,
+            key,
+            value,
+            value_type,
+            version,
+            revision,
+            created_at,
+            updated_at,
+            updated_by,
+            labels,
+            secret,
+            from,
+        } = form;
+        let (masked, value, secret) = (value.is_none(), value.unwrap_or_default(), secret.unwrap_or_default());
+        Entry {
+            namespace,
+            key,
+            value,
+            value_type,
+            version,
+            revision,
+            created_at,
+            updated_at,
+            updated_by,
+            labels,
+            secret,
+            masked,
+            from,
+        }
+    }
+}
+
+impl From<Entry> for EntryForm {
+    fn from(entry: Entry) -> EntryForm {
+        let Entry {
+            namespace,
+            key,
+            value,
+            value_type,
+            version,
+            revision,
+            created_at,
+            updated_at,
+            updated_by,
+            labels,
+            secret,
+            masked,
+            from,
+        } = entry;
+        let (value, secret) = ((!masked).then_some(value), secret.then_some(true));
+        EntryForm {
+            namespace,
+            key,
+            value,
+            value_type,
+            version,
+            revision,
+            created_at,
+            updated_at,
+            updated_by,
+            labels,
+            secret,
+            from,
+        }
+    }
 }
 
 impl Entry {
-    /// The names of its members, in their order.
+    /// The names of the members of any entry, in their order.
     pub const MEMBERS: [&str; 10] =
         ["namespace", "key", "value", "type", "version", "revision", "createdAt", "updatedAt", "updatedBy", "labels"];
+    /// Those that only a secret or an inherited entry has.
+    pub const FURTHER_MEMBERS: [&str; 2] = ["secret", "from"];
+
+    /// With the plain text of a secret, if there is one.
+    pub fn revealed(self, plain: Option<String>) -> Entry {
+        if let Some(value) = plain { Entry { value, masked: false, ..self } } else { self }
+    }
+
+    /// As an entry of `heir`, which may be its own namespace.
+    pub fn inherited_by(self, heir: &str) -> Entry {
+        if self.namespace == heir {
+            self
+        } else {
+            Entry { namespace: heir.to_owned(), from: Some(self.namespace), ..self }
+        }
+    }
+
+    /// Whether value, type, labels and secrecy are known to be equal.
+    pub fn has_content_of(&self, other: &Entry) -> bool {
+        let content = |it: &'_ Entry| (it.value_type, it.secret, it.masked);
+        !self.masked && content(self) == content(other) && self.value == other.value && self.labels == other.labels
+    }
 }
 
+/// A secret is masked.
 impl From<model::Entry> for Entry {
     fn from(entry: model::Entry) -> Entry {
+        let secret = entry.content.is_sealed;
         Entry {
             namespace: entry.namespace.to_string(),
             key: entry.key.to_string(),
-            value: entry.content.value,
+            value: if secret { String::new() } else { entry.content.value },
             value_type: entry.content.value_type.into(),
             version: entry.version,
             revision: entry.revision.to_string(),
@@ -147,6 +262,9 @@ impl From<model::Entry> for Entry {
             updated_at: entry.updated_at.to_string(),
             updated_by: entry.updated_by,
             labels: entry.content.labels.map(Labels::from),
+            secret,
+            masked: secret,
+            from: None,
         }
     }
 }
@@ -158,14 +276,22 @@ pub struct EntryView<'a> {
     pub members: Option<&'a [&'static str]>,
 }
 
+/// A secret is masked.
 impl JsonValue for EntryView<'_> {
     fn write_json(&self, json: &mut Vec<u8>) {
+        self.write_as(&self.entry.namespace, None, json);
+    }
+}
+
+impl EntryView<'_> {
+    /// Writes it as an entry of `heir`, with the plain text if it is a secret.
+    pub fn write_as(&self, heir: &model::Namespace, plain: Option<&str>, json: &mut Vec<u8>) {
         let model::Entry { namespace, key, content, version, revision, created_at, updated_at, updated_by } =
             self.entry;
         let mut shown = JsonObject::begin(json, self.members);
-        shown.add("namespace", namespace.as_str());
+        shown.add("namespace", heir.as_str());
         shown.add("key", key.as_str());
-        shown.add("value", content.value.as_str());
+        shown.add_some("value", if content.is_sealed { plain } else { Some(content.value.as_str()) });
         shown.add("type", content.value_type.as_str());
         shown.add("version", version);
         shown.add("revision", revision);
@@ -173,6 +299,8 @@ impl JsonValue for EntryView<'_> {
         shown.add("updatedAt", updated_at);
         shown.add("updatedBy", updated_by.as_str());
         shown.add_some("labels", content.labels.as_ref());
+        shown.add_some("secret", content.is_sealed.then_some(&true));
+        shown.add_some("from", (namespace != heir).then_some(namespace.as_str()));
         shown.end();
     }
 }
@@ -224,6 +352,10 @@ pub struct HistoryItem {
     pub updated_at: String,
     /// The principal that set or deleted it.
     pub updated_by: String,
+    /// Present if it was a secret. Then `value` is absent, unless the key may read it.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<bool>,
 }
 
 impl From<model::KeyState> for HistoryItem {
@@ -236,7 +368,8 @@ impl From<model::KeyState> for HistoryItem {
                     key: entry.key,
                     revision: entry.revision,
                     deleted: false,
-                    value: Some(entry.value),
+                    value: (!entry.masked).then_some(entry.value),
+                    secret: entry.secret.then_some(true),
                     value_type: Some(entry.value_type),
                     labels: entry.labels,
                     version: Some(entry.version),
@@ -270,7 +403,7 @@ mod tests {
         let entry = model::Entry {
             namespace: Namespace::parse("a/b").expect("valid"),
             key: Key::parse("k").expect("valid"),
-            content: Content { value: "x: \n1".to_owned(), value_type: ValueType::Yaml, labels },
+            content: Content { is_sealed: false, value: "x: \n1".to_owned(), value_type: ValueType::Yaml, labels },
             version: 3,
             revision: LogId::new(5, 42),
             created_at: WallTime(1_700_000_000_123),

@@ -45,7 +45,7 @@ pub struct DiffItem {
     pub patch: Option<Value>,
 }
 
-/// A page of the differences between two revisions of a namespace, keys in byte order.
+/// A page of the differences between two revisions of a namespace, or between two namespaces, keys in byte order.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
@@ -56,6 +56,10 @@ pub struct DiffList {
     /// The second revision.
     pub to: String,
     pub pagination: Pagination,
+    /// The keys of the secrets that are left out, because the key may not read them. Absent if there are none.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld: Vec<String>,
 }
 
 /// The revision to roll back to.

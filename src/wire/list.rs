@@ -14,6 +14,10 @@ pub struct EntryList<T> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
     pub pagination: Pagination,
+    /// The keys of the secrets that are left out, because the key may not read them. Absent if there are none.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld: Vec<String>,
 }
 
 /// Where a page ends and how to get the next.

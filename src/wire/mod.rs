@@ -14,13 +14,16 @@ mod file;
 mod groups;
 mod history;
 mod hook;
+mod keyring;
 mod list;
 mod members;
 mod namespace;
 mod object;
+mod op;
 mod policy;
 mod problem;
 mod quota;
+mod search;
 mod slug;
 mod txn;
 mod value;
@@ -28,27 +31,30 @@ mod watch;
 mod whole;
 mod yaml;
 
-pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, Role, RotateApiKeyRequest};
+pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
 pub use change::{
-    Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest,
+    Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest, Proposed,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
-pub use entry::{Entry, EntryView, HistoryItem, Labels, SetRequest, TxnOp};
+pub use entry::{Entry, EntryView, HistoryItem, Labels, NewValue, SetRequest};
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, HistoryList, RollbackRequest};
 pub use hook::{Hook, HookFormat, HookResponse, SetHookRequest};
+pub use keyring::{Keyring, NodeKeys};
 pub use list::{EntryList, Pagination};
 pub use members::{
     AddMemberRequest, Leader, Member, MemberChanged, MemberList, PromoteMemberRequest, ReplaceMemberRequest,
     TransferRequest,
 };
-pub use namespace::{Namespace, NamespaceList, SetNamespaceRequest};
+pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceRequest};
 pub use object::from_json;
+pub use op::TxnOp;
 pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
+pub use search::{SearchItem, SearchList};
 pub use slug::Slug;
 pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};
 pub use value::{CheckValue, InvalidValue, ValueType};
@@ -78,6 +84,7 @@ mod tests {
         };
         assert!(bytes(serde_json::to_string(&entry)) < ENTRY_JSON_BYTES);
         let namespace = Namespace {
+            parents: Vec::new(),
             path: empty(),
             description: empty(),
             owner: empty(),

@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Pagination;
 
-/// What to set a namespace to.
+/// [`NamespaceSettings`] without parents.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -10,6 +10,22 @@ pub struct SetNamespaceRequest {
     pub description: String,
     #[cfg_attr(feature = "node", schemars(length(min = 1)))]
     pub owner: String,
+}
+
+/// What to set a namespace to. Without `parents`, description and owner are required.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetNamespaceRequest"))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct NamespaceSettings {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub description: Option<String>,
+    #[cfg_attr(feature = "node", schemars(length(min = 1)))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<String>,
+    /// Up to 8 namespaces to inherit from. Earlier ones win. Absent: it keeps the parents that it has.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parents: Option<Vec<String>>,
 }
 
 /// One namespace.
@@ -22,8 +38,12 @@ pub struct Namespace {
     /// At first the principal that created the namespace.
     pub owner: String,
     pub created_at: String,
-    /// The write that last set description and owner. Writes of entries do not change it.
+    /// The write that last set description, owner or parents. Writes of entries do not change it.
     pub revision: String,
+    /// The namespaces that it inherits from. Absent if there are none.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parents: Vec<String>,
 }
 
 /// A page of namespaces, in byte order.

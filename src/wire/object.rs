@@ -65,7 +65,7 @@ mod tests {
         expect!["invalid type: sequence, expected a JSON object at line 1 column 0"].assert_eq(&read("[[],[]]"));
         expect!["invalid type: sequence, expected a JSON object at line 1 column 8"]
             .assert_eq(&read(r#"{"ops":[["delete"]]}"#));
-        expect!["invalid type: sequence, expected struct variant TxnOp::Delete at line 1 column 18"]
+        expect!["invalid type: sequence, expected struct variant OpForm::Delete at line 1 column 18"]
             .assert_eq(&read(r#"{"ops":[{"delete":["n","k"]}]}"#));
         expect!["invalid type: sequence, expected a JSON object at line 1 column 21"]
             .assert_eq(&read(r#"{"ops":[],"compare":[["n","k",null]]}"#));

@@ -114,6 +114,12 @@ slugs! {
     ChangeConflict = "change-conflict", 409, "Change conflict";
     /// The setting `hooks.allow` does not name the receiver. Nothing was written.
     HookNotAllowed = "hook-not-allowed", 422, "Hook not allowed";
+    /// It would break a rule of inheritance: no cycle, no missing parent, at most 8 parents and levels, no fewer approvals.
+    InheritanceConflict = "inheritance-conflict", 409, "Inheritance conflict";
+    /// A secret cannot become plain, or the nodes lack a master key for the request.
+    SecretConflict = "secret-conflict", 409, "Secret conflict";
+    /// This node lacks the master key of the cluster. Another node may have it.
+    SecretUnavailable = "secret-unavailable", 503, "Secret unavailable";
 }
 
 impl fmt::Display for Slug {
@@ -134,7 +140,7 @@ mod tests {
             different-groups group-conflict upgrade-in-progress not-a-member \
             version-not-reached version-unknown compacted no-leader not-leader outcome-unknown rate-limited overloaded \
             storage-full not-implemented internal change-required schema-violation approval-missing change-stale \
-            change-conflict hook-not-allowed";
+            change-conflict hook-not-allowed inheritance-conflict secret-conflict secret-unavailable";
         let ours: Vec<&str> = Slug::ALL.iter().map(|slug| slug.as_str()).collect();
         assert_eq!(ours, contract.split_whitespace().collect::<Vec<_>>());
     }

@@ -39,6 +39,11 @@ pub struct WatchMessage {
     /// Also the `id` of the message.
     pub revision: String,
     pub events: Vec<WatchEvent>,
+    /// The keys of the secrets that are left out, because the key may not read them. Absent if there are none.
+    /// In a watch of all namespaces, each is `namespace/-/key`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld: Vec<String>,
 }
 
 /// The answer to a long poll.
@@ -50,6 +55,11 @@ pub struct WatchPage {
     pub events: Vec<WatchEvent>,
     /// The `from` of the next poll.
     pub next: String,
+    /// The keys of the secrets that are left out, because the key may not read them. Absent if there are none.
+    /// In a watch of all namespaces, each is `namespace/-/key`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld: Vec<String>,
 }
 
 /// A ticket for one watch.

@@ -114,6 +114,18 @@ fn a_reviewed_change_as_the_page_says() {
     tried.says("the limit is 100");
 }
 
+#[test]
+fn environments_as_the_page_says() {
+    let Some(tried) = Tried::pages(&["src/docs/environments.md"], true) else { return };
+    tried.says("skipped db.host: it has the label promote:never");
+    tried.says("promoted staging/shop to prod/shop: 1 change");
+    tried.says("db.prod.example.org password-of-prod 60 info");
+    tried.says("dashboard: exit code 3");
+    tried.says("staging/shop\tdb.host\tdb.staging.example.org");
+    tried.says("the timeout is 30");
+    tried.says("deleted namespace staging/shop");
+}
+
 /// The folder of a `python3` that has the package `standardwebhooks`.
 fn python_with_webhooks() -> Option<PathBuf> {
     let tools = std::env::var_os("CONFMAN_TOOLS").map(|tools| PathBuf::from(tools).join("python/bin"));

@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use self::normal::Names;
 use self::story::{Part, Sent, Told, parse};
+use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::raw::{Raw, RawAnswer};
 use crate::support::{ADMIN, Cluster, READER};
 
@@ -28,6 +29,7 @@ const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
     ("not-implemented", "an unknown transfer coding: the unit tests of http/"),
     ("overloaded", "too many connections or backups: hostile.rs"),
     ("rate-limited", "a low limit: the unit tests of http/"),
+    ("secret-unavailable", "a node without the master key: environments/secrets.rs"),
     ("storage-full", "a full disk: disk_full.rs"),
     ("upgrade-in-progress", "a cluster of the release: released/upgrade.rs"),
     ("version-not-reached", "a node that has just started: the unit tests of http/"),
@@ -50,8 +52,9 @@ const NEWCOMER: u64 = 4;
 
 /// Three running nodes, and one that a story may add. The first node forms the cluster and leads it.
 fn cluster() -> Cluster {
-    let mut cluster = Cluster::prepare(3, "");
+    let mut cluster = Cluster::prepare(3, KEY_FILE);
     cluster.prepare_another(NEWCOMER);
+    (1..=NEWCOMER).for_each(|id| give_keys(&mut cluster, id, &master_key('1')));
     // The other nodes start an election only long after node 1.
     for id in [2, 3, NEWCOMER] {
         cluster

@@ -14,7 +14,7 @@ use crate::support::http::Answer;
 use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, binary, confman, printed, wait_for};
 
 /// A command of a program against all running nodes. Its words are separated by spaces.
-fn command(program: &Path, cluster: &Cluster, words: &str) -> Command {
+pub fn command(program: &Path, cluster: &Cluster, words: &str) -> Command {
     let urls = Vec::from_iter(cluster.running().into_iter().map(|id| cluster.url(id))).join(",");
     let mut command = Command::new(program);
     command.args(words.split(' ')).args(["--address", &urls, "--timeout", "60s"]).env("CONFMAN_KEY", ADMIN);
@@ -57,7 +57,7 @@ fn put(cluster: &Cluster, id: u64, name: &str, value: &str) -> Answer {
 }
 
 /// Starts a node, and has a command like `add` or `replace 3` take it in.
-fn join(cluster: &mut Cluster, id: u64, command: &str) {
+pub fn join(cluster: &mut Cluster, id: u64, command: &str) {
     cluster.prepare_another(id);
     cluster.node(id).run();
     cluster.wait_started(id);

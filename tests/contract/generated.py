@@ -10,7 +10,7 @@ import urllib.request
 from pathlib import Path
 
 # A schema for each error of each operation would make more than a thousand.
-MODELS_MAX = 250
+MODELS_MAX = 300
 
 
 def generate(url, folder):

@@ -167,9 +167,26 @@ def has_no_such_time(sent, kind):
     return kind == "invalid-request" and (body.get("publishAt") or body.get("confirmWithin"))
 
 
+def lacks_its_partner(sent, kind):
+    """A diff needs `from` or `against`, an effective watch `namespace`, and a value alone or a file its secrets."""
+    is_diff = sent.path.startswith("/api/v1/diff/") and not {"from", "against"} & sent.query.keys()
+    is_watch = sent.path == "/api/v1/watch" and sent.query.get("effective") == "true" and "namespace" not in sent.query
+    is_masked = sent.query.get("reveal") == "false" and "format" in sent.query
+    return kind == "invalid-request" and (is_diff or is_watch or is_masked)
+
+
+def has_no_such_namespaces(sent, kind):
+    """Parents and rights to secrets are valid names. Without parents, a namespace needs its description and owner."""
+    if kind != "invalid-request" or not isinstance(sent.body, dict):
+        return False
+    is_incomplete = "parents" not in sent.body and not {"description", "owner"} <= sent.body.keys()
+    is_namespace = sent.path.startswith("/api/v1/namespaces/")
+    return sent.body.get("secrets") or sent.body.get("parents") or (is_namespace and is_incomplete)
+
+
 def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
 RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
-         is_no_such_group, is_no_such_policy_or_hook, has_no_such_time]
+         is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces]

@@ -238,7 +238,9 @@ impl Cluster {
     pub fn pages(&self, id: u64, path: &str) -> Vec<Value> {
         let (mut items, mut cursor) = (Vec::new(), String::new());
         loop {
-            let url = format!("{}/api/v1{path}?limit=1000{cursor}", self.url(id));
+            // The pages of a query are short, so that its cursors are used.
+            let limit = if path.contains('?') { "&limit=3" } else { "?limit=1000" };
+            let url = format!("{}/api/v1{path}{limit}{cursor}", self.url(id));
             let answer = self.http.get(&url, Some(ADMIN)).expect("a running node answers");
             let page = answer.expect(200).json();
             items.extend(page["items"].as_array().expect("a list has items").iter().cloned());

@@ -107,7 +107,7 @@ impl Groups {
         let (own_filter, others) = (filter.clone(), swept.clone());
         let read = move || {
             let is_here = |namespace: &Namespace| !others.contains_key(&view.registry().routes.group_of(namespace));
-            view.changed_since(
+            view.changed_with_parents(
                 after,
                 &|namespace, key| own_filter.matches(namespace, key) && is_here(namespace),
                 WATCH_BYTES.get(),

@@ -10,25 +10,33 @@
 //! | `replica` | the questions, and how a replica answers them |
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
-//! | `lists`, `audit` | reads over several groups |
+//! | `lists`, `audit`, `search`, `compare` | reads over several groups |
+//! | `secrets` | the keyring: its creation, its rotation, and who can open it |
+//! | `violations` | checks of current entries against schemas |
 //! | `resources`, `hooks` | reads of policies, change requests and hooks |
 //! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
+//! | `feed` | a watch as its client sees it: with inheritance, and its rights to secrets |
 //! | `status` | the state of the groups, for operators |
 
 mod audit;
 mod backup;
 mod changes;
+mod compare;
+mod feed;
 mod gateway;
 mod hooks;
 mod lists;
 mod read;
 mod replica;
 mod resources;
+mod search;
+mod secrets;
 mod state;
 mod status;
 mod streams;
 mod submit;
+mod violations;
 mod watcher;
 mod write;
 
@@ -45,15 +53,17 @@ use tokio::sync::futures::OwnedNotified;
 use self::streams::OpenStreams;
 use super::{ApiHandle, Freshness, ReadError, Readiness};
 use crate::apply::ApplyHandle;
-use crate::base::{GroupId, HeardTime, LogId, NodeId, VersionVector};
+use crate::base::{GroupId, HeardTime, Level, LogId, NodeId, VersionVector};
 use crate::host::{BoxFuture, Host};
 use crate::keys::meta::Summary;
 use crate::model::Registry;
 use crate::watch::Hub;
 
+pub use feed::{Feed, Message};
 pub use hooks::Pending;
 pub use read::{EntryPage, EntryQuery};
 pub use resources::{Found, ResourcePage, ResourceQuery};
+pub use secrets::KeyStatus;
 pub use state::{OpenState, SentState};
 pub use status::GroupView;
 pub use submit::{Submission, SubmitError};
@@ -79,6 +89,7 @@ pub(super) struct GroupTable {
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
     streams: OpenStreams,
     hooks: hooks::HookTable,
+    search: search::SearchTurn,
     relay: OnceLock<Relay>,
     has_caught_up: AtomicBool,
     watches_ended: AtomicBool,
@@ -199,6 +210,11 @@ impl Groups {
         self.main.shared.backend.state.view().registry().clone()
     }
 
+    /// The format level of the cluster, by the state of this node.
+    pub fn level(&self) -> Level {
+        self.main.shared.backend.state.view().level()
+    }
+
     /// Completes at the first change of the registry after this call.
     pub fn registry_changed(&self) -> OwnedNotified {
         self.table().registry_changed.clone().notified_owned()
@@ -217,6 +233,7 @@ impl Groups {
     }
 
     pub fn add_replica(&self, replica: &ApiHandle, open_state: OpenState) {
+        replica.shared.vault.get_or_init(|| self.vault().clone());
         replica.shared.parent.get_or_init(|| self.main.shared.backend.state.clone());
         self.with_row(replica.identity().group, |row| {
             (row.replica, row.open_state) = (Some(replica.clone()), Some(open_state))

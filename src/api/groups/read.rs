@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
+use crate::api::effective::lineage;
 use crate::api::{ApiHandle, Freshness, Moment, ReadAnswer, ReadError, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, LogId, Monotonic};
@@ -19,6 +20,8 @@ pub struct EntryQuery {
     pub limit: usize,
     /// Defaults to the current state.
     pub at: Option<Moment>,
+    /// Whether it includes what the namespace inherits. Such an entry has the namespace that stores it.
+    pub is_effective: bool,
 }
 
 /// The answer to an [`EntryQuery`].
@@ -32,9 +35,16 @@ pub struct EntryPage {
 }
 
 impl EntryQuery {
-    /// The first page of all current entries.
+    /// The first page of all current entries that the namespace stores.
     pub fn all(namespace: Namespace) -> EntryQuery {
-        EntryQuery { namespace, prefix: String::new(), after: None, limit: PAGE_ITEMS_MAX, at: None }
+        EntryQuery {
+            namespace,
+            prefix: String::new(),
+            after: None,
+            limit: PAGE_ITEMS_MAX,
+            at: None,
+            is_effective: false,
+        }
     }
 }
 
@@ -42,9 +52,13 @@ impl ApiHandle {
     pub(super) async fn entry_page(&self, query: EntryQuery, deadline: Monotonic) -> Result<EntryPage, ReadError> {
         let (view, at) = self.view_at(query.at, deadline).await?;
         let read = self.look(&view, move |view| {
-            let EntryQuery { namespace, prefix, after, limit, .. } = &query;
-            let of = Selection { namespace, prefix, content: &ContentFilter::default() };
-            let found = view.list(of, after.as_ref(), *limit, PAGE_ITEMS_BYTES.get(), at.map(|at| at.index))?;
+            let EntryQuery { namespace, prefix, after, limit, is_effective, .. } = &query;
+            let of = Selection { namespace, prefix, content: &ContentFilter::default(), is_effective: *is_effective };
+            let (after, bytes_max, index) = (after.as_ref(), PAGE_ITEMS_BYTES.get(), at.map(|at| at.index));
+            let found = match is_effective {
+                true => view.effective_list(&lineage(view, namespace, index)?, of, after, *limit, bytes_max)?,
+                false => view.list(of, after, *limit, bytes_max, index)?,
+            };
             let revision = at.or(view.applied()).unwrap_or_default();
             Ok(EntryPage { entries: found.entries, revision, next: found.next })
         });
@@ -69,13 +83,23 @@ impl Groups {
         }
     }
 
-    /// A page of entries. The caller checks the grants. Through a gateway, it needs format level 3.
+    /// Fails if this node would have to ask another one a question that only format level 3 has.
+    pub(super) async fn must_reach(&self, group: GroupId) -> Result<(), ReadError> {
+        if self.local(group).is_some() || self.has_resources().await? {
+            Ok(())
+        } else {
+            Err(ReadError::UpgradeInProgress)
+        }
+    }
+
+    /// A page of entries. The caller checks the grants, and passes secrets through a [`Disclosure`](crate::api::Disclosure).
     pub async fn entries(&self, query: &EntryQuery, wanted: &Wanted) -> Result<EntryPage, ReadError> {
         self.learn(&wanted.versions, wanted.timeout).await?;
         self.between_splits(|| async {
             let group = self.group_of(&query.namespace);
             if group != GroupId::MAIN {
                 self.main.fresh(&wanted.of_main(group, false)).await?;
+                self.must_reach(group).await?;
             }
             self.ask(group, wanted, Question::Entries(query.clone())).await
         })
@@ -86,11 +110,12 @@ impl Groups {
     pub async fn entry(
         &self,
         (namespace, key): (&Namespace, &Key),
-        at: Option<Moment>,
+        (at, is_effective): (Option<Moment>, bool),
         wanted: &Wanted,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
         // A key is the first of those that begin with it.
-        let query = EntryQuery { prefix: key.to_string(), limit: 1, at, ..EntryQuery::all(namespace.clone()) };
+        let query =
+            EntryQuery { prefix: key.to_string(), limit: 1, at, is_effective, ..EntryQuery::all(namespace.clone()) };
         let EntryPage { mut entries, revision, .. } = self.entries(&query, wanted).await?;
         Ok(ReadAnswer { applied: Some(revision), value: entries.pop().filter(|entry| entry.key == *key) })
     }

@@ -1,7 +1,6 @@
 //! What a node can ask of a group's replica, and how that answers. These types are sent between nodes
 //! ([`FrameKind::Group`](crate::peer::FrameKind)), so the order of their fields and variants is fixed.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,8 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::AuditQuery;
 use super::lists::NamespaceQuery;
+use super::search::SearchQuery;
 use super::streams::{ByteStream, Piece};
+use super::violations::{Check, Heirs};
 use super::{EntryQuery, Groups, Readied, ResourceQuery};
+use crate::api::effective::InheritedQuery;
 use crate::api::watch::Changes;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
 use crate::base::limits::WATCH_BYTES;
@@ -42,6 +44,8 @@ pub(super) enum GroupRequest {
     Readied,
     /// [`FirstPiece`](super::state::FirstPiece).
     State,
+    /// The ids of the master keys of the node. Needs format level 3.
+    MasterKeys,
 }
 
 /// A question, and how new the state for its answer must be.
@@ -85,12 +89,20 @@ pub(super) enum Question {
     BackupAt(WallTime),
     /// The last applied entry, and a page. This and the next ones need format level 3.
     Resources(ResourceQuery),
-    /// See [`ApiHandle::check_entries`].
-    Violations { prefix: Namespace, schemas: BTreeMap<String, String>, from: Bytes },
+    /// See [`Groups::check_entries`].
+    Violations(Check, Bytes),
     /// The number of revisions after this one that a hook has to deliver.
     Lag(EventFilter, LogId),
     /// [`EntryPage`](super::EntryPage).
     Entries(EntryQuery),
+    /// A list of [`Check`].
+    Checks(Heirs),
+    /// A namespace and its ancestors at a revision.
+    Lineage(Namespace, LogId),
+    /// [`Inherited`](crate::api::effective::Inherited).
+    Inherited(InheritedQuery),
+    /// The last applied entry, and a [`MatchPage`](crate::keys::MatchPage).
+    Search(SearchQuery),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -116,6 +128,7 @@ impl Groups {
                 streams.discard(stream);
                 forward::encode(&())
             }
+            GroupRequest::MasterKeys => forward::encode(&self.vault().master_keys().ids()),
             GroupRequest::State => forward::encode(&self.send_state(group).await),
             GroupRequest::Readied => forward::encode(&self.rows().get(&group).map_or(Readied::No, |row| row.readied)),
         })
@@ -197,9 +210,11 @@ impl Groups {
                 let found = api.resources(query).await?;
                 host.offload(Work::Compute, move || forward::encode(&found)).await
             }
-            Question::Violations { prefix, schemas, from } => {
-                forward::encode(&api.check_entries(prefix, schemas, from).await?)
-            }
+            Question::Violations(check, from) => forward::encode(&self.check_entries(api, check, from).await?),
+            Question::Checks(heirs) => forward::encode(&api.checks_of(heirs).await?),
+            Question::Lineage(namespace, at) => forward::encode(&api.lineage_at(namespace, at, deadline).await?),
+            Question::Inherited(query) => forward::encode(&api.inherited(query, deadline).await?),
+            Question::Search(query) => forward::encode(&self.search_replica(api, query).await?),
             Question::Lag(filter, position) => forward::encode(&api.lag(filter, position).await?),
             Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),

@@ -1,9 +1,7 @@
 //! Reads of resources of any kind, in whichever group they are.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
@@ -18,15 +16,11 @@ use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
 use crate::base::{GroupId, Level, LogId, VersionVector};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, resources};
-use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Grants, Namespace, Record, Resource, ResourceKind, Scope, Violation,
-};
+use crate::model::{ChangeRequest, ChangeState, ChangeView, Grants, Namespace, Record, Resource, ResourceKind, Scope};
 
 limits! {
     /// A page of a list by time ends early after it has skipped this much.
     SKIPPED_BYTES_MAX: usize = 32 << 20;
-    /// A check of current entries ends when it has found so many violations.
-    VIOLATIONS_MAX: usize = 1000;
 }
 
 /// Which resources to read. It is sent between nodes.
@@ -217,30 +211,5 @@ impl Groups {
             next = found.last().map(|last| last.name().to_owned());
         }
         Ok((versions, ResourcePage { found, next }))
-    }
-
-    /// The current entries below a prefix that these schemas refuse, and whether there may be more.
-    pub async fn violations(
-        &self,
-        prefix: &Namespace,
-        schemas: &BTreeMap<String, String>,
-    ) -> Result<(Vec<Violation>, bool), ReadError> {
-        let (mut all, mut from, mut group) = (Vec::new(), Some(Bytes::new()), GroupId::MAIN);
-        let mut wanted = Wanted { linearizable: true, ..Wanted::default() };
-        while all.len() < VIOLATIONS_MAX.get() && !schemas.is_empty() {
-            // After a split, the check begins again.
-            let owner = self.registry().routes.group_of(prefix);
-            if std::mem::replace(&mut group, owner) != owner {
-                (all, from, wanted.linearizable) = (Vec::new(), Some(Bytes::new()), true);
-            }
-            let Some(start) = from else { break };
-            let question = Question::Violations { prefix: prefix.clone(), schemas: schemas.clone(), from: start };
-            let (found, next): (Vec<Violation>, _) = self.ask(group, &wanted, question).await?;
-            all.extend(found);
-            (from, wanted.linearizable) = (next, false);
-        }
-        let more = all.len() >= VIOLATIONS_MAX.get();
-        all.truncate(VIOLATIONS_MAX.get());
-        Ok((all, more))
     }
 }

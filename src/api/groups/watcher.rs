@@ -43,6 +43,7 @@ pub struct GroupWatcher {
     parts: VecDeque<Part>,
     /// The position that the client came with.
     from: VersionVector,
+    start: LogId,
     next_check: Monotonic,
 }
 
@@ -76,6 +77,7 @@ impl Groups {
             registry: registry.clone(),
             parts: VecDeque::new(),
             from,
+            start: LogId::default(),
             next_check: self.host().clock.now().after(CHECK_INTERVAL.get()),
         };
         for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
@@ -98,6 +100,7 @@ impl Groups {
                     let wanted = if from.is_some() && !wanted.linearizable { &wanted.only_timeout() } else { wanted };
                     let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), wanted)).await?;
                     let position = watcher.position();
+                    watch.start = position;
                     if watcher.starts_in_store() {
                         watcher.read_store().await?;
                     }
@@ -128,6 +131,11 @@ impl Groups {
 impl GroupWatcher {
     pub fn filter(&self) -> &Filter {
         &self.filter
+    }
+
+    /// Where a new watch of one namespace has begun.
+    pub(super) fn start(&self) -> LogId {
+        self.start
     }
 
     /// See [`Watcher::position`]. In a watch of one namespace, this is a single version.

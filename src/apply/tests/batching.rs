@@ -239,7 +239,12 @@ pub(super) fn everything_listed(
     for namespace in ["m", "n"].map(namespace) {
         let mut after: Option<Key> = None;
         loop {
-            let of = Selection { namespace: &namespace, prefix: "", content: &ContentFilter::default() };
+            let of = Selection {
+                is_effective: false,
+                namespace: &namespace,
+                prefix: "",
+                content: &ContentFilter::default(),
+            };
             let page = view.list(of, after.as_ref(), limit, usize::MAX, at).unwrap();
             assert!(page.entries.len() <= limit && (page.entries.len() == limit || page.next.is_none()));
             assert!(page.next.is_none() || page.next.as_ref() == page.entries.last().map(|entry| &entry.key));

@@ -29,7 +29,8 @@ fn history(view: &StateView, name: &str, limit: usize) -> Vec<(u64, Option<Strin
 }
 
 fn live(view: &StateView, at: u64) -> BTreeMap<Key, Entry> {
-    let of = Selection { namespace: &namespace("n"), prefix: "", content: &ContentFilter::default() };
+    let of =
+        Selection { is_effective: false, namespace: &namespace("n"), prefix: "", content: &ContentFilter::default() };
     let page = view.list(of, None, 999, usize::MAX, Some(LogIndex(at))).unwrap();
     page.entries.into_iter().map(|entry| (entry.key.clone(), entry)).collect()
 }

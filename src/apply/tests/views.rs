@@ -11,7 +11,7 @@ async fn a_list_respects_prefix_cursor_limit_and_size() {
     let apply = applied(&host, "a=1; a/b=12345; a/c=1; a/d=1; ab=1; b=1; x=1; del a/c", 99).await;
     let (view, n) = (apply.view(), namespace("n"));
     let list = |prefix: &str, after: Option<&str>, limit, bytes| {
-        let of = Selection { namespace: &n, prefix, content: &ContentFilter::default() };
+        let of = Selection { is_effective: false, namespace: &n, prefix, content: &ContentFilter::default() };
         view.list(of, after.map(key).as_ref(), limit, bytes, None).unwrap()
     };
     let all = list("", None, 1000, usize::MAX);
@@ -33,7 +33,8 @@ async fn a_list_respects_prefix_cursor_limit_and_size() {
     assert_eq!((keys(&page), page.next.is_some()), (vec!["a"], true), "a page has at least one entry");
     let page = list("zz", Some("a"), 9, 1);
     assert_eq!((keys(&page), page.next.is_some()), (vec![], false));
-    let of = Selection { namespace: &namespace("n/m"), prefix: "", content: &ContentFilter::default() };
+    let of =
+        Selection { is_effective: false, namespace: &namespace("n/m"), prefix: "", content: &ContentFilter::default() };
     assert!(view.list(of, None, 9, 9, None).unwrap().entries.is_empty());
 }
 
@@ -53,6 +54,7 @@ async fn a_list_can_be_filtered_by_type() {
     let view = apply.view();
     let list = |value_type, limit, at| {
         let of = Selection {
+            is_effective: false,
             namespace: &namespace("n"),
             prefix: "",
             content: &ContentFilter { value_type: Some(value_type), ..ContentFilter::default() },
@@ -84,7 +86,7 @@ async fn a_page_ends_early_after_very_many_rows_that_do_not_match() {
     }
     store.commit(batch).unwrap();
     let view = StateView::open(GROUP, "s", store.view()).unwrap();
-    let of = Selection { namespace: &n, prefix: "", content: &ContentFilter::default() };
+    let of = Selection { is_effective: false, namespace: &n, prefix: "", content: &ContentFilter::default() };
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
         let page = view.list(of, after.as_ref(), 10, usize::MAX, None).unwrap();

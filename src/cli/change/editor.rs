@@ -54,7 +54,10 @@ impl Sheet {
     }
 
     pub fn add_entry(&mut self, entry: &Entry) {
-        if self.seen.insert((entry.namespace.clone(), entry.key.clone()), Some(entry.clone())).is_none() {
+        if entry.secret {
+            let (namespace, key) = (word(&entry.namespace), word(&entry.key));
+            self.text += &format!("# {namespace} {key} is a secret: use `confman set --secret --propose`.\n");
+        } else if self.seen.insert((entry.namespace.clone(), entry.key.clone()), Some(entry.clone())).is_none() {
             self.text += &line(&entry.namespace, &entry.key, Some(&content(entry)));
         }
     }
@@ -73,7 +76,11 @@ impl Sheet {
             self.comment("live", live.as_ref());
         }
         let kept = live.as_ref().and_then(|live| live.labels.clone());
-        let proposed = proposed.clone().map(|new| SetRequest { labels: new.labels.or(kept), ..new });
+        let proposed = proposed.clone().map(|new| SetRequest {
+            value: new.value.unwrap_or_default(),
+            value_type: new.value_type,
+            labels: new.labels.or(kept),
+        });
         self.text += &line(namespace, key, proposed.as_ref());
         self.seen.insert((namespace.clone(), key.clone()), live);
     }
@@ -91,7 +98,11 @@ impl Sheet {
     }
 
     fn comment(&mut self, name: &str, entry: Option<&Entry>) {
-        let shown = entry.map_or("no entry\n".to_owned(), |it| line(&it.namespace, &it.key, Some(&content(it))));
+        let shown = match entry {
+            Some(it) if it.secret => "a secret\n".to_owned(),
+            Some(it) => line(&it.namespace, &it.key, Some(&content(it))),
+            None => "no entry\n".to_owned(),
+        };
         self.text += &format!("# {name}: {shown}");
     }
 
@@ -303,7 +314,9 @@ mod tests {
             namespace: "n".to_owned(),
             key: "k".to_owned(),
             base: Some(entry("k", "old", "1:1")),
-            proposed: Some(SetRequest { value: "mine".to_owned(), ..SetRequest::default() }),
+            proposed: Some(crate::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
+            reaches: Vec::new(),
+            reaches_others: None,
             stale: true,
             live: None,
         };
@@ -312,7 +325,7 @@ mod tests {
         assert!(sheet.text().contains("# live: n k string \"theirs\"\n"));
         let txn = sheet.transaction(sheet.text()).unwrap();
         assert_eq!(revisions(&txn), [("k", Some("1:2"))]);
-        assert_eq!(txn.ops[0].clone().into_parts().2, item.proposed);
+        assert_eq!(txn.ops[0].value(), Some(("mine", ValueType::String)));
         assert_eq!(sheet.transaction(""), Ok(TxnRequest::default()));
     }
 }

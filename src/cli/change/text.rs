@@ -81,7 +81,13 @@ fn difference(item: &ChangeDiff) -> String {
     let mut text = format!("\n{action} {}/{}{stale}\n", item.namespace, item.key);
     let stored = |name: &str, sign: char, entry: &Entry| {
         let name = format!("{name} at revision {}", entry.revision);
-        version(&name, sign, entry.value_type, entry.labels.as_ref(), &entry.value)
+        version(
+            &name,
+            sign,
+            entry.value_type,
+            entry.labels.as_ref(),
+            Some(entry.value.as_str()).filter(|_| !entry.masked),
+        )
     };
     text.extend(item.base.iter().map(|base| stored("base", '-', base)));
     match &item.live {
@@ -91,16 +97,21 @@ fn difference(item: &ChangeDiff) -> String {
     }
     if let Some(new) = &item.proposed {
         let labels = new.labels.as_ref().or(item.base.as_ref().and_then(|base| base.labels.as_ref()));
-        text += &version("proposed", '+', new.value_type, labels, &new.value);
+        text += &version("proposed", '+', new.value_type, labels, new.value.as_deref());
+    }
+    let others = item.reaches_others.map(|others| count(others as usize, "other namespace", "other namespaces"));
+    let reached = Vec::from_iter(item.reaches.iter().cloned().chain(others));
+    if !reached.is_empty() {
+        text += &format!("  reaches: {}\n", reached.join(", "));
     }
     text
 }
 
-/// One version of an entry. Each line of its value begins with the sign.
-fn version(name: &str, sign: char, value_type: ValueType, labels: Option<&Labels>, value: &str) -> String {
-    let mut text = format!("  {name}: {}", value_type.as_str());
+/// One version of an entry. Each line of its value begins with the sign. A secret has none.
+fn version(name: &str, sign: char, value_type: ValueType, labels: Option<&Labels>, value: Option<&str>) -> String {
+    let mut text = format!("  {name}: {}{}", value_type.as_str(), if value.is_none() { ", a secret" } else { "" });
     text.extend(labels.into_iter().flatten().map(|(name, value)| format!(" [{name}:{value}]")));
     text.push('\n');
-    text.extend(value.split('\n').map(|line| format!("  {sign} {line}\n")));
+    text.extend(value.iter().flat_map(|value| value.split('\n')).map(|line| format!("  {sign} {line}\n")));
     text
 }

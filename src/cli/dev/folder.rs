@@ -186,6 +186,7 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
     write_private(&folder.join(NEW_FILE), "")?;
     let (admin_key, reader_key) = (secrets::api_key()?, secrets::api_key()?);
     let secret = secrets::cluster_secret()?;
+    write_private(&folder.join("master.key"), &secrets::master_key()?.line())?;
     // A unique name, so that nodes of different local clusters refuse each other.
     let cluster = format!("dev-{}", &secrets::cluster_secret()?[..8]);
     if tls {
@@ -201,7 +202,7 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
             "# Node {id} of a local cluster, created by `confman dev`. You can change this file. To start only this \
              node:\n# confman serve --config {config}\ncluster = \"{cluster}\"\nnode = {id}\ndataDir = \
              \"data\"\n\n[http]\nlisten = \"127.0.0.1:{http}\"\n\n[peer]\nlisten = \"127.0.0.1:{peer}\"\nsecret = \
-             \"{secret}\"\n\n{HOOKS_SECTION}{tls}{members}[[auth.apiKeys]]\nname = \"admin\"\nprincipal = \"dev@local\"\nrole = \
+             \"{secret}\"\n\n{LOCAL_SECTIONS}{tls}{members}[[auth.apiKeys]]\nname = \"admin\"\nprincipal = \"dev@local\"\nrole = \
              \"admin\"\nkey = \"{admin_key}\"\n\n[[auth.apiKeys]]\nname = \"reader\"\nprincipal = \
              \"reader@local\"\nrole = \"reader\"\nkey = \"{reader_key}\"\n",
             config = config.display(),
@@ -215,7 +216,8 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
     fs::rename(&temporary, &file).map_err(|error| cannot("write", &file, &error))
 }
 
-const HOOKS_SECTION: &str = "[hooks]\nallow = [\"127.0.0.0/8\", \"::1\"]\n\n";
+const LOCAL_SECTIONS: &str =
+    "[hooks]\nallow = [\"127.0.0.0/8\", \"::1\"]\n\n[secrets]\nkeyFile = \"../master.key\"\n\n";
 
 const TLS_SECTIONS: &str = "\
 [http.tls]

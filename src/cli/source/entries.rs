@@ -35,7 +35,9 @@ pub(super) fn read(text: &str, destination: &Destination<'_>) -> Result<Parsed, 
             let line: Line = serde_json::from_str(item.get()).map_err(|error| refuse(without_line(&error)))?;
             // A list has other members of an entry, too.
             let members: BTreeMap<String, IgnoredAny> = serde_json::from_str(item.get()).expect("it was parsed before");
-            if let Some(unknown) = members.keys().find(|name| !Entry::MEMBERS.contains(&name.as_str())) {
+            if let Some(unknown) =
+                members.keys().find(|name| !Entry::MEMBERS.iter().chain(&Entry::FURTHER_MEMBERS).any(|it| it == name))
+            {
                 return Err(refuse(format!("unknown field {unknown:?}")));
             }
             let namespace = destination.namespace.map_or(line.namespace, str::to_owned);

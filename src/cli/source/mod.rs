@@ -64,6 +64,8 @@ pub(super) struct Parsed {
     pub lines: Vec<Line>,
     /// The reasons why the other items cannot be entries.
     pub problems: Problems,
+    /// Whether it has a Kubernetes Secret.
+    pub has_secrets: bool,
 }
 
 /// Problems of a file, each with its line number.
@@ -113,7 +115,7 @@ pub(super) fn read(
     // Old Macintosh editors end lines with a carriage return.
     let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
     let source = source.unwrap_or_else(|| Source::detect(name, text));
-    let mut problems = Problems::default();
+    let (mut problems, mut has_secrets) = (Problems::default(), false);
     let leaves = match source {
         Source::Entries => return entries::read(text, destination),
         Source::Env => flat::env(text, &mut problems),
@@ -124,7 +126,7 @@ pub(super) fn read(
         Source::Consul => stores::consul(text, &mut problems)?,
         Source::Etcd => stores::etcd(text, &mut problems)?,
         Source::Azure => stores::azure(text, &mut problems)?,
-        Source::Kubernetes => stores::kubernetes(text, &mut problems)?,
+        Source::Kubernetes => stores::kubernetes(text, &mut problems, &mut has_secrets)?,
     };
     let Some(namespace) = destination.namespace else {
         return Err(Failure::invalid("the file does not name a namespace").advise("Set it with --namespace"));
@@ -133,7 +135,7 @@ pub(super) fn read(
         let key = format!("{}{}", destination.prefix, path.join(destination.separator));
         (line, Line { namespace: namespace.to_owned(), key, value_type, value, ..Line::default() })
     });
-    let mut parsed = Parsed { lines: Vec::new(), problems };
+    let mut parsed = Parsed { lines: Vec::new(), problems, has_secrets };
     parsed.add_lines(lines, ValueType::check_new);
     Ok(parsed)
 }

@@ -112,17 +112,18 @@ pub(super) fn azure(from: &str, problems: &mut Problems) -> Result<Vec<Leaf>, Fa
     Ok(leaves)
 }
 
-pub(super) fn kubernetes(from: &str, problems: &mut Problems) -> Result<Vec<Leaf>, Failure> {
+pub(super) fn kubernetes(from: &str, problems: &mut Problems, has_secrets: &mut bool) -> Result<Vec<Leaf>, Failure> {
     let is_json = from.trim_start().starts_with('{');
     let objects = if is_json { vec![json::leaves(from)?] } else { yaml::documents(from, problems)? };
     let mut found = Vec::new();
-    objects.into_iter().for_each(|leaves| object(leaves, problems, &mut found));
+    objects.into_iter().for_each(|leaves| object(leaves, problems, &mut found, has_secrets));
     Ok(found)
 }
 
 /// Adds the data of a Kubernetes object to `found`.
-fn object(leaves: Vec<Leaf>, problems: &mut Problems, found: &mut Vec<Leaf>) {
+fn object(leaves: Vec<Leaf>, problems: &mut Problems, found: &mut Vec<Leaf>, has_secrets: &mut bool) {
     let is_secret = leaves.iter().any(|leaf| leaf.path == ["kind"] && leaf.value == "Secret");
+    *has_secrets |= is_secret;
     for leaf in leaves {
         let path: Vec<&str> = leaf.path.iter().map(String::as_str).collect();
         let (name, is_encoded) = match path[..] {
@@ -135,7 +136,7 @@ fn object(leaves: Vec<Leaf>, problems: &mut Problems, found: &mut Vec<Leaf>) {
                 for item in items {
                     let mut of_item = json::leaves(item.get()).unwrap_or_default();
                     of_item.iter_mut().for_each(|inner| inner.line += leaf.line - 1);
-                    object(of_item, problems, found);
+                    object(of_item, problems, found, has_secrets);
                 }
                 continue;
             }

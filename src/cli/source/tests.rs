@@ -7,7 +7,7 @@ const INTO_N: Destination<'static> = Destination { namespace: Some("n"), prefix:
 /// The entries of a file, one per line, and its problems.
 fn parsed(name: &str, text: &str) -> String {
     match read(Some(Path::new(name)), text, None, &INTO_N) {
-        Ok(Parsed { lines, problems }) => {
+        Ok(Parsed { lines, problems, .. }) => {
             let line = |line: &Line| format!("{} {:?} {:?}\n", line.key, line.value_type, line.value);
             lines.iter().map(line).collect::<String>() + &problems.text()
         }

@@ -143,7 +143,9 @@ fn parameter(parameter: &Parameter, schemas: &Schemas) -> Value {
     }
     if parameter.required {
         described["required"] = true.into();
-        // Optional parameters have no example, because Swagger UI would send it by default.
+    }
+    // Other parameters have no example, because Swagger UI would send it by default.
+    if parameter.required || parameter.is_usual {
         described["example"] = schemas.example(&schema).unwrap_or_default();
     }
     described["schema"] = schema;

@@ -254,6 +254,9 @@ fn detail(status: u16, slug: Slug) -> &'static str {
             "nothing was written: the state of the change is rejected, which does not allow this step"
         }
         Slug::HookNotAllowed => "nothing was written: the setting hooks.allow allows no address of ci.example.org",
+        Slug::InheritanceConflict => "nothing was written: the parent base does not exist. Create it first",
+        Slug::SecretConflict => "nothing was written: payments/-/db.password is a secret, and cannot become plain",
+        Slug::SecretUnavailable => "the request had no effect: a node lacks the master key 5f0c2b7e9a41d863",
         Slug::Internal => "internal error: see the log of the node for this request id, or try another node",
     }
 }

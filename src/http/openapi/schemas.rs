@@ -222,6 +222,8 @@ fn problem() -> Value {
                  have changed."
             },
             "policy": text("Of change-required: the namespace with the policy."),
+            "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden: the secret." },
+            "from": text("Of not-found: the namespace from which the entry is inherited."),
             "state": text("Of change-conflict: the state of the change."),
             "violations": {
                 "type": "array", "items": reference("Violation"), "description": "Of schema-violation: what is refused."

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{ADMIN, JSON, Rest, Seen};
 use crate::api::ReadIndexError;
 use crate::api::testing::World;
-use crate::base::{LogId, RequestId};
+use crate::base::{Level, LogId, RequestId};
 use crate::config::FollowerWrites;
 use crate::http::auth::{NEW_KEY_WAITS_MAX, hash_of};
 use crate::http::endpoint::{Access, Effect};
@@ -16,6 +16,7 @@ use crate::http::openapi::testing::body_of;
 use crate::http::routes::endpoints;
 use crate::model::grants_tests::grants;
 use crate::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
+use crate::secrets::{MasterKey, MasterKeys};
 
 /// Creates a key with these grants, and returns its header.
 fn key(rest: &Rest, name: &str, of: &str) -> String {
@@ -53,7 +54,11 @@ fn path_of(template: &str, namespace: &str) -> String {
     let path =
         template.replace("{namespace}", namespace).replace("{key}", "k").replace("{node}", "1").replace("{group}", "0");
     let path = path.replace("{asset}", "start.js").replace("{name}", "ours");
-    if path.contains("/diff/") { path + "?from=5:1" } else { path }
+    match path {
+        path if path.contains("/diff/") => path + "?from=5:1",
+        path if path.ends_with("/search") => path + "?q=d",
+        path => path,
+    }
 }
 
 /// An endpoint is closed to those that its declaration does not name. To all others it shows nothing that their grants
@@ -128,6 +133,7 @@ fn every_endpoint_stays_within_the_grants() {
         DELETE /api/v1/config/{namespace}/{key}: 403 204 204 403 204
         GET /api/v1/config/{namespace}: 200 200 200 200 200
         POST /api/v1/txn: 403 403 403 403 200
+        GET /api/v1/search: 200 200 200 200 200
         GET /api/v1/config/{namespace}/{key}/history: 200 200 200 200 200
         POST /api/v1/config/{namespace}/{key}/rollback: 403 404 404 403 404
         GET /api/v1/diff/{namespace}: 200 200 200 200 200
@@ -166,6 +172,8 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/keys/{name}: 403 403 200 403 200
         DELETE /api/v1/keys/{name}: 403 403 204 403 204
         POST /api/v1/keys/{name}/rotate: 403 403 200 403 200
+        GET /api/v1/keyring: 403 403 403 403 409
+        POST /api/v1/keyring/rotate: 403 403 403 403 409
         GET /api/v1/audit: 403 403 200 403 200
         GET /api/v1/audit/verify: 403 403 403 403 200
         GET /api/v1/audit/{namespace}: 200 200 200 200 200
@@ -191,6 +199,64 @@ fn every_endpoint_stays_within_the_grants() {
         GET /: 302 302 302 302 302
         GET /swagger: 200 200 200 200 200
         GET /swagger/{asset}: 200 200 200 200 200
+    "#]]
+    .assert_eq(&table);
+}
+
+/// The secret `a/k` is inherited by `b`. The table says whether each read shows it, names it, or is refused.
+#[test]
+fn only_the_right_on_its_own_namespace_shows_a_secret() {
+    let rest = Rest::node(1);
+    let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
+    rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
+    rest.state.groups().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
+    assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter2","secret":true}"#).status, 201);
+    assert_eq!(rest.put("/api/v1/namespaces/b", r#"{"parents":["a"]}"#).status, 201);
+    let kinds =
+        ["publisher", "reader secrets:b", "reader:a admin:b", "reader:b secrets:a", "reader secrets:a", "admin"];
+    let headers = Vec::from_iter(kinds.iter().enumerate().map(|(n, kind)| key(&rest, &format!("k{n}"), kind)));
+    let paths = [
+        "config/a/k",
+        "config/a/k?reveal=false",
+        "config/a",
+        "config/a?format=env",
+        "config/a/k/history",
+        "config/b/k?effective=true",
+        "config/b?effective=true",
+        "diff/a?from=5:1",
+        "diff/b?against=a",
+        "watch?from=5:1&wait=0s",
+        "watch?from=5:1&wait=0s&namespace=b&effective=true",
+        "audit/a",
+        "search?q=k",
+    ];
+    let mut table = String::new();
+    for path in paths {
+        let _ = write!(table, "{path}:");
+        for header in &headers {
+            let seen = rest.send(&format!("GET /api/v1/{path}"), &[header], "");
+            let _ = match seen.status.as_u16() {
+                _ if seen.body.contains("hunter2") => write!(table, " value"),
+                200 if seen.body.contains("withheld") => write!(table, " withheld"),
+                status => write!(table, " {status}"),
+            };
+        }
+        table.push('\n');
+    }
+    expect![[r#"
+        config/a/k: 403 403 403 403 value value
+        config/a/k?reveal=false: 200 200 200 403 200 200
+        config/a: withheld withheld withheld 403 value value
+        config/a?format=env: 403 403 403 403 value value
+        config/a/k/history: 200 200 200 403 value value
+        config/b/k?effective=true: 403 403 403 value value value
+        config/b?effective=true: withheld withheld withheld value value value
+        diff/a?from=5:1: withheld withheld withheld 403 value value
+        diff/b?against=a: withheld withheld withheld 403 value value
+        watch?from=5:1&wait=0s: withheld withheld withheld 200 value value
+        watch?from=5:1&wait=0s&namespace=b&effective=true: withheld withheld withheld value value value
+        audit/a: 200 200 200 403 200 200
+        search?q=k: 200 200 200 200 200 200
     "#]]
     .assert_eq(&table);
 }

@@ -156,10 +156,10 @@ fn a_list_shows_the_types_and_members_that_are_asked_for() {
     expect![[r#"
         type=text -> 400 invalid-request: type is one of string, number, boolean, json, yaml
         type= -> 400 invalid-request: type is one of string, number, boolean, json, yaml
-        fields= -> 400 invalid-request: invalid fields "": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels
-        fields=key,%20value -> 400 invalid-request: invalid fields " value": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels
-        fields=key,Value -> 400 invalid-request: invalid fields "Value": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels
-        fields=key, -> 400 invalid-request: invalid fields "": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels
+        fields= -> 400 invalid-request: invalid fields "": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from
+        fields=key,%20value -> 400 invalid-request: invalid fields " value": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from
+        fields=key,Value -> 400 invalid-request: invalid fields "Value": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from
+        fields=key, -> 400 invalid-request: invalid fields "": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from
     "#]]
     .assert_eq(&table);
 }

@@ -75,6 +75,7 @@ impl Rest {
 
     pub fn with_options(node: FakeNode, world: World, options: Options) -> Rest {
         let key = |name: &str, secret: &str, role| ApiKey {
+            secrets: Vec::new(),
             name: name.to_owned(),
             principal: format!("{name}@test"),
             role,
@@ -197,7 +198,9 @@ impl Seen {
     }
 
     fn must_have_standard_headers(&self) {
-        assert_eq!(self.header("cache-control"), Some("private, no-cache"));
+        let caching = self.header("cache-control");
+        assert!(matches!(caching, Some("private, no-cache" | "no-store")), "{caching:?}");
+        assert!(caching == Some("no-store") || !self.body.contains("hunter2"), "a secret may be cached");
         assert_eq!(
             self.header("vary"),
             Some("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version")

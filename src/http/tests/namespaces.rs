@@ -191,15 +191,15 @@ fn malformed_namespaces_are_told_what_is_wrong() {
         ("GET /api/v1/namespaces/a%2F", &[READER], ""),
     ]);
     expect![[r#"
-        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {} -> 400 invalid-request: invalid body: missing field `description` at line 1 column 2. Send one like {"description":"...","owner":"team@example.org"}
-        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"x"} -> 400 invalid-request: invalid body: missing field `owner` at line 1 column 19. Send one like {"description":"...","owner":"team@example.org"}
-        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"owner":"x"} -> 400 invalid-request: invalid body: missing field `description` at line 1 column 13. Send one like {"description":"...","owner":"team@example.org"}
+        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {} -> 400 invalid-request: invalid body: missing field `description`. Send one like {"description":"...","owner":"team@example.org"}
+        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"x"} -> 400 invalid-request: invalid body: missing field `owner`. Send one like {"description":"...","owner":"team@example.org"}
+        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"owner":"x"} -> 400 invalid-request: invalid body: missing field `description`. Send one like {"description":"...","owner":"team@example.org"}
         PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"x","owner":""} -> 400 invalid-request: a namespace requires an owner
-        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"x","owner":"x","entries":3} -> 400 invalid-request: invalid body: unknown field `entries`, expected `description` or `owner` at line 1 column 40. Send one like {"description":"...","owner":"team@example.org"}
+        PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"x","owner":"x","entries":3} -> 400 invalid-request: invalid body: unknown field `entries`, expected one of `description`, `owner`, `parents` at line 1 column 40. Send one like {"description":"...","owner":"team@example.org"}
         PUT /api/v1/namespaces/a ["X-API-Key: cm_admin_secret_0000"] {"description":"money","owner":"pay@example.org"} -> 415 unsupported-media-type: send JSON, and say so: Content-Type: application/json
         PUT /api/v1/namespaces/-a ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"money","owner":"pay@example.org"} -> 400 invalid-request: a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -
-        PUT /api/v1/namespaces/a?force ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"money","owner":"pay@example.org"} -> 400 invalid-request: unknown query parameter "force": this path accepts none
-        DELETE /api/v1/namespaces/a?recursive=true ["X-API-Key: cm_admin_secret_0000"]  -> 400 invalid-request: unknown query parameter "recursive": this path accepts none
+        PUT /api/v1/namespaces/a?force ["X-API-Key: cm_admin_secret_0000", "Content-Type: application/json"] {"description":"money","owner":"pay@example.org"} -> 400 invalid-request: unknown query parameter "force": this path accepts override
+        DELETE /api/v1/namespaces/a?recursive=true ["X-API-Key: cm_admin_secret_0000"]  -> 400 invalid-request: unknown query parameter "recursive": this path accepts override
         GET /api/v1/namespaces/a/b ["X-API-Key: cm_reader_secret_000"]  -> 404 not-found: there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url
         GET /api/v1/namespaces/a%2F ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -
     "#]].assert_eq(&table);

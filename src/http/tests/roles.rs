@@ -51,6 +51,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         DELETE /api/v1/config/a/k [401, 401, 403, 204]
         GET /api/v1/config/a [401, 401, 200, 200]
         POST /api/v1/txn [401, 401, 403, 200]
+        GET /api/v1/search [401, 401, 400, 400]
         GET /api/v1/config/a/k/history [401, 401, 200, 200]
         POST /api/v1/config/a/k/rollback [401, 401, 403, 404]
         GET /api/v1/diff/a [401, 401, 400, 400]
@@ -89,6 +90,8 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/keys/ci [401, 401, 403, 404]
         DELETE /api/v1/keys/ci [401, 401, 403, 404]
         POST /api/v1/keys/ci/rotate [401, 401, 403, 404]
+        GET /api/v1/keyring [401, 401, 403, 409]
+        POST /api/v1/keyring/rotate [401, 401, 403, 409]
         GET /api/v1/audit [401, 401, 403, 200]
         GET /api/v1/audit/verify [401, 401, 403, 200]
         GET /api/v1/audit/a [401, 401, 200, 200]
@@ -134,6 +137,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/config/{namespace}/{key} GET, HEAD, PUT, DELETE
         /api/v1/config/{namespace} GET, HEAD
         /api/v1/txn POST
+        /api/v1/search GET, HEAD
         /api/v1/config/{namespace}/{key}/history GET, HEAD
         /api/v1/config/{namespace}/{key}/rollback POST
         /api/v1/diff/{namespace} GET, HEAD
@@ -160,6 +164,8 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/keys GET, HEAD, POST
         /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/rotate POST
+        /api/v1/keyring GET, HEAD
+        /api/v1/keyring/rotate POST
         /api/v1/audit GET, HEAD
         /api/v1/audit/verify GET, HEAD
         /api/v1/audit/{namespace} GET, HEAD

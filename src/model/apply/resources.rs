@@ -6,8 +6,8 @@ use super::{ChangeDetails, Transition};
 use crate::base::LogId;
 use crate::model::resource::{declaration, encode, require_all};
 use crate::model::{
-    Action, Change, Denial, Hook, HookProgress, Key, KeyState, Missing, Namespace, Op, Outcome, Policies, Record,
-    Resource, ResourceId, ResourceOp, Role, Scope, TxnOp, View,
+    Action, Change, Denial, Hook, HookProgress, Key, KeyState, Missing, Namespace, Op, Outcome, Policies, Policy,
+    Record, Resource, ResourceId, ResourceOp, Role, SchemaPolicies, Scope, TxnOp, View,
 };
 
 impl From<Denial> for Outcome {
@@ -39,6 +39,11 @@ impl<V: View> Transition<'_, V> {
             if after.is_none() {
                 return Ok(Outcome::Absent);
             }
+        }
+        if let Some(prefix) = op.id.home.as_ref().filter(|_| kind.byte == Policy::KIND.byte)
+            && let Some(refusal) = self.inherit_policy(prefix, &after.as_ref().map(Record::body).unwrap_or_default())?
+        {
+            return Ok(refusal);
         }
         let audit = |record: &Option<Record>| record.as_ref().and_then(|record| (declared.audit)(&record.body));
         let (old, new) = (audit(&before), audit(&after));
@@ -86,41 +91,59 @@ impl<V: View> Transition<'_, V> {
             Op::Txn(txn) => Policies::above(self.view, txn.ops().iter().map(|op| op.name().0))?,
             _ => return Ok(None),
         };
-        if policies.0.is_empty() {
-            return Ok(None);
+        if let Some(refusal) = self.refused_without_approvals(&policies) {
+            return Ok(Some(refusal));
         }
-        let reason = write.clearance.as_ref().and_then(|clearance| clearance.override_reason.as_ref());
+        match &write.op {
+            Op::Set { namespace, .. } => self.refused_by_schemas(policies, [namespace], None),
+            Op::Txn(txn) => self.refused_values(txn.ops(), None),
+            Op::Rollback { namespace, key, revision } => {
+                let schemas = SchemaPolicies::new(self.view, policies, [namespace])?;
+                let is_set = || Ok(matches!(self.view.key_at(namespace, key, *revision)?, Some(KeyState::Live(_))));
+                Ok(if !schemas.is_empty() && is_set()? { self.verdict(&schemas, Some(*revision)) } else { None })
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// The outcome of a direct write, if these policies want approvals and it does not override them.
+    pub(super) fn refused_without_approvals(&mut self, policies: &Policies) -> Option<Outcome> {
+        let reason = self.command.write.clearance.as_ref().and_then(|clearance| clearance.override_reason.as_ref());
         for (prefix, _) in policies.0.iter().filter(|(_, (_, policy))| policy.approvals > 0) {
             if reason.is_none() {
                 let approvals = policies.approvals();
-                return Ok(Some(Denial::ChangeRequired { prefix: prefix.clone(), approvals }.into()));
+                return Some(Denial::ChangeRequired { prefix: prefix.clone(), approvals }.into());
             }
             if let Err(Missing(grant)) = self.grants.require(Role::Admin, Some(prefix)) {
-                return Ok(Some(Denial::Forbidden(grant).into()));
+                return Some(Denial::Forbidden(grant).into());
             }
             self.notes.override_reason = reason.cloned();
         }
-        Ok(match &write.op {
-            Op::Set { .. } => self.refused_by_schemas(&policies, None),
-            Op::Txn(txn) => self.refused_values(txn.ops(), None)?,
-            Op::Rollback { namespace, key, revision } => match self.view.key_at(namespace, key, *revision)? {
-                Some(KeyState::Live(_)) => self.refused_by_schemas(&policies, Some(*revision)),
-                _ => None,
-            },
-            _ => None,
-        })
+        None
     }
 
     /// The outcome if the values of these operations are not known to satisfy their schemas.
     pub(super) fn refused_values(&self, ops: &[TxnOp], source: Option<LogId>) -> Result<Option<Outcome>, V::Error> {
-        let sets = ops.iter().filter(|op| matches!(op, TxnOp::Set { .. }));
-        Ok(self.refused_by_schemas(&Policies::above(self.view, sets.map(|op| op.name().0))?, source))
+        let sets = BTreeSet::from_iter(ops.iter().filter(|op| matches!(op, TxnOp::Set { .. })).map(|op| op.name().0));
+        self.refused_by_schemas(Policies::above(self.view, sets.iter().copied())?, sets, source)
     }
 
-    fn refused_by_schemas(&self, policies: &Policies, source: Option<LogId>) -> Option<Outcome> {
-        let policies = Some(policies.with_schemas()).filter(|policies| !policies.is_empty())?;
+    fn refused_by_schemas<'n>(
+        &self,
+        above: Policies,
+        namespaces: impl IntoIterator<Item = &'n Namespace>,
+        source: Option<LogId>,
+    ) -> Result<Option<Outcome>, V::Error> {
+        let schemas = SchemaPolicies::new(self.view, above, namespaces)?;
+        Ok(if schemas.is_empty() { None } else { self.verdict(&schemas, source) })
+    }
+
+    fn verdict(&self, schemas: &SchemaPolicies, source: Option<LogId>) -> Option<Outcome> {
+        let (policies, heirs) = (schemas.policies.with_schemas(), schemas.heirs);
         let checked = self.command.write.clearance.as_ref().and_then(|clearance| clearance.checked.as_ref());
-        match checked.filter(|checked| checked.policies == policies && checked.source == source) {
+        match checked
+            .filter(|checked| checked.policies == policies && checked.source == source && checked.heirs == heirs)
+        {
             None => Some(Outcome::Unchecked),
             Some(checked) if checked.violations.is_empty() => None,
             Some(checked) => Some(Denial::Violations(checked.violations.clone()).into()),

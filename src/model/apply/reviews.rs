@@ -43,6 +43,10 @@ fn refuse<T, E>(outcome: impl Into<Outcome>) -> Result<T, Stop<E>> {
     Err(Stop::Refused(Box::new(outcome.into())))
 }
 
+fn granted<T, E>(result: Result<T, Box<Outcome>>) -> Result<T, Stop<E>> {
+    result.map_err(Stop::Refused)
+}
+
 fn unless<E>(refusal: Option<impl Into<Outcome>>) -> Result<(), Stop<E>> {
     refusal.map_or(Ok(()), refuse)
 }
@@ -148,6 +152,8 @@ impl<V: View> Transition<'_, V> {
                     && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing())
                 {
                     self.must_be_current(&subject, subject.change.left())?;
+                    let ops = granted(self.kept_secrets(txn.ops(), subject.source())?)?.into_owned();
+                    let txn = Txn::new(Vec::new(), ops).expect("the names are the same");
                     let draft = Draft { reason: format!("Revert {id}"), txn, publish_at: None, confirm_within: None };
                     return self.create(home, &draft, Some(id.clone()), subject.source());
                 }
@@ -234,6 +240,7 @@ impl<V: View> Transition<'_, V> {
         unless(self.separated(&draft.namespaces()))?;
         unless(self.refused_values(draft.txn.ops(), source)?)?;
         unless(self.failed_compare(&draft.txn)?)?;
+        granted(self.kept_secrets(draft.txn.ops(), None)?)?;
         let (mut base, mut bytes) = (Vec::new(), 0);
         for op in draft.txn.ops() {
             let entry = self.view.key(op.name().0, op.name().1)?.and_then(KeyState::live);
@@ -272,7 +279,10 @@ impl<V: View> Transition<'_, V> {
             let mut reverted = self.subject(record);
             if reverted.change.state == ChangeState::Published {
                 reverted.change.state = ChangeState::Reverted;
-                self.conclude(&reverted, "change.revert", None, &reverted.change.draft.changed(), false)?;
+                // A split may have taken a namespace in which it has only deleted an absent entry.
+                let mut changed = reverted.change.draft.changed();
+                changed.retain(|namespace| self.view.registry().routes.group_of(namespace) == self.at.group());
+                self.conclude(&reverted, "change.revert", None, &changed, false)?;
             }
         }
         Ok("change.publish")
@@ -282,7 +292,7 @@ impl<V: View> Transition<'_, V> {
         let ops = subject.change.undoing();
         self.must_be_current(subject, subject.change.left())?;
         unless(self.refused_values(&ops, subject.source())?)?;
-        self.perform(&ops)?;
+        self.perform(&granted(self.kept_secrets(&ops, subject.source())?)?)?;
         let change = &mut subject.change;
         let quotas = if change.state == ChangeState::Unconfirmed { Quotas::Counted } else { Quotas::Enforced };
         unless(self.use_quotas(quotas)?)?;

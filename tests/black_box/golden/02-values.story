@@ -147,7 +147,7 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "invalid body: unknown field `kind`, expected one of `value`, `type`, `labels` at line 1 column 19. Send one like {\"value\":\"...\",\"type\":\"string\"}",
+<   "detail": "invalid body: unknown field `kind`, expected one of `value`, `type`, `labels`, `secret` at line 1 column 19. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>"
 < }

@@ -242,7 +242,7 @@ Bodies that do not fit.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "invalid body: missing field `owner` at line 1 column 19. Send one like {\"description\":\"...\",\"owner\":\"team@example.org\"}",
+<   "detail": "invalid body: missing field `owner`. Send one like {\"description\":\"...\",\"owner\":\"team@example.org\"}",
 <   "instance": "/api/v1/namespaces/spaces",
 <   "requestId": "<request id>"
 < }

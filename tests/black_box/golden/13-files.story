@@ -282,7 +282,7 @@ Only some members, only one type.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "invalid fields \"colour\": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels",
+<   "detail": "invalid fields \"colour\": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from",
 <   "instance": "/api/v1/config/files",
 <   "requestId": "<request id>"
 < }
@@ -423,6 +423,7 @@ What a format cannot say: two keys that are one variable, and a variable that wo
 > leader reader GET /api/v1/config/files?format=env
 < 422 Unprocessable Entity
 < content-type: application/problem+json
+< x-confman-version: <r6>
 <
 < {
 <   "type": "https://confman/errors/invalid-value",
@@ -461,6 +462,7 @@ What a format cannot say: two keys that are one variable, and a variable that wo
 > leader reader GET /api/v1/config/files?format=env&prefix=9
 < 422 Unprocessable Entity
 < content-type: application/problem+json
+< x-confman-version: <r7>
 <
 < {
 <   "type": "https://confman/errors/invalid-value",

@@ -171,7 +171,10 @@ impl<'a> Comparison<'a> {
             Side::Response => (old, new, "no longer always there"),
         };
         for name in items(&less["required"]).filter(|name| !items(&more["required"]).any(|more| more == *name)) {
-            self.found(&format!("{at}, {}", name.as_str().expect("a name")), what);
+            // No release has secrets, and only they can be shown without their value.
+            if side == Side::Request || name != "value" || new["properties"]["secret"].is_null() {
+                self.found(&format!("{at}, {}", name.as_str().expect("a name")), what);
+            }
         }
         let compare = |this: &mut Self, at: &str, old, new| this.schema(side, at, old, new);
         for (name, property) in members(&old["properties"]) {

@@ -10,8 +10,8 @@ use std::time::{Duration, SystemTime};
 use confman::base::WallTime;
 use serde_json::{Value, json};
 
-use super::{User, draft, refused, set, text};
 use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, confman, hold_for, printed, wait_for};
+use crate::user::{User, draft, refused, set, text};
 
 #[derive(Clone, Debug)]
 struct Message {

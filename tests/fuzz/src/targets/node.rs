@@ -267,6 +267,7 @@ impl FakeNode {
     pub fn router(&self) -> axum::Router {
         let key = |name: &str, secret: &str, role| ApiKey {
             name: name.to_owned(),
+            secrets: Vec::new(),
             principal: format!("{name}@test"),
             role,
             sha256: Sha256::digest(secret).into(),
@@ -301,7 +302,15 @@ fn entry(namespace: Namespace, key: Key) -> Entry {
 
 fn namespace_state(path: Namespace) -> NamespaceState {
     let (description, owner) = (String::new(), "admin@test".to_owned());
-    NamespaceState { path, description, owner, created_at: WallTime(0), revision: APPLIED, entries: 1 }
+    NamespaceState {
+        path,
+        description,
+        owner,
+        created_at: WallTime(0),
+        revision: APPLIED,
+        entries: 1,
+        parents: Vec::new(),
+    }
 }
 
 fn status() -> RaftStatus {
@@ -329,6 +338,9 @@ impl Consensus for Layers {
             Op::Set { namespace, key, .. } => Outcome::Set { entry: entry(namespace, key), created: true },
             Op::SetNamespace { namespace, .. } => {
                 Outcome::NamespaceSet { namespace: namespace_state(namespace), created: true }
+            }
+            Op::Settings(settings) => {
+                Outcome::NamespaceSet { namespace: namespace_state(settings.namespace), created: true }
             }
             Op::Delete { .. } => Outcome::Deleted,
             Op::Rollback { .. } => Outcome::NoSuchRevision,

@@ -231,6 +231,7 @@ fn is_within_the_limits(op: &Op) {
         | Op::RevokeApiKey { .. }
         | Op::DeleteQuota { .. } => {}
         Op::Resource(_) => {}
+        Op::Settings(settings) => assert!(settings.parents.iter().flatten().count() <= model::PARENTS_MAX),
         Op::Review(review) => {
             if let model::Step::Create(draft) | model::Step::Edit(draft) = &review.step {
                 is_within_the_limits(&Op::Txn(draft.txn.clone()));

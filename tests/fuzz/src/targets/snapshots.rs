@@ -392,6 +392,7 @@ fn row(input: &mut Input<'_>) -> Row {
     };
     let settings = NamespaceRecord::Live(NamespaceState {
         path: namespace.clone(),
+        parents: Vec::new(),
         description: text(),
         owner: text(),
         created_at: WallTime(1),

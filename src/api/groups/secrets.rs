@@ -1,0 +1,122 @@
+//! The keyring of the cluster: its creation with the first secret, its rotation, and which nodes can open it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::replica::GroupRequest;
+use super::{Found, Groups, ResourceQuery, SubmitError, Wanted};
+use crate::api::{Keys, LeaderRequest, OnFollower, ReadError, Vault, WriteError};
+use crate::base::limits::limits;
+use crate::base::{GroupId, NodeId, RequestId};
+use crate::model::{Denial, Grants, Key, Keyring, Namespace, ResourceOp, Role, Write};
+use crate::secrets::DataKeys;
+
+limits! {
+    /// How long a member may take to name its master keys.
+    STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+}
+
+/// The master keys of a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeyStatus {
+    /// `None` before the first secret.
+    pub keyring: Option<Keyring>,
+    /// The ids of the keys of each member, oldest first. `None` if it does not respond.
+    pub members: BTreeMap<NodeId, Option<Vec<String>>>,
+}
+
+impl Groups {
+    pub fn vault(&self) -> &Arc<Vault> {
+        self.main.shared.vault.get().expect("the API actor of group 0 starts with a vault")
+    }
+
+    /// The keys for a new secret. The first one creates the keyring.
+    pub(super) async fn data_keys(&self, request_id: &RequestId) -> Result<Arc<DataKeys>, SubmitError> {
+        let (vault, keys) = (self.vault(), async || self.vault().keys().await.map_err(|_| WriteError::Overloaded));
+        if let Keys::Unused = keys().await? {
+            self.catch_up().await?;
+        }
+        if let Keys::Unused = keys().await? {
+            let masters = vault.master_keys();
+            let master = masters.newest().ok_or_else(no_master_key)?;
+            let keyring = vault.with_rng(|rng| DataKeys::new(rng).wrap(master, rng));
+            let operation = Write::from(ResourceOp::set(Keyring::NAME, None, &keyring));
+            let (actor, request_id) = ("confman".to_owned(), request_id.clone());
+            let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
+            // The write of the client was not executed.
+            self.write(request)
+                .await
+                .map_err(|error| if error == WriteError::OutcomeUnknown { WriteError::NoLeader } else { error })?;
+        }
+        opened(keys().await?)
+    }
+
+    /// The keyring with the newest master key of this node, and one more data key. The caller writes it.
+    pub async fn rotated_keyring(&self) -> Result<Keyring, SubmitError> {
+        self.catch_up().await?;
+        let (vault, masters) = (self.vault(), self.vault().master_keys());
+        let old = match vault.keys().await.map_err(|_| WriteError::Overloaded)? {
+            Keys::Unused => None,
+            keys => Some(opened(keys)?),
+        };
+        let master = masters.newest().ok_or_else(no_master_key)?;
+        Ok(vault
+            .with_rng(|rng| old.map(|old| old.rotated(rng)).unwrap_or_else(|| DataKeys::new(rng)).wrap(master, rng)))
+    }
+
+    /// Encrypts a response with secrets for its way to a gateway.
+    pub async fn seal_response(&self, text: String) -> Result<String, ReadError> {
+        let (Keys::Open(keys), vault) = (self.vault().keys().await?, self.vault().clone()) else {
+            return Err(ReadError::Overloaded);
+        };
+        let (namespace, key) = response_name();
+        Ok(self.host().compute(text.len(), move || vault.seal(&keys, (&namespace, &key), &text)).await)
+    }
+
+    /// The opposite of [`Groups::seal_response`].
+    pub async fn open_response(&self, sealed: String) -> Result<String, ReadError> {
+        if !matches!(self.vault().keys().await?, Keys::Open(keys) if keys.has_key_of(&sealed)) {
+            self.catch_up().await.map_err(|_| ReadError::NoLeader)?;
+        }
+        let (Keys::Open(keys), (namespace, key)) = (self.vault().keys().await?, response_name()) else {
+            return Err(ReadError::Overloaded);
+        };
+        self.host()
+            .compute(sealed.len(), move || keys.open((&namespace, &key), &sealed).map_err(|_| ReadError::Overloaded))
+            .await
+    }
+
+    /// Asks all members. The cluster must have format level 3.
+    pub async fn key_status(&self, wanted: &Wanted) -> Result<KeyStatus, ReadError> {
+        let query = ResourceQuery::one::<Keyring>(Arc::new(Grants::everywhere(Role::Admin)), Keyring::NAME);
+        let found = self.resources(&query, wanted).await?.1.found.pop();
+        let keyring =
+            found.and_then(|found| if let Found::Record(record) = found { Some(record.body()) } else { None });
+        let ask = async |node| {
+            (node, self.call(node, GroupId::MAIN, GroupRequest::MasterKeys, STATUS_TIMEOUT.get()).await.ok())
+        };
+        let members = join_all(Vec::from_iter(self.main.members().members.keys().copied()).into_iter().map(ask)).await;
+        Ok(KeyStatus { keyring, members: members.into_iter().collect() })
+    }
+}
+
+fn response_name() -> (Namespace, Key) {
+    Namespace::parse("relayed").ok().zip(Key::parse("response").ok()).expect("both are valid names")
+}
+
+fn opened(keys: Keys) -> Result<Arc<DataKeys>, SubmitError> {
+    match keys {
+        Keys::Open(keys) => Ok(keys),
+        Keys::Locked(master_key) => Err(SubmitError::Denied(Denial::Locked(master_key))),
+        Keys::Unused => Err(WriteError::Overloaded.into()),
+    }
+}
+
+fn no_master_key() -> SubmitError {
+    let why = "this node has no master key. Create one with `confman secrets new-key`, and name its file in \
+               secrets.keyFile on all nodes";
+    SubmitError::Denied(Denial::Secret(why.to_owned()))
+}

@@ -1,0 +1,195 @@
+//! Checks current entries against schemas: those below a prefix, and those that namespaces inherit.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice::from_ref;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::replica::Question;
+use super::{Groups, Wanted};
+use crate::api::schemas::violations;
+use crate::api::{ApiHandle, ReadError};
+use crate::apply::model_view;
+use crate::base::GroupId;
+use crate::base::limits::{WATCH_BYTES, limits};
+use crate::host::{StoreError, Work};
+use crate::keys::{StateView, Steps, config};
+use crate::model::{
+    Content, Grants, Inheritance, Key, Namespace, Policies, Role, SchemaPolicies, Violation, lineage_in,
+};
+use crate::schema::{Budget, Schemas};
+
+limits! {
+    /// A check of current entries ends when it has found so many violations.
+    VIOLATIONS_MAX: usize = 1000;
+}
+
+/// The texts of schemas, by their patterns.
+type Texts = BTreeMap<String, String>;
+
+/// The schemas of a policy, and the entries to check against them. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Check {
+    prefix: Namespace,
+    schemas: Texts,
+    /// One namespace. By default, the prefix and all below it.
+    ancestor: Option<Namespace>,
+    /// Whoever sets a schema learns something about the secrets that it checks.
+    skips_secrets: bool,
+}
+
+/// Asks which inherited entries schemas apply to. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Heirs {
+    /// For these schemas on the namespaces below a prefix.
+    Below(Namespace, Texts),
+    /// For a namespace that gets these parents.
+    With(Namespace, Vec<Namespace>),
+}
+
+impl Heirs {
+    fn checks(self, view: &StateView) -> Result<Vec<Check>, StoreError> {
+        let view = &model_view(view);
+        let (ancestors, policies) = match self {
+            Heirs::Below(prefix, schemas) => {
+                let rows = Inheritance::all(view)?.into_iter().filter(|row| row.child.is_within(&prefix));
+                (lineage_in(view, &Vec::from_iter(rows.map(|row| row.parent)))?, vec![(prefix, schemas)])
+            }
+            Heirs::With(namespace, parents) => {
+                let known = BTreeSet::from_iter(lineage_in(view, from_ref(&namespace))?);
+                let new = lineage_in(view, &parents)?.into_iter().filter(|it| !known.contains(it)).collect();
+                let found = SchemaPolicies::new(view, Policies::above(view, [&namespace])?, [&namespace])?.policies.0;
+                (new, found.into_iter().map(|(prefix, (_, policy))| (prefix, policy.schemas)).collect())
+            }
+        };
+        let checks = policies.iter().flat_map(|(prefix, schemas)| {
+            ancestors.iter().filter(|it| !it.is_within(prefix)).map(|ancestor| Check {
+                prefix: prefix.clone(),
+                schemas: schemas.clone(),
+                ancestor: Some(ancestor.clone()),
+                skips_secrets: true,
+            })
+        });
+        Ok(checks.collect())
+    }
+}
+
+impl ApiHandle {
+    pub(super) async fn checks_of(&self, heirs: Heirs) -> Result<Vec<Check>, ReadError> {
+        let view = self.view()?;
+        Ok(self.shared.host.offload(Work::Read, move || heirs.checks(&view)).await?)
+    }
+}
+
+impl Groups {
+    /// The current entries below a prefix that these schemas refuse, and whether there may be more.
+    pub async fn violations(&self, prefix: &Namespace, schemas: &Texts) -> Result<(Vec<Violation>, bool), ReadError> {
+        let check = Check { prefix: prefix.clone(), schemas: schemas.clone(), ancestor: None, skips_secrets: false };
+        self.run_checks(Vec::from_iter(Some(check).filter(|_| !schemas.is_empty()))).await
+    }
+
+    /// The same for what these namespaces inherit from others, overridden or not.
+    pub async fn inherited_violations(
+        &self,
+        (prefix, schemas): (&Namespace, &Texts),
+        rights: &Grants,
+    ) -> Result<(Vec<Violation>, bool), ReadError> {
+        self.run_checks(self.checks(prefix, Heirs::Below(prefix.clone(), schemas.clone()), rights).await?).await
+    }
+
+    /// The same for what a namespace would inherit from new parents, against its schemas and those of its descendants.
+    pub async fn violations_of_parents(
+        &self,
+        (namespace, parents): (&Namespace, &[Namespace]),
+        rights: &Grants,
+    ) -> Result<Vec<Violation>, ReadError> {
+        let mut checks = self.checks(namespace, Heirs::With(namespace.clone(), parents.to_vec()), rights).await?;
+        // Apply refuses such parents.
+        checks.retain(|check| check.ancestor.iter().all(|ancestor| rights.allow(Role::Reader, ancestor)));
+        Ok(self.run_checks(checks).await?.0)
+    }
+
+    async fn checks(&self, of: &Namespace, heirs: Heirs, rights: &Grants) -> Result<Vec<Check>, ReadError> {
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let ask = || self.ask(self.group_of(of), &newest, Question::Checks(heirs.clone()));
+        let mut checks: Vec<Check> = self.between_splits(ask).await?;
+        for check in &mut checks {
+            check.skips_secrets = !check.ancestor.iter().all(|ancestor| rights.allow(Role::Secrets, ancestor));
+        }
+        Ok(checks)
+    }
+
+    async fn run_checks(&self, checks: Vec<Check>) -> Result<(Vec<Violation>, bool), ReadError> {
+        let mut all = Vec::new();
+        for check in checks {
+            let (before, mut from, mut group) = (all.len(), Some(Bytes::new()), GroupId::MAIN);
+            let mut wanted = Wanted { linearizable: true, ..Wanted::default() };
+            while all.len() < VIOLATIONS_MAX.get() {
+                // After a split, the check begins again.
+                let owner = self.group_of(check.ancestor.as_ref().unwrap_or(&check.prefix));
+                if std::mem::replace(&mut group, owner) != owner {
+                    all.truncate(before);
+                    (from, wanted.linearizable) = (Some(Bytes::new()), true);
+                }
+                let Some(start) = from else { break };
+                let (found, next): (Vec<_>, _) =
+                    self.ask(group, &wanted, Question::Violations(check.clone(), start)).await?;
+                all.extend(found);
+                (from, wanted.linearizable) = (next, false);
+            }
+        }
+        let more = all.len() >= VIOLATIONS_MAX.get();
+        all.truncate(VIOLATIONS_MAX.get());
+        Ok((all, more))
+    }
+
+    /// Checks some entries of a replica, from a row on. Also returns the row to continue with.
+    pub(super) async fn check_entries(
+        &self,
+        replica: &ApiHandle,
+        check: Check,
+        from: Bytes,
+    ) -> Result<(Vec<Violation>, Option<Bytes>), ReadError> {
+        let (view, read) = (replica.view()?, check.clone());
+        let (values, next) = self.host().offload(Work::Read, move || read.entries_from(&view, from)).await?;
+        let keys = self.vault().keys().await?;
+        let run = move || {
+            let schemas = [(check.prefix, Arc::new(Schemas::compile(&check.schemas)))];
+            let of_one = |one| violations(&schemas, |_, _| true, (one, &keys), &mut Budget::of_write());
+            Vec::from_iter(values.chunks(1).flat_map(of_one))
+        };
+        Ok((self.host().offload(Work::Compute, run).await, next))
+    }
+}
+
+type Entries = (Vec<(Namespace, Key, Content)>, Option<Bytes>);
+
+impl Check {
+    fn entries_from(&self, view: &StateView, from: Bytes) -> Result<Entries, StoreError> {
+        let (mut values, mut bytes) = (Vec::new(), 0);
+        let ranges = match &self.ancestor {
+            Some(ancestor) => vec![config::range(view.group(), ancestor, "", None)],
+            None => config::ranges_with_below(view.group(), &self.prefix).into(),
+        };
+        for mut range in ranges {
+            range.start = range.start.max(from.clone());
+            let mut steps = Steps::new(range);
+            while !steps.is_done() {
+                for (row_key, row) in steps.next(view.raw(), usize::MAX)? {
+                    if bytes > WATCH_BYTES.get() {
+                        return Ok((values, Some(row_key)));
+                    }
+                    bytes += row_key.len() + row.len();
+                    let state =
+                        config::decode_key(view.group(), &row_key).and_then(|(of, key)| config::decode(of, key, &row));
+                    let entry = state.map_err(|error| error.in_store(view.store_name()))?.live();
+                    let entry = entry.filter(|entry| !(self.skips_secrets && entry.content.is_sealed));
+                    values.extend(entry.map(|entry| (entry.namespace, entry.key, entry.content)));
+                }
+            }
+        }
+        Ok((values, None))
+    }
+}

@@ -1,0 +1,95 @@
+//! Operations on parents and secrets, comparison and search.
+
+use bytes::Bytes;
+use http::{Method, Response};
+
+use super::exchange::Call;
+use super::operations::json;
+use super::{Client, Error, Pages, Written, path};
+use crate::wire::{
+    ApiKeySecret, DiffItem, Entry, Keyring, Namespace, NamespaceSettings, NewApiKey, NewValue, SearchItem, Slug,
+};
+
+/// Which options of a client apply to a read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Shows {
+    Neither,
+    /// Entries that can be secrets.
+    Secrets,
+    /// Those of one namespace, which can also be inherited.
+    Namespace,
+}
+
+impl Client {
+    /// A client whose entries, lists, diffs and watches of a namespace include what that inherits.
+    pub fn effective(&self) -> Client {
+        Client { is_effective: true, ..self.clone() }
+    }
+
+    /// A client that gets secrets without their values, as [`masked`](Entry::masked) entries. That needs no right.
+    pub fn masked(&self) -> Client {
+        Client { is_masked: true, ..self.clone() }
+    }
+
+    /// Executes a read with the options of this client. Nodes of version 0.2.0 do not know them, and have neither
+    /// parents nor secrets.
+    pub(super) async fn show(&self, call: Call, shows: Shows) -> Result<Response<Bytes>, Error> {
+        let options = [
+            ("effective=true", self.is_effective && shows == Shows::Namespace),
+            ("reveal=false", self.is_masked && shows != Shows::Neither),
+        ];
+        let query = Vec::from_iter(options.into_iter().filter_map(|(text, is_set)| is_set.then_some(text))).join("&");
+        if !query.is_empty() {
+            let separator = if call.path.contains('?') { '&' } else { '?' };
+            match self.exchange(&call.clone().with_path(format!("{}{separator}{query}", call.path))).await {
+                Err(error)
+                    if error.slug() == Some(Slug::InvalidRequest) && error.to_string().contains("unknown query") => {}
+                outcome => return outcome,
+            }
+        }
+        self.exchange(&call).await
+    }
+
+    /// Like [`Client::set_entry`], of an entry that may be a secret.
+    pub async fn set_value(&self, namespace: &str, key: &str, new: &NewValue) -> Result<Written<Entry>, Error> {
+        self.put(Call::write(Method::PUT, path::entry(namespace, key)?, json(new))).await
+    }
+
+    /// Sets the parents of a namespace, and those of its other settings that are given. Creates it if it does not exist.
+    pub async fn set_settings(&self, namespace: &str, new: &NamespaceSettings) -> Result<Written<Namespace>, Error> {
+        self.put(Call::write(Method::PUT, path::namespace(namespace)?, json(new))).await
+    }
+
+    /// Asks for the deletion of a namespace on a condition that never holds. The refusal tells what else would prevent it.
+    pub async fn may_delete_namespace(&self, namespace: &str) -> Result<(), Error> {
+        let call = Call::write(Method::DELETE, path::namespace(namespace)?, Bytes::new());
+        self.remove(call.if_revision(None)).await.map(drop)
+    }
+
+    /// Like [`Client::diff`], from one namespace to another. An empty revision or time means now.
+    pub fn compare(&self, (one, from): (&str, &str), (other, to): (&str, &str)) -> Result<Pages<DiffItem>, Error> {
+        path::diff(one)?;
+        let query = [("against", one), ("from", from), ("to", to)];
+        Ok(Pages::new(self.clone(), path::diff(other)?, &query).showing(Shows::Namespace))
+    }
+
+    /// The entries that have this text in their key or value, ignoring case, in all namespaces that this client may read.
+    pub fn search(&self, text: &str) -> Pages<SearchItem> {
+        Pages::new(self.clone(), "/api/v1/search".to_owned(), &[("q", text)])
+    }
+
+    /// Like [`Client::create_api_key`], with rights to secrets.
+    pub async fn create_key(&self, new: &NewApiKey) -> Result<ApiKeySecret, Error> {
+        self.change(Method::POST, "/api/v1/keys".to_owned(), false, new).await
+    }
+
+    /// The master key of the cluster, and those of each node.
+    pub async fn keyring(&self) -> Result<Keyring, Error> {
+        self.must_read("/api/v1/keyring").await
+    }
+
+    /// Makes the newest master key of the nodes that of the cluster. Without `force`, all members must have it.
+    pub async fn rotate_keyring(&self, force: bool) -> Result<Keyring, Error> {
+        self.change(Method::POST, "/api/v1/keyring/rotate".to_owned(), force, &serde_json::Map::new()).await
+    }
+}
