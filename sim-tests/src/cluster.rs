@@ -548,7 +548,7 @@ const LOST: u64 = u64::MAX - 1;
 /// An API key in the settings of a node.
 pub fn admin_key(name: &str, secret: &str) -> ApiKey {
     let (principal, sha256) = (format!("{name}@client"), Sha256::digest(secret).into());
-    ApiKey { name: name.to_owned(), principal, role: Role::Admin, sha256 }
+    ApiKey { name: name.to_owned(), principal, role: Role::Admin, sha256, secrets: Vec::new() }
 }
 
 /// The address of a node for other nodes, after this number of moves.

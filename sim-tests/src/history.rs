@@ -9,7 +9,7 @@ use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use crate::laws::Laws;
-use crate::model::Request;
+use crate::model::{Op, Request, Write};
 use crate::runtime::elapsed;
 
 /// One request to one node.
@@ -65,6 +65,9 @@ impl History {
 
     /// Returns the number of the exchange.
     pub fn add(&self, exchange: Exchange) -> usize {
+        if exchange.request.op == Op::Write(Write::RotateKeyring) {
+            self.laws.rotation_asked();
+        }
         let exchanges = &mut self.lock().exchanges;
         exchanges.push(exchange);
         exchanges.len() - 1
@@ -175,7 +178,7 @@ impl Answered {
 
 /// Combines server-sent events (HTML standard, section 9.2). Ignores an incomplete message at the end.
 fn of_stream(text: &str) -> Value {
-    let (mut body, mut events) = (json!({}), Vec::new());
+    let (mut body, mut events, mut withheld) = (json!({}), Vec::new(), Vec::new());
     for message in text.rfind("\n\n").map_or("", |end| &text[..end]).split("\n\n") {
         let field = |name| message.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
         let mut data: Value = field("data").and_then(|data| serde_json::from_str(data).ok()).unwrap_or_default();
@@ -191,13 +194,20 @@ fn of_stream(text: &str) -> Value {
         if field("data").is_some() {
             let told = if let Value::Array(told) = data["events"].take() { told } else { Vec::new() };
             let is_own = |event: &Value| event["revision"] == data["revision"];
-            if told.is_empty() || !told.iter().all(is_own) || events.last().is_some_and(is_own) {
+            withheld.extend(data["withheld"].as_array().into_iter().flatten().cloned());
+            if (told.is_empty() && data["withheld"].is_null())
+                || !told.iter().all(is_own)
+                || events.last().is_some_and(is_own)
+            {
                 body["invalid"] = format!("message {id} must have all events of one revision").into();
             }
             events.extend(told);
         }
     }
     body["events"] = events.into();
+    if !withheld.is_empty() {
+        body["withheld"] = withheld.into();
+    }
     body
 }
 

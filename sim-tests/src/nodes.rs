@@ -15,6 +15,7 @@ use confman::metrics::Metrics;
 use confman::node::{Node, Startup};
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote};
+use confman::secrets::{MasterKey, MasterKeys};
 use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
@@ -24,6 +25,7 @@ use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode}
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::Frames;
+use crate::laws::plain_text;
 use crate::laws::votes::VoteTap;
 use crate::runtime::MadRuntime;
 use crate::schedule::Point;
@@ -46,6 +48,8 @@ impl NodeFactory for RealNodes {
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
             let startup = startup.with_receivers(receivers);
+            let master_keys = MasterKeys::parse(&MasterKey::new([7; 32]).line()).expect("it is the line of a key");
+            let startup = startup.with_master_keys(master_keys);
             let node =
                 Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
             let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());
@@ -323,11 +327,14 @@ impl FrameTap for Tap {
 
     fn sent(&self, link: u64, from: Place, _to: Place, frame: &Bytes) -> Option<Point> {
         self.frames.sent(link, from, frame);
+        if let exposed @ Err(_) = plain_text::check(from, "a frame", frame) {
+            self.votes.laws().judge(crate::runtime::elapsed(), plain_text::NAME, exposed);
+        }
         self.check_group_vote(from, frame);
         let mut has_time = false;
         let Frame { kind, role, body, group, .. } = Frame::decode_with(frame.clone(), |_| has_time = true).ok()?;
         if has_time || group != GroupId::MAIN || kind == FrameKind::Group {
-            self.votes.laws().frame_of_groups(from);
+            self.votes.laws().frame_of_groups(from, !has_time && group == GroupId::MAIN);
         }
         if (kind, role) != (FrameKind::Append, FrameRole::Request) {
             return None;

@@ -27,6 +27,7 @@ use crate::host::receivers::Inbox;
 use crate::host::spawn::SimSpawn;
 use crate::host::store::{Shelf, SimStores, TakenStores};
 use crate::host::workers::SimWorkers;
+use crate::laws::plain_text;
 use crate::runtime::{cause, elapsed};
 use crate::schedule::Point;
 use crate::seed::stream;
@@ -102,6 +103,8 @@ pub struct World {
     deaths: Mutex<Vec<Death>>,
     /// Each node that has made a group from the rows of group 0, with its log line.
     pub births: Mutex<Vec<(u64, String)>>,
+    /// The first secret whose plain text has left the memory of a node.
+    exposed: Mutex<Option<String>>,
     processes: Mutex<BTreeMap<madsim::task::NodeId, Arc<Incarnation>>>,
 }
 
@@ -136,10 +139,16 @@ impl World {
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
             deaths: Mutex::default(),
             births: Mutex::default(),
+            exposed: Mutex::default(),
             processes: Mutex::default(),
         });
         WORLD.with(|current| *current.borrow_mut() = Arc::downgrade(&world));
         world
+    }
+
+    /// Fails if a node has [exposed](Incarnation::exposes) a secret.
+    pub fn check_exposed(&self) -> Result<(), String> {
+        self.exposed.lock().expect("no panic under this lock").clone().map_or(Ok(()), Err)
     }
 
     fn machines(&self) -> MutexGuard<'_, BTreeMap<u64, Machine>> {
@@ -407,6 +416,13 @@ impl Incarnation {
         &self.mad
     }
 
+    /// The node puts these bytes into a place outside of its memory.
+    pub fn exposes(&self, place: &str, bytes: &[u8]) {
+        if let (Err(what), Some(world)) = (plain_text::check(self.node, place, bytes), self.world.upgrade()) {
+            world.exposed.lock().expect("no panic under this lock").get_or_insert(what);
+        }
+    }
+
     /// The node stops itself. This is recorded, and then has the effect of a crash.
     pub fn fatal(&self, reason: &str) {
         let Some(world) = self.world.upgrade().filter(|_| self.is_alive()) else { return };
@@ -440,6 +456,7 @@ pub fn current_node() -> Option<(u64, u32)> {
 pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
+        process.exposes("a log line", what.as_bytes());
         if what.contains("copying the rows of a new group") {
             process.reach(Point::CopyBegan);
         }

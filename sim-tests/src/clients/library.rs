@@ -73,7 +73,7 @@ impl Library {
     /// a result. `None` if the library has no such operation.
     pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain) -> Option<Option<Answered>> {
         let request = model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).filter(model::Request::is_valid)?;
-        if request.is_dry_run || request.override_reason.is_some() {
+        if request.is_dry_run || request.override_reason.is_some() || request.is_effective {
             return None;
         }
         let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
@@ -98,7 +98,7 @@ impl Library {
                 let txn: wire::TxnRequest = serde_json::from_value(body()).ok()?;
                 self.ask(id, true, client.txn(&txn), |it| Some(json!(it))).await
             }
-            Write::SetNamespace { path, description, owner, .. } => {
+            Write::SetNamespace { path, description: Some(description), owner: Some(owner), parents: None, .. } => {
                 self.ask(id, true, client.set_namespace(path, description, owner), |it| Some(json!(it.now))).await
             }
             Write::DeleteNamespace(path, _) => self.ask(id, true, client.delete_namespace(path), |_| None).await,

@@ -30,6 +30,8 @@ pub struct Watcher {
     /// `None` for all.
     pub namespace: Option<&'static str>,
     prefix: Option<&'static str>,
+    /// With what the namespace inherits.
+    is_effective: bool,
     /// `None` begins now.
     from: Option<String>,
     node: u64,
@@ -44,12 +46,15 @@ impl Watcher {
         let namespace = NAMESPACES[..team.workload.namespaces.min(4)].choose(&mut rng).copied();
         let namespace = namespace.filter(|_| !number.is_multiple_of(3) && rng.random_bool(0.7));
         let (prefix, from) = (rng.random_bool(0.2).then_some("k1"), rng.random_bool(0.7).then(|| start.to_string()));
-        Watcher { number: BEFORE_FIRST + number, team, rng, namespace, prefix, from, node: 1, is_answered: true }
+        let is_effective = namespace.is_some() && team.workload.has_environments() && rng.random_bool(0.8);
+        let number = BEFORE_FIRST + number;
+        Watcher { number, team, rng, namespace, prefix, is_effective, from, node: 1, is_answered: true }
     }
 
     /// Watches until the team ends. [`Watcher::catch_up`] reads the remaining changes.
     pub async fn watches(mut self) -> Watcher {
-        let mut library = self.rng.random_bool(0.35).then(|| Library::new(&self.team, self.number, PATIENCE));
+        let uses_library = self.rng.random_bool(0.35) && !self.is_effective;
+        let mut library = uses_library.then(|| Library::new(&self.team, self.number, PATIENCE));
         while !self.team.is_over() {
             let before = self.from.clone();
             match &mut library {
@@ -112,7 +117,8 @@ impl Watcher {
     }
 
     fn request(&self) -> Plain {
-        Plain::get("/api/v1/watch").asking("namespace", self.namespace).asking("prefix", self.prefix)
+        let plain = Plain::get("/api/v1/watch").asking("namespace", self.namespace).asking("prefix", self.prefix);
+        plain.asking("effective", self.is_effective.then_some(true))
     }
 
     async fn poll(&mut self, at_once: bool) -> Result<(), String> {

@@ -38,6 +38,12 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         (.., "schema-violation") => Point::SchemaViolated,
         (.., "approval-missing") => Point::ApprovalMissing,
         (.., "change-stale") => Point::ChangeStale,
+        (.., "inheritance-conflict") => Point::InheritanceRefused,
+        (_, 200, _) if !told.body["withheld"].is_null() => Point::SecretWithheld,
+        (Op::Read(Read::Entry { .. }), 200, _) if !told.body["from"].is_null() => Point::ReadInherited,
+        (Op::Write(Write::Set(_, content, _)), 200, _) if content.secret.is_none() && told.body["secret"] == true => {
+            Point::SecretKept
+        }
         (_, 200..300, _) if request.is_dry_run => Point::DryRunPassed,
         (Op::Write(Write::Step(_, Step::Publish(_))), 200, _) if told.body["approvalsNeeded"] != 0 => {
             Point::PublishedWithApprovals
@@ -57,6 +63,9 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         (Op::Read(Read::Entry { at: Some(Moment::Time(_)), .. }), 200, _) => Point::ReadAtATime,
         (Op::Read(Read::History(_)), 200, _) if request.cursor.is_some() => Point::HistoryInPages,
         (Op::Read(Read::Diff { .. }), 200, _) if !told.items().is_empty() => Point::Differences,
+        (Op::Read(Read::Watch { .. }), 200, _) if told.body["events"][0]["entry"]["from"].is_string() => {
+            Point::HeardOfInherited
+        }
         (Op::Read(Read::Watch { .. }), 200, _) if events >= 20 => Point::HeardOfMany,
         (Op::Read(Read::Watch { .. }), 200, _) if events > 0 && took > Duration::from_millis(90) => {
             Point::HeardAsItCame

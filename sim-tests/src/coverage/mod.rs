@@ -199,6 +199,16 @@ points! {
     ChangeRequired = "a write needed a change request",
     /// A schema refused a value.
     SchemaViolated = "a schema refused a value",
+    /// New parents, or the deletion of a parent, were refused.
+    InheritanceRefused = "inheritance was refused",
+    /// A read found an entry of an ancestor.
+    ReadInherited = "an inherited entry was read",
+    /// A watch reported an entry of an ancestor.
+    HeardOfInherited = "a watch heard of an inherited entry",
+    /// A response named a secret that its caller may not read.
+    SecretWithheld = "a secret was withheld",
+    /// The leader encrypted a value that was sent for a secret.
+    SecretKept = "a write without the member kept a secret",
     /// A dry run reported a success.
     DryRunPassed = "a dry run passed",
     /// A change request was published or scheduled with the approvals that a policy requires.

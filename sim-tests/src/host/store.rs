@@ -410,6 +410,9 @@ impl Store for SimStore {
         if contents.stuck {
             return Err(error(&self.name, "an earlier table could not be written"));
         }
+        for value in batch.puts_and_removals.iter().filter_map(|(_, value)| value.as_ref()) {
+            self.process.exposes("a store", value);
+        }
         let operations = batch.puts_and_removals.len();
         contents.perform(batch);
         inner.weigh();

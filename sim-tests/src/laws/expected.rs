@@ -1,8 +1,8 @@
 use super::{
     audit, clients, clocks, cut_off, damage, deaths, durable, emptied, expiry, failover, handover, hooks, leaders,
-    leftovers, linearizable, links, members, mistakes, progress, prompt, quorum, read_index, renames, reports, rest,
-    restored, rows, secrets, served, sessions, state, stopped, strangers, tickets, timers, traces, upgrade, votes,
-    waiting,
+    leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum, read_index, renames,
+    reports, rest, restored, rows, secrets, served, sessions, state, stopped, strangers, tickets, timers, traces,
+    upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -26,6 +26,7 @@ pub fn expected(law: &'static str) -> &'static str {
         links::NAME => "A node stops using a connection on which it gets no responses.",
         members::NAME => "The members of the cluster are those that operators have requested.",
         mistakes::NAME => "A change of the members that cannot work is refused with its reason, and has no effect.",
+        plain_text::NAME => "A secret is encrypted before a node sends, stores or logs it.",
         progress::NAME => "The term, the committed index and the applied index of a process never go back.",
         prompt::NAME => "Without faults, every node responds to every request promptly.",
         quorum::NAME => "A removal that would lose the majority is refused.",

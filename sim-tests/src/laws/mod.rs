@@ -23,6 +23,7 @@ pub mod linearizable;
 pub mod links;
 pub mod members;
 pub mod mistakes;
+pub mod plain_text;
 pub mod progress;
 pub mod prompt;
 pub mod quorum;

@@ -49,7 +49,7 @@ impl Caller {
     /// Whether it has the role on a namespace, or on any.
     pub fn has(&self, needed: Role, namespace: Option<&str>) -> bool {
         let covers = |prefix| namespace.is_none_or(|namespace| is_within(namespace, prefix));
-        self.grants.iter().any(|(role, prefix)| *role >= needed && covers(prefix))
+        self.grants.iter().any(|(role, prefix)| role.includes(needed) && covers(prefix))
     }
 
     pub fn reads(&self, namespace: &str) -> bool {
@@ -57,13 +57,20 @@ impl Caller {
     }
 
     pub fn manages(&self, key: &Value) -> bool {
-        key["grants"].as_array().into_iter().flatten().all(|grant| self.has(Role::Admin, Some(text(&grant["prefix"]))))
+        grants_of(key).all(|(_, prefix)| self.has(Role::Admin, Some(prefix)))
     }
 
     /// A node that writes by itself.
     pub fn leader() -> Caller {
         Caller { principal: "confman".to_owned(), grants: vec![(Role::Admin, String::new())] }
     }
+}
+
+/// The roles and rights of the row of an API key, each with its prefix.
+pub fn grants_of(key: &Value) -> impl Iterator<Item = (Role, &str)> {
+    let all = |member: &str| key[member].as_array().into_iter().flatten();
+    let roles = all("grants").filter_map(|grant| Some((Role::parse(text(&grant["role"]))?, text(&grant["prefix"]))));
+    roles.chain(all("secrets").map(|prefix| (Role::Secrets, text(prefix).trim_matches('*'))))
 }
 
 impl Default for Secrets {

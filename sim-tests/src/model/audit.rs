@@ -1,7 +1,7 @@
 //! The audit log: one event for each change, in one chain for each group.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman::base::{GroupId, LogId, WallTime};
@@ -9,11 +9,13 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::access::grants_of;
+use super::environments::is_secret;
 use super::logs::Logs;
 use super::pages::{Item, Position};
 use super::pattern::{any, optional, variable};
 use super::reads::Reading;
-use super::request::Read;
+use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
 
 /// The members of an event that its hash covers.
@@ -53,7 +55,7 @@ impl Audit<'_> {
         let Change { stamp, action, namespace, id, before, after, notes } = change;
         let key = match id {
             Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) | Id::Hook(key) => Some(key),
-            Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) => None,
+            Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) | Id::Keyring => None,
         };
         let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == stamp.at).count();
         let hash = |number| variable(format_args!("hash {number}"));
@@ -76,8 +78,11 @@ impl Audit<'_> {
         if let Id::Change(_) = id {
             event["oldDigest"] = Value::Null;
         }
-        if let Id::Group(_) = id {
+        if let Id::Group(_) | Id::Keyring = id {
             (event["actor"], event["requestId"], event["newDigest"]) = (any(), any(), any());
+        }
+        if let Id::Keyring = id {
+            (event["key"], event["detail"], event["oldDigest"]) = (json!("keyring"), any(), any());
         }
         event
     }
@@ -86,6 +91,7 @@ impl Audit<'_> {
     fn value(&self, change: &Change, row: &Option<Arc<Value>>, replaced_at: Option<LogId>) -> Value {
         let floor = self.logs.floor(self.logs.owner(&change.namespace), self.version.map_or(u64::MAX, |it| it.index.0));
         match (&change.id, row) {
+            (Id::Entry(_), Some(entry)) if is_secret(entry) => Value::Null,
             (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most) => {
                 entry["value"].clone()
             }
@@ -100,10 +106,11 @@ impl Audit<'_> {
 fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
     let row = row.as_ref()?;
     let content = match id {
+        Id::Entry(_) if is_secret(row) => format!("{id} {}", row["revision"]),
         Id::Entry(_) => format!("{} {} {}", xxh3_64(text(&row["value"]).as_bytes()), row["type"], row["labels"]),
-        Id::Namespace(_) => format!("{} {}", row["description"], row["owner"]),
+        Id::Namespace(_) => format!("{} {} {}", row["description"], row["owner"], row["parents"]),
         Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
-        Id::Key(_) | Id::Group(_) => describe(row),
+        Id::Key(_) | Id::Group(_) | Id::Keyring => describe(row),
         Id::Policy(_) => format!("{} {} {}", row["approvals"], row["selfApproval"], row["schemas"]),
         Id::Hook(_) => format!("{} {} {} {}", row["namespace"], row["actions"], row["format"], row["values"]),
         Id::Change(_) => return Some(row["digest"].clone()),
@@ -113,8 +120,10 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
 
 /// What an API key may do.
 fn describe(key: &Value) -> String {
-    let grant = |it: &Value| format!("{} on {}", text(&it["role"]), it["prefix"].as_str().unwrap_or("everything"));
-    let grants = Vec::from_iter(key["grants"].as_array().into_iter().flatten().map(grant));
+    let grants = BTreeSet::from_iter(grants_of(key).map(|(role, prefix)| (prefix, role)));
+    let grant =
+        |(on, role): (&str, Role)| format!("{} on {}", role.name(), if on.is_empty() { "everything" } else { on });
+    let grants = Vec::from_iter(grants.into_iter().map(grant));
     let expiry = key["expiresAt"].as_str().map(|time| format!(r#""expiresAt":"{time}","#)).unwrap_or_default();
     format!(r#"{{{expiry}"grants":{},"principal":{}}}"#, json!(grants), key["principal"])
 }

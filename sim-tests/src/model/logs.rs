@@ -9,6 +9,7 @@ use std::sync::Arc;
 use confman::base::{GroupId, LogId, WallTime};
 use confman::model::{Namespace, Registry};
 
+use super::request::Name;
 use super::state::Cut;
 
 /// What the model takes from a log entry. What a request means, it takes from the request.
@@ -18,6 +19,8 @@ pub struct Logged {
     pub stamp: WallTime,
     pub does: Does,
     pub checked: Option<Box<Checked>>,
+    /// The entries whose values a node has encrypted.
+    pub sealed: Vec<Name>,
 }
 
 /// What the leader says that it has checked against schemas. The model finds the violations itself.
@@ -39,6 +42,8 @@ pub enum Does {
     /// Removes the history before this index.
     Trim(u64),
     RaiseLevel,
+    /// Creates or rotates the keys of secrets.
+    Keyring,
     /// Begins a split of these prefixes, unless it is refused.
     Prepare(Vec<String>),
     /// Ends the copying for this group.
@@ -129,6 +134,12 @@ impl Logs {
     pub(super) fn has(&self, id: LogId) -> bool {
         let Some(entries) = self.entries.get(&id.group()) else { return false };
         id.index.0 == self.birth(id.group()) || entries.binary_search_by_key(&id, |(id, _)| *id).is_ok()
+    }
+
+    /// See [`Logged::sealed`].
+    pub(super) fn sealed(&self, at: LogId) -> &[Name] {
+        let entries = &self.entries[&at.group()];
+        entries.binary_search_by_key(&at, |(id, _)| *id).map_or(&[], |found| &entries[found].1.sealed)
     }
 
     /// The lineage of a group up to an index.

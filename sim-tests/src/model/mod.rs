@@ -12,10 +12,12 @@
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `reads.rs`, `pages.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `environments.rs` | parents and secrets |
 //! | `reviews/` | change requests, policies and hooks |
 
 mod access;
 mod audit;
+mod environments;
 mod logs;
 mod pages;
 mod parse;
@@ -104,7 +106,7 @@ impl Expected {
     const REFUSED: u16 = 0;
     /// Any refusal, which may or may not be kept for its idempotency key.
     const UNSURE: u16 = 1;
-    /// The values were not checked against the current schemas. The log entry decides nothing.
+    /// The values were not checked against the current schemas, or not encrypted. The log entry decides nothing.
     const UNCHECKED: u16 = 2;
 
     fn unsure() -> Expected {
@@ -221,14 +223,22 @@ impl Model {
             };
         }
         real_time::check_session(&self.state, request, told)?;
+        let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
+        match &request.op {
+            // Of two rotations at once, one is refused.
+            Op::Write(Write::RotateKeyring) if [200, 409].contains(&told.status.as_u16()) => return Ok(()),
+            Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
+                return Err("it must not show the secret".to_owned());
+            }
+            _ => {}
+        }
         let is_newer =
             |bound: &&Bound| told.version.is_some_and(|it| it.group() == bound.version.group() && it < bound.version);
         if let Some(Bound { version, because }) = bounds.iter().find(is_newer).filter(|_| request.is_dry_run) {
             return Err(format!("it must include {version}, {because}"));
         }
         let Op::Read(read) = &request.op else { return self.executions.check(exchange, told) };
-        let Model { logs, state, secrets, shown, learned, .. } = self;
-        let caller = secrets.caller(&request.credential).expect("it is refused otherwise");
+        let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)
     }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::reads::Reading;
 use super::request::{Op, Read};
@@ -33,11 +33,27 @@ pub struct Item<'a> {
     pub json: Cow<'a, Value>,
     /// Otherwise, the list may end before it.
     pub is_required: bool,
+    pub place: Place,
+}
+
+/// Where a page has an item.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Place {
+    Items,
+    /// Only its key, in `withheld`.
+    Withheld,
+    /// In either, or nowhere: two encrypted values with the same plain text may differ.
+    Unknown,
 }
 
 impl<'a> Item<'a> {
     pub fn new(number: usize, json: Cow<'a, Value>) -> Item<'a> {
-        Item { number, json, is_required: true }
+        Item { number, json, is_required: true, place: Place::Items }
+    }
+
+    /// An item of which only the key is known.
+    pub fn of_key(number: usize, key: &str, place: Place) -> Item<'a> {
+        Item { place, ..Item::new(number, Cow::Owned(json!({ "key": key }))) }
     }
 }
 
@@ -61,7 +77,7 @@ impl Reading<'_> {
     pub(super) fn check_page<'i>(
         &mut self,
         mut position: Position,
-        mut items: impl Iterator<Item = Item<'i>>,
+        items: impl Iterator<Item = Item<'i>>,
     ) -> Result<(), String> {
         let (told, limit) = (self.told, self.request.limit);
         let copy = match told.status.as_u16() {
@@ -77,16 +93,29 @@ impl Reading<'_> {
         if copy.is_none() && (found.len() > limit || pagination["limit"] != limit || pagination["hasMore"] != more) {
             return Err(format!("a page with {} items cannot have {pagination}", found.len()));
         }
-        for (n, found) in found.iter().enumerate() {
-            let item = items.next().ok_or_else(|| format!("the list must end before item {n}, {found}"))?;
-            self.learned.variables.check(format_args!("item {n}"), &item.json, found)?;
+        let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);
+        let mut withheld = Vec::from_iter(told.body["withheld"].as_array().into_iter().flatten());
+        let (is_empty, mut found) = (found.is_empty() && withheld.is_empty(), found.iter().enumerate().peekable());
+        while let Some(left) = found.peek().map(|(_, item)| *item).or(withheld.first().copied()) {
+            let item = items.next().ok_or_else(|| format!("the list must end before {left}"))?;
+            let (key, count) = (&item.json["key"], withheld.len());
+            withheld.retain(|named| item.place == Place::Items || *named != key);
+            match item.place {
+                Place::Items => {
+                    let (n, found) = found.next().ok_or_else(|| format!("it lacks {}", super::brief(&item.json)))?;
+                    self.learned.variables.check(format_args!("item {n}"), &item.json, found)?;
+                }
+                Place::Withheld if withheld.len() == count => return Err(format!("it must withhold {key}")),
+                Place::Withheld => {}
+                Place::Unknown => _ = found.next_if(|(_, found)| found["key"] == *key),
+            }
             position.next = item.number + 1;
         }
         // Other lists also skip what their caller may not read, and what other groups have.
-        let is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
-        match items.next() {
+        let mut is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
+        match items.inspect(|item| is_exact &= item.place != Place::Unknown).find(|it| it.place != Place::Unknown) {
             Some(item) if !more && item.is_required => return Err(format!("it lacks {}", super::brief(&item.json))),
-            next if more && (next.is_none() || found.is_empty()) && is_exact && !pages_may_end_early() => {
+            next if more && (next.is_none() || is_empty) && is_exact && !pages_may_end_early() => {
                 return Err("the page says that more items follow, but it is empty or the last one".to_owned());
             }
             _ => {}
@@ -101,7 +130,10 @@ impl Reading<'_> {
 
     fn copy_key(&self) -> String {
         let request = self.request;
-        format!("{:?}", (&request.op, &request.credential, &request.cursor, request.limit))
+        format!(
+            "{:?}",
+            (&request.op, &request.credential, &request.cursor, request.limit, request.is_effective, request.is_masked)
+        )
     }
 
     /// What the response "not modified" stands for.

@@ -62,6 +62,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         is_head: request.method() == "HEAD",
         is_dry_run: http.parameter("dryRun") == Some("true"),
         override_reason: http.parameter("override").map(str::to_owned),
+        is_effective: http.parameter("effective") == Some("true"),
+        is_masked: http.parameter("reveal") == Some("false"),
     })
 }
 
@@ -88,8 +90,9 @@ impl Http<'_> {
             }
             ("POST", "txn", []) => Write::Txn { compare: compare(), ops: ops() },
             ("PUT", "namespaces", [path]) => {
-                let (description, owner) = (string("description")?, string("owner")?);
-                Write::SetNamespace { path: (*path).to_owned(), description, owner, condition }
+                let (description, owner) = (string("description"), string("owner"));
+                let parents = serde_json::from_value(body["parents"].clone()).ok();
+                Write::SetNamespace { path: (*path).to_owned(), description, owner, parents, condition }
             }
             ("DELETE", "namespaces", [path]) => Write::DeleteNamespace((*path).to_owned(), condition),
             ("PUT", "quotas", [path]) => {
@@ -102,6 +105,7 @@ impl Http<'_> {
                 principal: string("principal"),
                 grants: all("grants")
                     .map(|it| Some((Role::parse(text(&it["role"]))?, text(&it["prefix"]).to_owned())))
+                    .chain(all("secrets").map(|it| Some((Role::Secrets, text(it).replace('*', "")))))
                     .collect::<Option<_>>()?,
                 expires_at: string("expiresAt"),
             },
@@ -144,6 +148,7 @@ impl Http<'_> {
                 Write::SetHook((*name).to_owned(), hook)
             }
             ("DELETE", "hooks", [name]) => Write::DeleteHook((*name).to_owned()),
+            ("POST", "keyring", ["rotate"]) => Write::RotateKeyring,
             ("POST", "hooks", [name, "test"]) => Write::TestHook((*name).to_owned()),
             _ => return None,
         })
@@ -230,6 +235,7 @@ pub fn content(of: &Value) -> Content {
         value: text(&of["value"]).to_owned(),
         value_type: of["type"].as_str().unwrap_or("string").to_owned(),
         labels: serde_json::from_value(of["labels"].clone()).ok(),
+        secret: of["secret"].as_bool(),
     }
 }
 

@@ -1,13 +1,15 @@
 //! The responses to reads.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use confman::base::{GroupId, LogId};
 use serde_json::{Map, Value, json};
 
 use super::access::Caller;
+use super::environments::{is_secret, shown};
 use super::logs::Logs;
-use super::pages::{Item, Position};
+use super::pages::{Item, Place, Position};
 use super::pattern::any;
 use super::real_time::{Bound, Shown};
 use super::request::{Filter, Moment, Read, Request};
@@ -96,6 +98,9 @@ impl<'a> Reading<'a> {
             let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
+        if told.status == 410 && self.may_lack_a_parent() {
+            return Ok(true);
+        }
         if is(410, "cursor-expired") && request.cursor.is_some() {
             let position = self.continued();
             let oldest = |group| position.as_ref().map_or(0, |it| it.cut.index(group).min(it.from.index(group)));
@@ -121,7 +126,9 @@ impl<'a> Reading<'a> {
     /// Checks that the history no longer has an index, as a problem says.
     pub(super) fn check_compacted(&self, problem: &Value, needed: Option<u64>) -> Result<(), String> {
         let needed = needed.ok_or("it needs no history")?;
-        if self.request.is_head {
+        // An effective watch reads the state before each revision, and names that revision if it cannot.
+        let is_below = self.request.is_effective && needed < self.logs.floor(GroupId::MAIN, u64::MAX).most;
+        if self.request.is_head || is_below || self.may_lack_a_parent() {
             return Ok(());
         }
         let [oldest, current] = ["oldest", "current"].map(|member| text(&problem[member]).parse::<LogId>().ok());
@@ -168,9 +175,15 @@ impl<'a> Reading<'a> {
         let Position { cut, from, next, .. } = &position.clone();
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
-            Read::Entry { name, is_raw, .. } => {
-                let row = state.row(&Id::Entry(name.clone()), cut);
-                self.check_tagged(row, |entry| if *is_raw { &entry["value"] } else { entry })
+            Read::Entry { name: (namespace, key), is_raw, .. } => {
+                let row = state.winner(&self.sources(namespace, cut), key, cut);
+                match row.map(|row| self.seen(row, namespace)) {
+                    Some(None) => self.check_all(&Expected::problem(403, "forbidden")),
+                    Some(Some(entry)) if *is_raw && entry["value"].is_null() => self.check_status(400),
+                    entry => {
+                        self.check_tagged(entry.flatten().as_deref(), |it| if *is_raw { &it["value"] } else { it })
+                    }
+                }
             }
             Read::Namespace(path) => self.check_tagged(state.row(&Id::Namespace(path.clone()), cut), |row| row),
             Read::Quota(path) => self.check_all(&one(state.quota(path, cut))),
@@ -185,27 +198,30 @@ impl<'a> Reading<'a> {
             Read::List { filter, fields } => {
                 self.check_condition()?;
                 self.check_named("revision", group, cut)?;
-                let shown = |entry| match fields {
-                    Some(fields) => Cow::Owned(only(entry, fields)),
-                    None => Cow::Borrowed(entry),
+                let is_masked = self.request.is_masked || fields.as_ref().is_some_and(|it| !it.contains("value"));
+                let item = |(number, entry): (usize, _)| match shown(entry, &filter.namespace, is_masked) {
+                    _ if !is_masked && !caller.may_see(entry) => {
+                        Item::of_key(number, text(&entry["key"]), Place::Withheld)
+                    }
+                    entry if let Some(fields) = fields => Item::new(number, Cow::Owned(only(&entry, fields))),
+                    entry => Item::new(number, entry),
                 };
-                let entries = selected(state, filter, cut).enumerate().skip(*next);
-                self.check_page(position, entries.map(|(number, entry)| Item::new(number, shown(entry))))
+                let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
+                self.check_page(position, entries.into_iter().enumerate().skip(*next).map(item))
             }
-            Read::File(filter) => self.check_file(selected(state, filter, cut).collect()),
+            Read::File(filter) => self.check_file(selected(state, filter, &self.sources(&filter.namespace, cut), cut)),
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
             Read::Diff { namespace, .. } => {
                 self.check_status(200)?;
                 self.check_named("from", group, from)?;
                 self.check_named("to", group, cut)?;
-                let first = || Id::Entry((namespace.clone(), String::new()));
-                let both = state.rows(first(), from).zip(state.rows(first(), cut)).enumerate().skip(*next);
-                let both = both.map_while(|(number, ((id, before), (_, after)))| match id {
-                    Id::Entry((of, key)) if of == namespace => Some((number, key, before, after)),
-                    _ => None,
-                });
-                let item = |(n, key, old, new)| Some(Item::new(n, Cow::Owned(difference(key, old, new)?)));
-                self.check_page(position, both.filter_map(item))
+                let [before, after] = [from, cut].map(|cut| state.winners(&self.sources(namespace, cut), cut));
+                let keys = BTreeSet::from_iter(before.keys().chain(after.keys()));
+                let items = Vec::from_iter(keys.into_iter().enumerate().skip(*next).filter_map(|(number, key)| {
+                    let [old, new] = [&before, &after].map(|all| all.get(key).copied().flatten());
+                    self.difference(number, (namespace, key), old, new)
+                }));
+                self.check_page(position, items.into_iter())
             }
             _ => unreachable!("{read:?}"),
         }
@@ -296,7 +312,10 @@ impl<'a> Reading<'a> {
         {
             return Ok(());
         }
-        self.check_condition()?;
+        match entries.iter().find(|entry| is_secret(entry) && (self.request.is_masked || !self.caller.may_see(entry))) {
+            Some(_) => return self.check_status(if self.request.is_masked { 400 } else { 403 }),
+            None => self.check_condition()?,
+        }
         let members = entries.into_iter().map(|entry| {
             let is_typed = entry["type"] != "string" && entry["type"] != "yaml";
             let typed = is_typed.then(|| serde_json::from_str(text(&entry["value"])).ok()).flatten();
@@ -325,6 +344,7 @@ impl<'a> Reading<'a> {
             return self.check_all(&Expected::absent());
         }
         self.check_status(200)?;
+        let (caller, is_masked) = (self.caller, self.request.is_masked);
         let items = changes[..most].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
@@ -335,40 +355,57 @@ impl<'a> Reading<'a> {
                 })
             });
             item["deleted"] = after.is_none().into();
-            Item { number, json: Cow::Owned(item), is_required: number < least }
+            if is_secret(&item) && (is_masked || !caller.may_see(&item)) {
+                item["value"] = Value::Null;
+            }
+            Item { is_required: number < least, ..Item::new(number, Cow::Owned(item)) }
         });
         self.check_page(position, items)
+    }
+
+    /// The item of a diff, if there is one.
+    fn difference(
+        &self,
+        number: usize,
+        (namespace, key): (&str, &str),
+        before: Option<&Value>,
+        after: Option<&Value>,
+    ) -> Option<Item<'a>> {
+        let change = match (before, after) {
+            _ if before == after => return None,
+            (None, _) => "added",
+            (_, None) => "removed",
+            (Some(old), Some(new)) if ["value", "type", "labels", "secret"].iter().all(|it| old[it] == new[it]) => {
+                return is_secret(old).then(|| Item::of_key(number, key, Place::Unknown));
+            }
+            _ => "changed",
+        };
+        let is_json = [before, after].iter().all(|entry| entry.is_some_and(|entry| entry["type"] == "json"));
+        let seen =
+            |entry: Option<&Value>| entry.map_or(Some(Value::Null), |it| Some(self.seen(it, namespace)?.into_owned()));
+        let Some((before, after)) = seen(before).zip(seen(after)) else {
+            return Some(Item::of_key(number, key, Place::Withheld));
+        };
+        let item =
+            json!({ "change": change, "key": key, "before": before, "after": after, "patch": is_json.then(any) });
+        Some(Item::new(number, Cow::Owned(item)))
     }
 }
 
 /// The entries of a list or a file.
-fn selected<'a>(state: &'a State, filter: &'a Filter, cut: &'a Cut) -> impl Iterator<Item = &'a Value> {
-    let own = state.entries(&filter.namespace, cut).take_while(|((namespace, _), _)| *namespace == filter.namespace);
-    own.filter_map(|((_, key), entry)| {
+fn selected<'a>(state: &'a State, filter: &Filter, sources: &[String], cut: &'a Cut) -> Vec<&'a Value> {
+    let matching = state.winners(sources, cut).into_iter().filter_map(|(key, entry)| {
+        let entry = entry?;
         let has = |label: &String| match label.split_once(':') {
             Some((name, value)) => entry["labels"][name] == value,
             None => !entry["labels"][label].is_null(),
         };
         let has_type = filter.value_type.as_ref().is_none_or(|wanted| entry["type"] == *wanted);
         (key.starts_with(&filter.prefix) && has_type && filter.labels.iter().all(has)).then_some(entry)
-    })
+    });
+    matching.collect()
 }
 
 fn only(entry: &Value, fields: &str) -> Value {
     fields.split(',').map(|field| (field, entry[field].clone())).collect()
-}
-
-/// The item of a diff, if there is one.
-fn difference(key: &String, before: Option<&Value>, after: Option<&Value>) -> Option<Value> {
-    let change = match (before, after) {
-        (None, None) => return None,
-        (None, _) => "added",
-        (_, None) => "removed",
-        (Some(old), Some(new)) if ["value", "type", "labels"].iter().all(|member| old[member] == new[member]) => {
-            return None;
-        }
-        _ => "changed",
-    };
-    let is_json = [before, after].iter().all(|entry| entry.is_some_and(|entry| entry["type"] == "json"));
-    Some(json!({ "change": change, "key": key, "before": before, "after": after, "patch": is_json.then(any) }))
 }

@@ -120,9 +120,12 @@ impl Model {
                         replay.execute(exchange, stamp(id), checked).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
+                    Does::Keyring if audited.contains_key(at) => {
+                        replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
+                    }
                     Does::RaiseLevel => _ = replay.executions.level_raised.get_or_insert(*at),
                     Does::Prepare(prefixes) => replay.splitting.push(prefixes),
-                    Does::Nothing | Does::Trim(_) | Does::Born(_) => {}
+                    Does::Nothing | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });

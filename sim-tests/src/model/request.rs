@@ -33,6 +33,10 @@ pub struct Request {
     pub is_dry_run: bool,
     /// Why it writes without approvals.
     pub override_reason: Option<String>,
+    /// It reads a namespace with what it inherits.
+    pub is_effective: bool,
+    /// It reads secrets without their values.
+    pub is_masked: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -53,8 +57,10 @@ pub enum Write {
     },
     SetNamespace {
         path: String,
-        description: String,
-        owner: String,
+        /// `None` keeps what the namespace has.
+        description: Option<String>,
+        owner: Option<String>,
+        parents: Option<Vec<String>>,
         condition: Condition,
     },
     DeleteNamespace(String, Condition),
@@ -90,6 +96,7 @@ pub enum Write {
     SetHook(String, Value),
     DeleteHook(String),
     TestHook(String),
+    RotateKeyring,
 }
 
 /// What the author of a change request writes.
@@ -177,6 +184,8 @@ pub struct Content {
     pub value_type: String,
     /// `None` leaves the labels of the entry.
     pub labels: Option<BTreeMap<String, String>>,
+    /// `None` keeps a secret a secret.
+    pub secret: Option<bool>,
 }
 
 /// `If-Match` and `If-None-Match`. An empty list is `*`.
@@ -203,6 +212,8 @@ pub enum Role {
     Writer,
     Publisher,
     Admin,
+    /// The right to the plain text of secrets.
+    Secrets,
 }
 
 /// A role on a namespace and all below it. The empty name is everything.
@@ -227,7 +238,11 @@ impl Role {
     }
 
     pub fn name(self) -> &'static str {
-        ["reader", "writer", "publisher", "admin"][self as usize]
+        ["reader", "writer", "publisher", "admin", "secrets"][self as usize]
+    }
+
+    pub fn includes(self, other: Role) -> bool {
+        self == other || self == Role::Admin || (self != Role::Secrets && self > other)
     }
 }
 

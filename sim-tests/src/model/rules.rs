@@ -77,6 +77,7 @@ impl Op {
                 W::Step(..) => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
+                W::RotateKeyring => vec![(Role::Admin, Some(""))],
             },
             Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
@@ -89,7 +90,10 @@ impl Op {
     pub fn namespaces(&self) -> Vec<&str> {
         use {Read as R, Write as W};
         match self {
-            Op::Write(W::SetNamespace { path, .. } | W::DeleteNamespace(path, _))
+            Op::Write(W::SetNamespace { path, parents, .. }) => {
+                [path].into_iter().chain(parents.iter().flatten()).map(String::as_str).collect()
+            }
+            Op::Write(W::DeleteNamespace(path, _))
             | Op::Write(W::SetQuota { path, .. } | W::DeleteQuota(path))
             | Op::Write(W::SetPolicy { path, .. } | W::DeletePolicy(path))
             | Op::Read(
@@ -147,7 +151,7 @@ impl Op {
             && labels.all(|labels| labels.len() <= 16 && labels.iter().all(is_label))
             && match self {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
-                Op::Write(Write::SetNamespace { owner, .. }) => !owner.is_empty(),
+                Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
             }
@@ -155,7 +159,7 @@ impl Op {
 
     pub fn is_too_large(&self) -> bool {
         let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
-        description.len() > 4_096 || owner.len() > 256
+        description.as_ref().is_some_and(|it| it.len() > 4_096) || owner.as_ref().is_some_and(|it| it.len() > 256)
     }
 
     /// Whether each value has its type. Clients draw YAML that is also JSON.
@@ -189,8 +193,14 @@ impl Op {
     fn level(&self) -> u8 {
         use Write as W;
         if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_))
-        | Op::Write(W::SetHook(..) | W::DeleteHook(_)) = self
+        | Op::Write(
+            W::SetHook(..) | W::DeleteHook(_) | W::RotateKeyring | W::SetNamespace { parents: Some(_), .. },
+        ) = self
         {
+            return 3;
+        }
+        let grants = if let Op::Write(W::CreateKey { grants, .. }) = self { &grants[..] } else { &[] };
+        if self.contents().iter().any(|it| it.secret.is_some()) || grants.iter().any(|it| it.0 == Role::Secrets) {
             return 3;
         }
         let is_new = !self.is_repeatable()

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
+use super::environments::stored_bytes;
 use super::logs::Logs;
 use super::pattern::any;
 use super::request::{Name, is_within};
@@ -23,6 +24,8 @@ pub enum Id {
     Key(String),
     /// The number of a group. It has only the audit event of its split.
     Group(String),
+    /// It has only audit events too.
+    Keyring,
 }
 
 /// Who writes, and when.
@@ -69,6 +72,7 @@ impl fmt::Display for Id {
             Id::Entry((namespace, key)) => write!(f, "{namespace}/-/{key}"),
             Id::Namespace(name) | Id::Quota(name) | Id::Key(name) | Id::Group(name) => f.write_str(name),
             Id::Policy(name) | Id::Change(name) | Id::Hook(name) => f.write_str(name),
+            Id::Keyring => f.write_str("keyring"),
         }
     }
 }
@@ -136,7 +140,7 @@ impl State {
     /// A quota with its usage.
     pub fn quota(&self, path: &str, cut: &Cut) -> Option<Value> {
         let mut quota = self.row(&Id::Quota(path.to_owned()), cut)?.clone();
-        let sizes = Vec::from_iter(self.entries(path, cut).map(|(_, entry)| text(&entry["value"]).len()));
+        let sizes = Vec::from_iter(self.entries(path, cut).map(|(_, entry)| stored_bytes(entry)));
         (quota["entries"], quota["bytes"]) = (sizes.len().into(), sizes.iter().sum::<usize>().into());
         Some(quota)
     }

@@ -48,7 +48,7 @@ impl Run {
     }
 
     fn logs(mut self, at: LogId, does: Does) -> Run {
-        self.log.push((at, Logged { stamp: WallTime(at.index.0), does, checked: None }));
+        self.log.push((at, Logged { stamp: WallTime(at.index.0), does, ..Logged::default() }));
         self
     }
 

@@ -4,13 +4,15 @@
 //! robustness tests for any sequence of responses: ordered, unique, atomic, reliable, resumable, and with the right
 //! previous values.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::pattern::brief;
 use super::reads::Reading;
+use super::request::Name;
 use super::state::{Change, Id, revision, text};
 use crate::history::{Answered, versions};
 
@@ -23,7 +25,15 @@ pub fn changed(told: &Answered) -> impl Iterator<Item = LogId> {
     events(told).iter().filter_map(revision)
 }
 
-impl Reading<'_> {
+/// A change as one namespace has it.
+struct Watched<'a> {
+    at: LogId,
+    name: Name,
+    before: Option<&'a Value>,
+    after: Option<&'a Value>,
+}
+
+impl<'a> Reading<'a> {
     /// The oldest index that a watch may need. One that begins now can also lag.
     pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
         let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
@@ -36,7 +46,7 @@ impl Reading<'_> {
     }
 
     pub(super) fn check_watch(&mut self, namespace: Option<&str>, prefix: &str, from: &[LogId]) -> Result<(), String> {
-        let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
+        let (logs, caller, told) = (self.logs, self.caller, self.told);
         self.check_status(200)?;
         if let Some(invalid) = told.body["invalid"].as_str() {
             return Err(invalid.to_owned());
@@ -59,16 +69,11 @@ impl Reading<'_> {
         if let Some(late) = changed(told).find(|at| newest.insert(at.group(), *at) > Some(*at)) {
             return Err(format!("{late} must come before the later revisions of its group"));
         }
+        let named = BTreeSet::from_iter(told.body["withheld"].as_array().into_iter().flatten().map(text));
+        let (mut withheld, mut knows_begin) = (BTreeSet::new(), true);
         for group in logs.groups() {
             let mut found =
                 events(told).iter().filter(|event| logs.owner(text(&event["namespace"])) == group).peekable();
-            let is_watched = |change: &&Change| match &change.id {
-                Id::Entry((of, key)) => {
-                    let matches = namespace.is_none_or(|only| only == of) && key.starts_with(prefix);
-                    matches && caller.reads(of) && logs.owner(of) == group
-                }
-                _ => false,
-            };
             if namespace.is_some_and(|namespace| logs.owner(namespace) != group) && found.peek().is_none() {
                 continue;
             }
@@ -76,11 +81,12 @@ impl Reading<'_> {
             // A watch without a position in this group begins at any revision before its first event.
             let first = found.peek().and_then(|event| Some(revision(event)?.index.0.saturating_sub(1)));
             let begin = self.index_of_position(from, group).or(self.index_of_position(&start, group));
+            knows_begin &= begin.is_some();
             let begin = begin.or(first).unwrap_or(end);
             // A client may resume from the first position of a stream.
-            let skipped = state.lineage(logs, group, begin, self.index_of_position(&start, group).unwrap_or(0));
-            if let Some(change) = skipped.into_iter().flatten().find(is_watched) {
-                return Err(format!("its first position must be before {}", change.stamp.at));
+            let skipped = (begin, self.index_of_position(&start, group).unwrap_or(0));
+            if let Some(change) = self.watched(namespace, prefix, group, skipped).first() {
+                return Err(format!("its first position must be before {}", change.at));
             }
             let is_named = self.index_of_position(&next, group).is_some();
             if !is_named && (namespace.is_some() || caller.reads("")) {
@@ -88,21 +94,56 @@ impl Reading<'_> {
             } else if end < begin && is_named {
                 return Err(format!("its position goes back in group {group}"));
             }
-            for Change { stamp, id, before, after, .. } in
-                state.lineage(logs, group, begin, end).into_iter().flatten().filter(is_watched)
-            {
-                let Id::Entry((namespace, key)) = id else { continue };
+            for Watched { at, name: (of, key), before, after } in self.watched(namespace, prefix, group, (begin, end)) {
+                let [previous, entry] = [before, after].map(|entry| self.seen(entry?, &of).map(Cow::into_owned));
+                if after.is_some() && entry.is_none() {
+                    withheld.insert(if namespace.is_some() { key } else { format!("{of}/-/{key}") });
+                    continue;
+                }
                 let expected = json!({
-                    "action": if after.is_some() { "set" } else { "delete" }, "namespace": namespace, "key": key,
-                    "revision": stamp.at.to_string(), "entry": after.as_deref(), "previous": before.as_deref(),
+                    "action": if after.is_some() { "set" } else { "delete" }, "namespace": of, "key": key,
+                    "revision": at.to_string(), "entry": entry, "previous": previous,
                 });
                 let event = found.next().ok_or_else(|| format!("it lacks {}", brief(&expected)))?;
-                self.learned.variables.check(format_args!("the event of {id} at {}", stamp.at), &expected, event)?;
+                self.learned.variables.check(format_args!("the event of {of}/-/{key} at {at}"), &expected, event)?;
             }
             if let Some(event) = found.next() {
                 return Err(format!("it must not have {}", brief(event)));
             }
         }
+        if !withheld.iter().all(|key| named.contains(key.as_str())) || (knows_begin && named.len() != withheld.len()) {
+            return Err(format!("it must withhold {withheld:?}"));
+        }
         Ok(())
+    }
+
+    /// The changes that a watch reports of a group, after the first index and up to the second.
+    fn watched(&self, only: Option<&str>, prefix: &str, group: GroupId, (begin, end): (u64, u64)) -> Vec<Watched<'a>> {
+        let (state, logs, mut all) = (self.state, self.logs, Vec::new());
+        let parts = state.lineage(logs, group, begin, end).into_iter();
+        for changes in parts.flat_map(|part| part.chunk_by(|one, other| one.stamp.at == other.stamp.at)) {
+            let at = changes[0].stamp.at;
+            if let Some(heir) = only.filter(|_| self.request.is_effective) {
+                let cuts = [at.index.0 - 1, at.index.0].map(|index| logs.cut(group, index));
+                let sources = cuts.each_ref().map(|cut| state.sources(heir, cut));
+                if sources.iter().any(|sources| sources.len() > 1) {
+                    let every = sources.concat();
+                    for key in state.winners(&every, &cuts[1]).into_keys().filter(|key| key.starts_with(prefix)) {
+                        let [before, after] = [0, 1].map(|n| state.winner(&sources[n], key, &cuts[n]));
+                        let name = (heir.to_owned(), key.to_owned());
+                        all.extend((before != after).then_some(Watched { at, name, before, after }));
+                    }
+                    continue;
+                }
+            }
+            for Change { id, before, after, .. } in changes {
+                let Id::Entry(name @ (of, key)) = id else { continue };
+                let matches = only.is_none_or(|only| only == of) && key.starts_with(prefix);
+                if matches && self.caller.reads(of) && logs.owner(of) == group {
+                    all.push(Watched { at, name: name.clone(), before: before.as_deref(), after: after.as_deref() });
+                }
+            }
+        }
+        all
     }
 }

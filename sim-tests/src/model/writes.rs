@@ -6,10 +6,11 @@ use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::Expected;
-use super::access::Caller;
+use super::access::{Caller, grants_of};
+use super::environments::{is_secret, stored_bytes};
 use super::logs::{Checked, Floor, Logs};
-use super::pattern::any;
-use super::request::{Condition, Content, Grant, Name, Write, is_within};
+use super::pattern::{any, optional};
+use super::request::{Condition, Content, Grant, Name, Role, Write, is_within};
 use super::state::{Cut, Id, Stamp, State, revision, text};
 
 /// A log entry with a write that its caller may make.
@@ -61,7 +62,7 @@ impl Writing<'_> {
     fn exceeded_quota(&self, first: usize) -> Option<String> {
         let mut growth: BTreeMap<&str, [i64; 2]> = BTreeMap::new();
         for change in self.state.changes[first..].iter().filter(|change| matches!(change.id, Id::Entry(_))) {
-            let size = |row: Option<&Value>| row.map_or([0, 0], |row| [1, text(&row["value"]).len() as i64]);
+            let size = |row: Option<&Value>| row.map_or([0, 0], |row| [1, stored_bytes(row) as i64]);
             let (was, is) = (size(change.before.as_deref()), size(change.after.as_deref()));
             for path in with_parents(&change.namespace) {
                 let grown = growth.entry(path).or_default();
@@ -83,7 +84,7 @@ impl Writing<'_> {
         Ok(match write {
             Write::Set(name, content, condition) => {
                 self.meets(&Id::Entry(name.clone()), condition)?;
-                self.put(name, content)
+                self.put(name, &self.kept_secret(name, content)?)
             }
             Write::Delete(name, condition) => {
                 self.existing(&Id::Entry(name.clone()))?;
@@ -94,28 +95,44 @@ impl Writing<'_> {
                 let id = Id::Entry(name.clone());
                 let content = self.content_at(&id, *to)?;
                 self.meets(&id, condition)?;
-                match content {
-                    Some(content) => self.put(name, &content),
-                    None => self.delete(name)?,
-                }
+                let Some(content) = content else { return self.delete(name) };
+                let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
+                let content = if is_over_secret { self.kept_secret(name, &content)? } else { content };
+                let expected = self.put(name, &content);
+                // The caller may lack the right, and a node that lags the key.
+                if is_secret(&expected.body) { expected.with("value", optional(&content.value)) } else { expected }
             }
             Write::Txn { compare, ops } => {
                 self.compares(compare)?;
-                let results = self.perform_all(ops);
+                let kept = |(name, content): &(Name, Option<Content>)| {
+                    Ok((name.clone(), content.as_ref().map(|content| self.kept_secret(name, content)).transpose()?))
+                };
+                let results = self.perform_all(&ops.iter().map(kept).collect::<Result<Vec<_>, Expected>>()?);
                 Expected::ok(json!({ "revision": stamp.at.to_string(), "results": results }))
             }
-            Write::SetNamespace { path, description, owner, condition } => {
+            Write::SetNamespace { path, description, owner, parents, condition } => {
                 self.meets(&Id::Namespace(path.clone()), condition)?;
-                self.put_namespace(path, description, owner)
+                let detail = parents.as_ref().map(|parents| self.reparent(path, parents)).transpose()?.flatten();
+                let (first, members) = (
+                    self.state.changes.len(),
+                    json!({ "description": description, "owner": owner, "parents": parents }),
+                );
+                let expected = self.put_namespace(path, members);
+                detail.into_iter().for_each(|detail| self.state.note(first, "detail", detail));
+                expected
             }
             Write::DeleteNamespace(path, condition) => {
-                let id = Id::Namespace(path.clone());
+                let (id, first) = (Id::Namespace(path.clone()), self.state.changes.len());
                 self.existing(&id)?;
+                self.has_no_children(path)?;
+                let detail = self.reparent(path, &[])?;
                 if self.state.entries(path, &self.now()).any(|((namespace, _), _)| namespace == path) {
                     return Err(Expected::problem(409, "namespace-not-empty"));
                 }
                 self.meets(&id, condition)?;
-                self.remove("namespace.delete", path, id)?
+                let expected = self.remove("namespace.delete", path, id)?;
+                detail.into_iter().for_each(|detail| self.state.note(first, "detail", detail));
+                expected
             }
             Write::SetQuota { path, entries, bytes } => {
                 let row = json!({
@@ -132,7 +149,7 @@ impl Writing<'_> {
             Write::CreateKey { name, principal, grants, expires_at } => {
                 // A grant that another one includes is left out.
                 let includes = |outer: &Grant, inner: &Grant| {
-                    outer != inner && outer.0 >= inner.0 && is_within(&inner.1, &outer.1)
+                    outer != inner && outer.0.includes(inner.0) && is_within(&inner.1, &outer.1)
                 };
                 let mut needed =
                     Vec::from_iter(grants.iter().filter(|it| !grants.iter().any(|other| includes(other, it))));
@@ -141,10 +158,13 @@ impl Writing<'_> {
                     let prefix = Some(path).filter(|it| !it.is_empty());
                     json!({ "role": role.name(), "prefix": prefix })
                 };
-                let grants = Vec::from_iter(needed.into_iter().map(grant));
+                let (rights, roles): (Vec<_>, Vec<_>) = needed.into_iter().partition(|it| it.0 == Role::Secrets);
+                let grants = Vec::from_iter(roles.into_iter().map(grant));
+                let secrets = Vec::from_iter(rights.iter().map(|(_, on)| if on.is_empty() { "*" } else { on }));
                 let row = json!({
                     "name": name, "principal": principal.as_ref().unwrap_or(name), "grants": grants,
                     "createdAt": stamp.time(), "createdBy": stamp.actor, "expiresAt": expires_at,
+                    "secrets": Some(secrets).filter(|secrets| !secrets.is_empty()),
                 });
                 Expected { status: 201, ..self.put_key("key.create", row) }
             }
@@ -158,7 +178,7 @@ impl Writing<'_> {
             Write::DeletePolicy(path) => self.delete_policy(path)?,
             Write::SetHook(name, hook) => self.set_hook(name, hook)?,
             Write::DeleteHook(name) => self.delete_hook(name)?,
-            Write::TestHook(_) => return Err(Expected::absent()),
+            Write::TestHook(_) | Write::RotateKeyring => return Err(Expected::absent()),
         })
     }
 
@@ -242,15 +262,21 @@ impl Writing<'_> {
         Expected { status, body: self.state.latest(&id).cloned().into(), etag: Some(self.stamp.at) }
     }
 
-    fn put_namespace(&mut self, path: &str, description: &str, owner: &str) -> Expected {
-        let row = json!({ "path": path, "description": description, "owner": owner });
-        self.put_row("namespace.set", path, Id::Namespace(path.to_owned()), row)
+    /// The members that are `null` keep their values.
+    fn put_namespace(&mut self, path: &str, members: Value) -> Expected {
+        let id = Id::Namespace(path.to_owned());
+        let first = json!({ "path": path, "description": "", "owner": self.stamp.actor });
+        let mut row = self.state.latest(&id).cloned().unwrap_or(first);
+        for (member, value) in members.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
+            row[member] = if *value == json!([]) { Value::Null } else { value.clone() };
+        }
+        self.put_row("namespace.set", path, id, row)
     }
 
     fn put(&mut self, name: &Name, content: &Content) -> Expected {
         let ((namespace, key), stamp, id) = (name, self.stamp, Id::Entry(name.clone()));
         if self.existing(&Id::Namespace(namespace.clone())).is_err() {
-            self.put_namespace(namespace, "", &stamp.actor);
+            self.put_namespace(namespace, Value::Null);
         }
         let before = self.state.latest(&id).unwrap_or(&Value::Null);
         let labels = match &content.labels {
@@ -260,6 +286,7 @@ impl Writing<'_> {
         let row = json!({
             "namespace": namespace, "key": key, "value": content.value, "type": content.value_type, "labels": labels,
             "version": before["version"].as_u64().unwrap_or(0) + 1, "updatedAt": stamp.time(), "updatedBy": stamp.actor,
+            "secret": content.secret.filter(|is_secret| *is_secret),
         });
         self.put_row("config.set", namespace, id, row)
     }
@@ -278,12 +305,13 @@ pub fn content_of(entry: &Value) -> Content {
         value: text(&entry["value"]).to_owned(),
         value_type: text(&entry["type"]).to_owned(),
         labels: Some(labels),
+        secret: entry["secret"].as_bool(),
     }
 }
 
 /// The innermost namespace that contains all grants of an API key.
 fn innermost(key: &Value) -> String {
-    let prefixes = Vec::from_iter(key["grants"].as_array().into_iter().flatten().map(|grant| text(&grant["prefix"])));
+    let prefixes = Vec::from_iter(grants_of(key).map(|(_, prefix)| prefix));
     let mut candidates = with_parents(prefixes.first().unwrap_or(&""));
     candidates.find(|path| prefixes.iter().all(|prefix| is_within(prefix, path))).unwrap_or_default().to_owned()
 }

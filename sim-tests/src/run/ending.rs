@@ -13,7 +13,7 @@ use super::{Course, Stopped};
 use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::laws::{Ending, audit, damage, served};
+use crate::laws::{Ending, audit, damage, plain_text, served};
 use crate::model::Audited;
 use crate::runtime::{elapsed, sleep};
 use crate::world::Stop;
@@ -56,6 +56,7 @@ impl Course {
         let members = cluster.members();
         let events =
             self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
+        self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
         self.judge_rows(cluster)?;
         for (process, _) in cluster.observe() {
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));

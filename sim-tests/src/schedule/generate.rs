@@ -25,7 +25,8 @@ const OPERATIONS_MAX: u64 = 800;
 pub fn generate(seed: u64) -> Schedule {
     let mut rng = stream(seed, "schedule/cluster");
     let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed) || (REVIEW_SEEDS.contains(&seed) && seed % 2 == 1);
+    let is_of_feature = REVIEW_SEEDS.contains(&seed) || super::ENVIRONMENT_SEEDS.contains(&seed);
+    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed) || (is_of_feature && seed % 2 == 1);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
     let expect = expect(seed, nodes);
@@ -100,6 +101,9 @@ pub fn generate(seed: u64) -> Schedule {
     }
     if reviews::has_reviews(seed) {
         reviews::add(&mut schedule);
+    }
+    if super::environments::has_environments(seed) {
+        super::environments::add(&mut schedule);
     }
     schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
     schedule

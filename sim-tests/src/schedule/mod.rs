@@ -9,6 +9,7 @@
 
 pub mod atlas;
 mod draw;
+mod environments;
 mod fault;
 mod generate;
 mod groups;
@@ -25,6 +26,7 @@ mod workload;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub use environments::ENVIRONMENT_SEEDS;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
 pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep};

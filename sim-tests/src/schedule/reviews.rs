@@ -25,7 +25,7 @@ const BASIC: [&str; 3] = ["propose", "approve", "publish"];
 
 /// Of the other seeds, those that end in 50 to 79 have reviews.
 pub(super) fn has_reviews(seed: u64) -> bool {
-    (50..80).contains(&(seed % 100)) || REVIEW_SEEDS.contains(&seed)
+    REVIEW_SEEDS.contains(&seed) || ((50..80).contains(&(seed % 100)) && !super::ENVIRONMENT_SEEDS.contains(&seed))
 }
 
 /// Adds the kinds and options to the workload, and faults that concern timers.

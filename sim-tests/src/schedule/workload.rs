@@ -90,6 +90,12 @@ pub enum Share {
     Timer,
     /// The receiver of a hook is down, or fails in another way.
     FailingReceiver,
+    /// It reads a namespace with what it inherits.
+    Effective,
+    /// It says whether its value is a secret.
+    Sealed,
+    /// It reads secrets without their values.
+    Masked,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -156,6 +162,11 @@ impl Workload {
     /// Whether it has change requests, policies or hooks.
     pub fn has_reviews(&self) -> bool {
         REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind))
+    }
+
+    /// Whether it has parents and secrets.
+    pub fn has_environments(&self) -> bool {
+        self.shares.contains_key(&Share::Effective)
     }
 
     /// Draws whether an operation has an option.

@@ -59,7 +59,8 @@ impl Draw<'_> {
         self.stretch_name();
         let draw = kind_named(kind).expect("a schedule has only known kinds").2;
         let drawn = Drawn { plain: draw(self), name: self.name.clone(), secret: self.secret(), idempotency_key: None };
-        let mut drawn = self.with_review_options(drawn);
+        let drawn = self.with_review_options(drawn);
+        let mut drawn = self.with_environment_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {
                 Some(Value::Object(members)) if self.one_in(2) => drop(members.insert("typo".to_owned(), 1.into())),
@@ -71,7 +72,7 @@ impl Draw<'_> {
             return cached
                 .map_or(drawn, |(read, etag)| Drawn { plain: read.plain.with("if-none-match", etag), ..read });
         }
-        let takes_key = !["/api/v1/quotas", "/api/v1/keys", "/api/v1/policies", "/api/v1/hooks"]
+        let takes_key = !["/api/v1/quotas", "/api/v1/key", "/api/v1/policies", "/api/v1/hooks"]
             .iter()
             .any(|path| drawn.plain.path.starts_with(path));
         drawn.idempotency_key =
@@ -132,6 +133,11 @@ impl Draw<'_> {
 
     pub fn has(&mut self, share: Share) -> bool {
         self.workload.has(share, self.rng)
+    }
+
+    /// Draws nothing if the seed lacks the option, so that other seeds do not depend on it.
+    pub(super) fn has_option(&mut self, share: Share) -> bool {
+        self.workload.shares.contains_key(&share) && self.has(share)
     }
 
     pub fn one_in(&mut self, count: u32) -> bool {

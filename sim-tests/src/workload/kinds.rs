@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
-use super::{REVIEW_KINDS, REVIEWED};
+use super::{ENVIRONMENT_KINDS, REVIEW_KINDS, REVIEWED};
 use crate::clients::Plain;
 use crate::schedule::Share;
 
@@ -16,6 +16,7 @@ pub const KINDS: &[Kind] = &[
     ("set", 16, |d| {
         let content = d.content();
         let is_plain = content["type"].is_null() && content["labels"].is_null() && d.one_in(4);
+        let is_plain = is_plain && content["secret"].is_null();
         let plain = Plain::put(d.entry(), if is_plain { content["value"].clone() } else { content });
         d.conditional(plain, d.name.clone())
     }),
@@ -94,7 +95,7 @@ pub const KINDS: &[Kind] = &[
 ];
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
-    KINDS.iter().chain(REVIEW_KINDS).find(|kind| kind.0 == name)
+    KINDS.iter().chain(REVIEW_KINDS).chain(ENVIRONMENT_KINDS).find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {
@@ -124,7 +125,7 @@ impl Draw<'_> {
             3 if self.has(Share::Extreme) => content["type"] = self.pick(&["number", "boolean", "json"]).into(),
             _ => {}
         }
-        content
+        self.with_secrecy(content)
     }
 
     fn txn(&mut self) -> Value {

@@ -4,6 +4,7 @@
 //! 2012): some bugs need many requests of one kind, and others need that one kind is absent.
 
 mod draw;
+mod environments;
 mod kinds;
 mod memory;
 mod reviews;
@@ -11,6 +12,7 @@ mod reviews;
 mod tests;
 
 pub use draw::{Draw, Drawn, key_name};
+pub use environments::ENVIRONMENT_KINDS;
 pub use kinds::{KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};

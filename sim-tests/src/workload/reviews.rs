@@ -68,14 +68,9 @@ pub const REVIEW_KINDS: &[Kind] = &[
 ];
 
 impl Draw<'_> {
-    /// Draws nothing if the seed lacks the option, so that seeds without reviews do not depend on this module.
-    fn has_review_option(&mut self, share: Share) -> bool {
-        self.workload.shares.contains_key(&share) && self.has(share)
-    }
-
     /// Sometimes lets a request of any kind be about an entry that change requests write.
     pub(super) fn prefer_reviewed_key(&mut self) {
-        if self.has_review_option(Share::Reviewed) {
+        if self.has_option(Share::Reviewed) {
             self.name = self.reviewed_name();
         }
     }
@@ -84,8 +79,7 @@ impl Draw<'_> {
     pub(super) fn with_review_options(&mut self, mut drawn: Drawn) -> Drawn {
         let is_of = |resource| drawn.plain.path.split(['/', '?']).nth(3) == Some(resource);
         if drawn.plain.method != Method::GET && (is_of("config") || is_of("txn")) {
-            let (is_dry_run, overrides) =
-                (self.has_review_option(Share::DryRun), self.has_review_option(Share::Override));
+            let (is_dry_run, overrides) = (self.has_option(Share::DryRun), self.has_option(Share::Override));
             drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
         } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {

@@ -15,7 +15,7 @@ use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::nodes::RealNodes;
 use crate::runtime::sleep;
-use crate::schedule::{REVIEW_SEEDS, generate};
+use crate::schedule::{ENVIRONMENT_SEEDS, REVIEW_SEEDS, generate};
 use crate::seed::stream;
 use crate::trace::Trace;
 use crate::world::World;
@@ -28,6 +28,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
     ),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
+    ("the model does not know them", &["/api/v1/search", "/api/v1/keyring"]),
     ("they have no replicated state", &["/health", "/metrics", "/openapi.json", "/swagger"]),
 ];
 /// The parameters that no client draws, with the reason.
@@ -35,6 +36,7 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
+    ("against", "the model does not know it"),
     ("duplicates", "only imports use it"),
 ];
 
@@ -56,7 +58,8 @@ fn drawn() -> Vec<Plain> {
     let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
     let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
-    for workload in &Vec::from_iter((0..50).chain(REVIEW_SEEDS.take(150)).map(|seed| generate(seed).workload)) {
+    let seeds = (0..50).chain(REVIEW_SEEDS.take(150)).chain(ENVIRONMENT_SEEDS.take(50));
+    for workload in &Vec::from_iter(seeds.map(|seed| generate(seed).workload)) {
         for kind in workload.mix.keys().flat_map(|kind| [kind; 8]) {
             let mut draw = Draw { rng, workload, memory, id: "id", name: ("a".to_owned(), "k".to_owned()) };
             let request = draw.request(kind);

@@ -230,6 +230,7 @@ impl File for SimFile {
     }
 
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
+        self.process.exposes("a file", &data);
         let call = self.call("write", Operation::Write { offset, data });
         Box::pin(async move { call.await.map(|_| ()) })
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::{Command, GroupOp, Op, Step};
+use confman::model::{Command, GroupOp, Key, Keyring, Namespace, Op, Resource, Step};
 
 use super::log::Event;
 use crate::model::{Checked, Does, Logged};
@@ -38,8 +38,15 @@ impl Order {
 /// Decodes the payload of an entry.
 pub fn logged(payload: &[u8]) -> Logged {
     let [_version, COMMAND, command @ ..] = payload else { return Logged::default() };
-    let Ok(Command { stamp, request_id, write, .. }) = postcard::from_bytes(command) else { return Logged::default() };
+    let Ok(Command { stamp, request_id, mut write, .. }) = postcard::from_bytes(command) else {
+        return Logged::default();
+    };
+    let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
+    let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
+    let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
+    let sealed = contents.map(|(of, key, _)| name(of, key)).chain(restored.map(|(of, key)| name(of, key))).collect();
     let does = match write.op {
+        Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
         Op::Trim { floor } => Does::Trim(floor.index.0),
         Op::RaiseLevel { .. } => Does::RaiseLevel,
         Op::Group(op) => match *op {
@@ -57,5 +64,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source })
     });
-    Logged { stamp, does, checked }
+    Logged { stamp, does, checked, sealed }
 }

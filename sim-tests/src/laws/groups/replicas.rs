@@ -22,6 +22,7 @@ pub struct Replicas {
     /// The voters of each group at its switch.
     first_voters: BTreeMap<GroupId, BTreeSet<u64>>,
     born: BTreeSet<GroupId>,
+    may_ask_for_keys: bool,
     pub may_split: bool,
 }
 
@@ -36,9 +37,15 @@ impl Laws {
         self.lock().replicas.may_split
     }
 
-    /// A node has sent a frame that version 0.1.0 cannot read.
-    pub fn frame_of_groups(&self, node: u64) {
-        if !self.lock().replicas.may_split {
+    /// A client asks for a rotation of the keyring. For that, a node asks group 0 on all members.
+    pub fn rotation_asked(&self) {
+        self.lock().replicas.may_ask_for_keys = true;
+    }
+
+    /// A node has sent a frame that version 0.1.0 cannot read. `is_question` if it is only one to group 0.
+    pub fn frame_of_groups(&self, node: u64, is_question: bool) {
+        let is_for_keys = is_question && self.lock().replicas.may_ask_for_keys;
+        if !is_for_keys && !self.may_split() {
             self.judge(elapsed(), UNNOTICED, Err(format!("node {node} sends a frame for several groups")));
         }
     }

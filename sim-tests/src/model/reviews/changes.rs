@@ -110,8 +110,12 @@ pub fn shown(change: &Value, state: &State, logs: &Logs, cut: &Cut) -> Value {
 /// Checks that the split at this entry cuts through no policy and no open change request.
 pub fn check_split(state: &State, logs: &Logs, at: LogId) -> Result<(), String> {
     let (cut, after) = (Cut::from_iter([at]), LogId { index: at.index.next(), ..at });
-    for (id, row) in state.rows(Id::Policy(String::new()), &cut).filter_map(|(id, row)| Some((id, row?))) {
+    for (id, row) in state.rows(Id::Namespace(String::new()), &cut).filter_map(|(id, row)| Some((id, row?))) {
         let groups: BTreeSet<GroupId> = match id {
+            Id::Namespace(path) => {
+                let all = super::items(&row["parents"]).iter().map(text).chain([path.as_str()]);
+                all.flat_map(|namespace| logs.owners(namespace, false, after)).collect()
+            }
             Id::Policy(prefix) => logs.owners(prefix, true, after).into_iter().collect(),
             Id::Change(_) if is_open(row) => {
                 let all = namespaces(row).into_iter().chain([text(&row["home"])]);

@@ -259,7 +259,8 @@ impl Writing<'_> {
     fn store(&mut self, mut change: Value, action: &'static str, comment: Option<Value>, before: &Value) -> Expected {
         change["updatedAt"] = self.stamp.time();
         let (id, first) = (Id::Change(text(&change["id"]).to_owned()), self.state.changes.len());
-        let told = &changed(before) | &changed(&change);
+        let (mut told, at) = (&changed(before) | &changed(&change), self.stamp.at);
+        told.retain(|namespace| action != "change.revert" || self.logs.owners(namespace, false, at) == [at.group()]);
         for namespace in &told {
             self.state.change(self.stamp, action, namespace, id.clone(), Some(change.clone()));
         }

@@ -8,6 +8,7 @@ use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
+use serde_json::json;
 
 use super::spawn;
 use crate::clients::{Plain, admin_client};
@@ -70,6 +71,11 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
                     let close = |step| Plain::post(format!("/api/v1/changes/{id}/{step}"), None);
                     remove(&cluster, ["reject", "confirm"].map(close), &mut rng).await;
                 }
+                Err(error) if let Some(both) = in_the_way("inheritance from", &error) => {
+                    let child = both.rsplit(' ').next().unwrap_or_default().replace('/', "%2F");
+                    let orphan = Plain::put(format!("/api/v1/namespaces/{child}"), json!({ "parents": [] }));
+                    remove(&cluster, [orphan], &mut rng).await;
+                }
                 Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }) => {}
                 Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
                 Err(error) => return laws.judge(elapsed(), SETTLES, Err(format!("{change:?} fails: {error:?}"))),
@@ -79,7 +85,7 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
     }
 }
 
-/// The name of the quota, policy or change request that would cover two groups.
+/// The name of the quota, policy, change request or inheritance that would cover two groups.
 fn in_the_way(noun: &str, error: &Error) -> Option<String> {
     Some(error.to_string().split_once(&format!("the {noun} "))?.1.split_once(" would cover")?.0.to_owned())
 }

@@ -1,0 +1,158 @@
+//! Parents and secrets: what a namespace inherits, what a write may do with either, and what a reader sees.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::Expected;
+use super::access::Caller;
+use super::reads::Reading;
+use super::request::{Content, Name, Role};
+use super::state::{Cut, Id, State, text};
+use super::writes::Writing;
+
+/// The maximum number of namespaces in a line from a child to an ancestor.
+const LEVELS_MAX: usize = 8;
+
+pub fn is_secret(entry: &Value) -> bool {
+    entry["secret"] == true
+}
+
+/// What a quota counts. A secret is Base64 of its value, with a header, a salt and a tag.
+pub fn stored_bytes(entry: &Value) -> usize {
+    let bytes = text(&entry["value"]).len();
+    if is_secret(entry) { ((bytes + 53) * 4).div_ceil(3) } else { bytes }
+}
+
+impl Caller {
+    /// Whether it may see the value of an entry that it reads.
+    pub fn may_see(&self, entry: &Value) -> bool {
+        !is_secret(entry) || self.has(Role::Secrets, Some(text(&entry["namespace"])))
+    }
+}
+
+impl State {
+    fn parents(&self, namespace: &str, cut: &Cut) -> Vec<&str> {
+        let parents = self.row(&Id::Namespace(namespace.to_owned()), cut).and_then(|row| row["parents"].as_array());
+        parents.into_iter().flatten().map(text).collect()
+    }
+
+    fn children<'a>(&'a self, parent: &str, cut: &'a Cut) -> Vec<&'a str> {
+        let all = self.rows(Id::Namespace(String::new()), cut).map_while(|(id, _)| match id {
+            Id::Namespace(path) => Some(path.as_str()),
+            _ => None,
+        });
+        all.filter(|path| self.parents(path, cut).contains(&parent)).collect()
+    }
+
+    /// A namespace and its ancestors, in the order in which their entries win. One can occur several times.
+    pub fn sources(&self, namespace: &str, cut: &Cut) -> Vec<String> {
+        let inherited = self.parents(namespace, cut).into_iter().flat_map(|parent| self.sources(parent, cut));
+        [namespace.to_owned()].into_iter().chain(inherited).collect()
+    }
+
+    /// The entry that wins.
+    pub fn winner(&self, sources: &[String], key: &str, cut: &Cut) -> Option<&Value> {
+        sources.iter().find_map(|source| self.row(&Id::Entry((source.clone(), key.to_owned())), cut))
+    }
+
+    /// All keys that these namespaces ever had, each with the entry that wins.
+    pub fn winners<'a>(&'a self, sources: &[String], cut: &'a Cut) -> BTreeMap<&'a str, Option<&'a Value>> {
+        let mut all = BTreeMap::<_, Option<_>>::new();
+        for source in sources {
+            for (id, row) in self.rows(Id::Entry((source.clone(), String::new())), cut) {
+                let Id::Entry((of, key)) = id else { break };
+                if of != source {
+                    break;
+                }
+                let winner = all.entry(key.as_str()).or_default();
+                *winner = winner.or(row);
+            }
+        }
+        all
+    }
+}
+
+/// The number of namespaces on the longest way from one.
+fn levels<'a>(from: &'a str, next: &dyn Fn(&'a str) -> Vec<&'a str>) -> usize {
+    1 + next(from).into_iter().map(|it| levels(it, next)).max().unwrap_or(0)
+}
+
+impl Writing<'_> {
+    /// Checks new parents. If they are others than before, returns the detail of the audit event.
+    pub(super) fn reparent(&self, path: &str, parents: &[String]) -> Result<Option<Value>, Expected> {
+        let (state, now) = (&*self.state, &self.now());
+        if state.parents(path, now) == parents {
+            return Ok(None);
+        }
+        let (before, after) =
+            (state.sources(path, now), Vec::from_iter(parents.iter().flat_map(|it| state.sources(it, now))));
+        let may_read = |ancestor: &String| before.contains(ancestor) || self.caller.reads(ancestor);
+        if !self.caller.has(Role::Admin, Some(path)) || !after.iter().all(may_read) {
+            return Err(Expected::problem(403, "forbidden"));
+        }
+        // A split that is in progress may separate them.
+        if !parents.is_empty() && !self.splitting.is_empty() && !self.took_effect {
+            return Err(Expected::unsure());
+        }
+        let above = parents.iter().map(|parent| levels(parent, &|it| state.parents(it, now))).max().unwrap_or(0);
+        if after.iter().any(|ancestor| ancestor == path)
+            || parents.iter().any(|parent| self.existing(&Id::Namespace(parent.clone())).is_err())
+            || above + levels(path, &|it| state.children(it, now)) > LEVELS_MAX
+        {
+            return Err(Expected::problem(409, "inheritance-conflict"));
+        }
+        Ok(Some(format!("parents: {}", if parents.is_empty() { "none".to_owned() } else { parents.join(", ") }).into()))
+    }
+
+    pub(super) fn has_no_children(&self, path: &str) -> Result<(), Expected> {
+        let is_free = self.state.children(path, &self.now()).is_empty();
+        if is_free { Ok(()) } else { Err(Expected::problem(409, "inheritance-conflict")) }
+    }
+
+    /// The content as it is stored. The leader also encrypts the value of a secret that is deleted just before the write.
+    pub(super) fn kept_secret(&self, name: &Name, content: &Content) -> Result<Content, Expected> {
+        let id = Id::Entry(name.clone());
+        let was_secret = self.state.changes(&id).any(|change| change.after.as_deref().is_some_and(is_secret));
+        let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
+        let is_sealed = was_secret && self.logs.sealed(self.stamp.at).contains(name);
+        match content.secret {
+            Some(false) if is_over_secret || is_sealed => Err(Expected::problem(409, "secret-conflict")),
+            None if is_sealed => Ok(Content { secret: Some(true), ..content.clone() }),
+            None if is_over_secret => Err(Expected { status: Expected::UNCHECKED, ..Expected::absent() }),
+            _ => Ok(content.clone()),
+        }
+    }
+}
+
+impl Reading<'_> {
+    /// The namespaces whose entries the request reads.
+    pub(super) fn sources(&self, namespace: &str, cut: &Cut) -> Vec<String> {
+        if self.request.is_effective { self.state.sources(namespace, cut) } else { vec![namespace.to_owned()] }
+    }
+
+    /// An entry as the caller sees it in a namespace. `None` if it is withheld.
+    pub(super) fn seen<'v>(&self, entry: &'v Value, namespace: &str) -> Option<Cow<'v, Value>> {
+        let is_masked = self.request.is_masked;
+        (is_masked || self.caller.may_see(entry)).then(|| shown(entry, namespace, is_masked))
+    }
+
+    /// Whether a split may have taken a former parent away, so that the past cannot be read.
+    pub(super) fn may_lack_a_parent(&self) -> bool {
+        self.request.is_effective && self.logs.has_groups()
+    }
+}
+
+/// An entry in a namespace that has it, or inherits it.
+pub fn shown<'v>(entry: &'v Value, namespace: &str, is_masked: bool) -> Cow<'v, Value> {
+    let mut shown = Cow::Borrowed(entry);
+    if entry["namespace"] != namespace {
+        let shown = shown.to_mut();
+        shown["from"] = std::mem::replace(&mut shown["namespace"], namespace.into());
+    }
+    if is_masked && is_secret(entry) {
+        shown.to_mut()["value"] = Value::Null;
+    }
+    shown
+}
