@@ -269,10 +269,17 @@ impl Routing {
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
         loop {
             let prepare = async {
-                let write = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
+                let sent = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
                 // If the store cannot be read, Apply reports that.
-                let checked = self.schemas.check(host, vault, backend.state.view(), &write).await?;
-                Ok((write, checked))
+                let checked = self.schemas.check(host, vault, backend.state.view(), &sent).await?;
+                // The repeat of a write to a secret that was deleted since must not be plain in the log.
+                let first = match sent.once {
+                    Some(_) => {
+                        Box::pin(vault.first_form(host, backend.state.view(), &request.actor, (write, &sent))).await
+                    }
+                    None => None,
+                };
+                Ok((first.unwrap_or(sent), checked))
             };
             let (sent, checked) = match host.until(deadline, prepare).await {
                 Some(Ok(prepared)) => prepared,

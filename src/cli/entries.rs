@@ -13,7 +13,7 @@ use super::connection::{Format, ReadOptions, WriteOptions};
 use super::output::{self, Listing, Screen, plain};
 use super::{Failure, input, namespaces};
 use crate::client::{Client, Deleted, Page};
-use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, ValueType};
+use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -239,6 +239,16 @@ pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at:
         return Err(namespaces::not_found(namespace));
     }
     Ok(entries)
+}
+
+/// Warns of each plain entry that a transaction makes a secret.
+pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
+    for op in txn.ops.iter().filter(|op| matches!(op, TxnOp::SetSecret { secret: true, .. })) {
+        let (namespace, key) = op.name();
+        if client.masked().get(namespace, key).await.is_ok_and(|found| found.is_some_and(|entry| !entry.secret)) {
+            warn_of_old_values(&format!("{namespace}/{key}"));
+        }
+    }
 }
 
 /// Warns that an entry has become a secret.

@@ -143,6 +143,18 @@ pub(super) fn diff_row(item: DiffItem) -> Vec<Cell> {
     [change, item.key, text(item.before), text(item.after)].map(plain).to_vec()
 }
 
+/// Two secrets are not compared without their values.
+fn compared_row(item: DiffItem) -> Vec<Cell> {
+    let both = item.before.as_ref().zip(item.after.as_ref()).filter(|(one, other)| one.masked && other.masked);
+    let is_unknown =
+        both.is_some_and(|(one, other)| (one.value_type, &one.labels) == (other.value_type, &other.labels));
+    let mut row = diff_row(item);
+    if is_unknown {
+        row[0] = plain("unknown".to_owned());
+    }
+    row
+}
+
 pub(super) fn diff(arguments: &Diff) -> Result<(), Failure> {
     let Diff { namespace, other, from, effective, to, connection } = arguments;
     let (format, from, to) =
@@ -154,7 +166,7 @@ pub(super) fn diff(arguments: &Diff) -> Result<(), Failure> {
             Some(other) => client.compare((namespace, from), (other, to))?,
             None => client.diff(namespace, from, to)?,
         };
-        listing.print_pages(pages, None, diff_row, Failure::from).await?;
+        listing.print_pages(pages, None, compared_row, Failure::from).await?;
         for name in other.iter().flat_map(|other| [namespace, other]) {
             if client.namespace(name).await?.is_none() {
                 output::note(&format!("namespace not found: {name}"));

@@ -184,7 +184,9 @@ async fn rehearse(client: &Client, changes: Vec<Change>, is_draft: bool) -> Resu
             Some(Slug::PreconditionFailed) => {}
             Some(Slug::ChangeRequired) if is_draft => {}
             Some(Slug::ChangeRequired) => return Err(Failure::from(error).advise(PROPOSE)),
-            Some(Slug::SchemaViolation | Slug::QuotaExceeded | Slug::SecretConflict) => return Err(error.into()),
+            Some(Slug::SchemaViolation | Slug::QuotaExceeded | Slug::SecretConflict | Slug::PayloadTooLarge) => {
+                return Err(error.into());
+            }
             // A reader can compare, and so can the clients of older clusters.
             _ => {
                 output::note(&format!("policies and quotas were not checked: {error}"));

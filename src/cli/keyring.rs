@@ -47,7 +47,7 @@ enum Command {
     },
     /// Use the newest master key. Older ones are then needed only for older backups.
     Rotate {
-        /// Also if a member lacks the key, or does not respond.
+        /// Also if the key is the same, or if a member lacks it or does not respond.
         #[arg(long)]
         force: bool,
         #[command(flatten)]

@@ -131,12 +131,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-/// Deletes all entries of a namespace. Returns false after a dry run, or if that became a draft.
+/// Deletes all entries of a namespace. Returns false after a dry run, and for a draft.
 async fn empty(
     client: &Client,
     namespace: &str,
     options: (&PlanOptions, &ReviewOptions, Format),
 ) -> Result<bool, Failure> {
+    client.namespace(namespace).await?.ok_or_else(|| not_found(namespace))?;
     let mut plan = Plan::new(Snapshot::read(client, namespace, "").await?);
     let keys = Vec::from_iter(plan.target().entries.keys().cloned());
     keys.iter().for_each(|key| plan.delete(key));
@@ -150,7 +151,7 @@ async fn empty(
     if let Made::Proposed(_) = made {
         output::note("delete the namespace when this draft is published");
     }
-    let is_empty = !options.0.dry_run && !matches!(made, Made::Proposed(_));
+    let is_empty = !options.0.dry_run && options.1.propose.is_none() && !matches!(made, Made::Proposed(_));
     if !is_empty {
         plan.report(&made, options.2, "")?;
     }
@@ -162,7 +163,7 @@ fn needs_override(error: Error) -> Failure {
     if error.slug() != Some(Slug::ChangeRequired) {
         return error.into();
     }
-    Failure::refused("nothing was written: a policy requires approvals, and a draft cannot change parents")
+    Failure::refused("nothing was written: a policy requires approvals, and a draft cannot change or remove parents")
         .advise("An admin of the policy can add --override REASON")
 }
 

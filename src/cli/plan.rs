@@ -160,6 +160,9 @@ impl Plan {
                 &Screen::stdout().table(DIFF_COLUMNS, &Vec::from_iter(self.items().into_iter().map(diff_row))),
             )?;
         }
+        for txn in &txns {
+            super::entries::warn_of_new_secrets(client, txn).await;
+        }
         if txns.len() > 1 {
             let all = txns.len();
             output::note(&format!(

@@ -45,10 +45,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = options.format()?;
     let txn = read(file)?;
     if let Some(reason) = &review.propose {
-        let draft = options.run(async move |client| change::propose(&client, reason, txn).await)?;
+        let draft = options.run(async move |client| {
+            super::entries::warn_of_new_secrets(&client, &txn).await;
+            change::propose(&client, reason, txn).await
+        })?;
         return change::print_created(format, &draft);
     }
-    let response = options.run(async |client| Ok(review.writer(client).txn(&txn).await?))?;
+    let response = options.run(async |client| {
+        super::entries::warn_of_new_secrets(&client, &txn).await;
+        Ok(review.writer(client).txn(&txn).await?)
+    })?;
     if matches!(format, Format::Json) {
         return output::print_json(&response);
     }

@@ -1,7 +1,7 @@
 //! Entries: get, set, delete.
 
 use axum::body::Body;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{StatusCode, header};
 use axum::response::Response;
 
 use super::admit::Call;
@@ -11,7 +11,7 @@ use super::problem::Problem;
 use super::secrets::{self, REVEAL};
 use super::write::{DRY_RUN, OVERRIDE, Secrecy, write, write_values};
 use super::{HttpState, accept, body, conditional, file, past, shape};
-use crate::api::{Moment, Wanted};
+use crate::api::Moment;
 use crate::base::LogId;
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
@@ -21,9 +21,6 @@ use crate::wire::{self, CheckValue, Entry, NewValue, SetRequest, Slug};
 const VALUE: &str = "text/plain";
 
 const ENTRY: &str = "/api/v1/config/{namespace}/{key}";
-
-const OLD_VALUES: &str =
-    "the old values of this entry remain readable in its history, the audit log and backups: change the password";
 
 pub(super) const EFFECTIVE: Parameter = in_query(
     "effective",
@@ -167,7 +164,7 @@ pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Proble
         state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
     };
     let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
-    let was_plain = secret == Some(true) && Box::pin(is_plain(&state, (&namespace, &key), &call.wanted)).await;
+    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&state, &secrecy, &call.wanted)).await;
     let sent = content.value.clone();
     let op = Op::Set { namespace, key, content };
     let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (op, secrecy)).await?;
@@ -176,17 +173,7 @@ pub(super) async fn put(state: HttpState, call: Call) -> Result<Response, Proble
     };
     // The client has just sent the value, so it needs no right to see it.
     let plain = entry.content.is_sealed.then_some(sent);
-    let mut response = was_set(applied.revision, (entry, plain), created);
-    if was_plain {
-        response.headers_mut().insert(shape::X_CONFMAN_WARNING, HeaderValue::from_static(OLD_VALUES));
-    }
-    Ok(response)
-}
-
-/// Whether the entry exists, and is not a secret. False if this node cannot tell.
-async fn is_plain(state: &HttpState, name: (&Namespace, &Key), wanted: &Wanted) -> bool {
-    let found = state.groups().entry(name, (None, false), wanted).await;
-    found.is_ok_and(|found| found.value.is_some_and(|entry| !entry.content.is_sealed))
+    Ok(secrets::warned(was_set(applied.revision, (entry, plain), created), was_plain))
 }
 
 /// The response to a write that has set an entry, with the plain text of a secret.

@@ -126,7 +126,12 @@ pub(super) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
             Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
         }
     };
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await.map_err(|mut problem| {
+        if problem.slug == Slug::DifferentGroups {
+            problem.detail = "nothing was written: a namespace and its ancestors must be in one group".to_owned();
+        }
+        problem
+    })?;
     let Outcome::NamespaceSet { namespace, created } = applied.outcome else {
         return Err(Problem::internal("the set of a namespace had an outcome of another operation"));
     };

@@ -9,9 +9,9 @@ use super::admit::Call;
 use super::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
 use super::openapi::forms;
 use super::problem::Problem;
-use super::write::{refused, write};
+use super::write::{Secrecy, refused, write};
 use super::{HttpState, body, resources, shape};
-use crate::api::{Audience, Hidden, KeyStatus};
+use crate::api::{Audience, Hidden, KeyStatus, Wanted};
 use crate::base::LogId;
 use crate::model::{Grants, Keyring, Outcome, ResourceOp, Role};
 use crate::wire::{self, Slug};
@@ -37,8 +37,12 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         id: "rotateKeyring",
         summary: "Use the newest master key",
         description: "Encrypts the data keys with the last key in the file of this node, and adds a data key for new \
-                      values. No secret is rewritten. Refused unless all members have that key.",
-        parameters: &[in_query("force", forms::flag, "Also if a member lacks the key, or does not respond.")],
+                      values. No secret is rewritten. Refused unless that key is a new one, and all members have it.",
+        parameters: &[in_query(
+            "force",
+            forms::flag,
+            "Also if the key is the same, or if a member lacks it or does not respond.",
+        )],
         answers: &[answer(200, "The keys after the rotation.", KEYRING).with(&[shape::VERSION])],
         problems: &[Slug::SecretConflict, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         ..administers("POST", "/api/v1/keyring/rotate", Access::Everything(Role::Admin), |s, c| Box::pin(rotate(s, c)))
@@ -89,6 +93,27 @@ pub(super) fn private(mut response: Response, may_have_secrets: bool) -> Respons
     response
 }
 
+/// Whether one of the entries that a write makes secrets is plain now. False if this node cannot tell.
+pub(super) async fn any_is_plain(state: &HttpState, secrecy: &Secrecy, wanted: &Wanted) -> bool {
+    for ((namespace, key), _) in secrecy.iter().filter(|(_, is_secret)| **is_secret) {
+        let Ok(found) = state.groups().entry((namespace, key), (None, false), wanted).await else { break };
+        if found.value.is_some_and(|entry| !entry.content.is_sealed) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Adds the warning that an entry has become a secret.
+pub(super) fn warned(mut response: Response, was_plain: bool) -> Response {
+    let warning =
+        "the old values of this entry remain readable in its history, the audit log and backups: change the password";
+    if was_plain {
+        response.headers_mut().insert(shape::X_CONFMAN_WARNING, HeaderValue::from_static(warning));
+    }
+    response
+}
+
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     resources::require_level(&state).await?;
     Ok(respond(None, state.groups().key_status(&call.wanted).await?))
@@ -100,7 +125,15 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     resources::require_level(&state).await?;
     let rotated = state.groups().rotated_keyring().await;
     let keyring = rotated.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))?;
-    let members = state.groups().key_status(&call.wanted).await?.members;
+    let KeyStatus { keyring: before, members } = state.groups().key_status(&call.wanted).await?;
+    if !is_forced && before.is_some_and(|before| before.master_key == keyring.master_key) {
+        let detail = format!(
+            "nothing was changed: the newest master key of this node is {}, which the cluster uses already. Add a new one \
+             to the file of each node, and send SIGHUP. force=true only adds a data key",
+            keyring.master_key
+        );
+        return Err(Problem::new(Slug::SecretConflict, detail));
+    }
     let lacking = members.iter().filter(|(_, keys)| !keys.iter().flatten().any(|id| *id == keyring.master_key));
     let lacking = Vec::from_iter(lacking.map(|(node, _)| format!("node {node}"))).join(", ");
     if !lacking.is_empty() && !is_forced {

@@ -12,6 +12,7 @@ use super::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, write
 use super::openapi::forms;
 use super::problem::Problem;
 use super::query::Query;
+use super::secrets;
 use super::shape;
 use super::write::{DRY_RUN, OVERRIDE, Secrecy, write_values};
 use crate::base::LogId;
@@ -33,7 +34,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                   changes.",
     parameters: &[DUPLICATES, DRY_RUN, OVERRIDE],
     body: &[json::<TxnRequest>()],
-    answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
+    answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()]).with(&[shape::WARNING])],
     problems: &[
         Slug::InvalidValue,
         Slug::PreconditionFailed,
@@ -58,12 +59,13 @@ pub(super) async fn post(state: HttpState, call: Call) -> Result<Response, Probl
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();
     let compares = txn.compare().to_vec();
+    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&state, &secrecy, &call.wanted)).await;
     let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (Op::Txn(txn), secrecy)).await?;
     match applied.outcome {
         Outcome::Txn { results } => {
             let results = names.into_iter().zip(results).map(|(name, result)| result_of(name, result)).collect();
             let answer = TxnAnswer { revision: applied.revision.to_string(), results };
-            Ok(shape::json(StatusCode::OK, Some(applied.revision), &answer))
+            Ok(secrets::warned(shape::json(StatusCode::OK, Some(applied.revision), &answer), was_plain))
         }
         Outcome::CompareFailed { failed } => Err(compare_failed(&compares, &failed).version(Some(applied.revision))),
         _ => Err(Problem::internal("a transaction had an outcome of another operation")),

@@ -63,6 +63,11 @@ impl Policies {
         !self.0.is_empty() && self.0.values().all(|(_, policy)| policy.self_approval)
     }
 
+    /// How many of the approvals must be of others than the author.
+    pub fn approvals_of_others(&self) -> u32 {
+        self.approvals().saturating_sub(self.allow_self_approval().into())
+    }
+
     /// The revisions of those with schemas.
     pub fn with_schemas(&self) -> BTreeMap<Namespace, LogId> {
         let with_schemas = self.0.iter().filter(|(_, (_, policy))| !policy.schemas.is_empty());

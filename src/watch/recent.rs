@@ -117,7 +117,7 @@ impl Recent {
         self.watchers -= 1;
         self.empty_since = (self.watchers == 0).then_some(now);
         for namespace in filter.namespaces() {
-            let group = self.by_namespace.get_mut(namespace).expect("it exists as long as it has watchers");
+            let group = self.by_namespace.get_mut(namespace).expect("it exists while it has watchers");
             if let Some(Entry::Occupied(mut heirs)) = several(filter).map(|lineage| group.heirs.entry(lineage.clone()))
             {
                 heirs.get_mut().1 -= 1;

@@ -30,5 +30,7 @@ pub(super) fn add(schedule: &mut Schedule) {
     workload.shares.extend(shares.into_iter().filter(|(_, percent)| *percent > 0));
     // Namespaces must have keys in common.
     (workload.namespaces, workload.keys) = (workload.namespaces.max(4), workload.keys.min(50));
+    // The model does not know the smaller limit of secrets.
+    workload.value_bytes = workload.value_bytes.min(200_000);
     workload.watchers = workload.watchers.max(2);
 }

@@ -86,7 +86,7 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let own: &[Header] = match status {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
-        403 | 404 | 409 | 410 | 412 | 422 => &[VERSION, session::HEADER],
+        400 | 403 | 404 | 409 | 410 | 412 | 413 | 422 => &[VERSION, session::HEADER],
         429 | 503 => &[RETRY_AFTER],
         _ => &[],
     };

@@ -33,7 +33,7 @@ impl<V: View> Transition<'_, V> {
         let policies = Policies::above(self.view, [namespace])?;
         let refusal = match self.separated(&after) {
             None if after.contains(namespace) => conflict(format!("{namespace} would inherit from itself"))?,
-            None => self.refused_parents(namespace, new, policies.approvals())?,
+            None => self.refused_parents(namespace, new, &policies)?,
             separated => separated,
         };
         if let Some(refusal) = refusal.or_else(|| self.refused_without_approvals(&policies)) {
@@ -63,7 +63,7 @@ impl<V: View> Transition<'_, V> {
         Ok(None)
     }
 
-    fn refused_parents(&self, namespace: &Namespace, parents: &[Namespace], approvals: u32) -> Refusal<V> {
+    fn refused_parents(&self, namespace: &Namespace, parents: &[Namespace], policies: &Policies) -> Refusal<V> {
         if parents.len() > PARENTS_MAX {
             return conflict(format!("a namespace has at most {PARENTS_MAX} parents"));
         }
@@ -71,12 +71,8 @@ impl<V: View> Transition<'_, V> {
             if self.view.namespace(parent)?.and_then(NamespaceRecord::live).is_none() {
                 return conflict(format!("the parent {parent} does not exist. Create it first"));
             }
-            let of_parent = Policies::above(self.view, [parent])?.approvals();
-            if of_parent < approvals {
-                return conflict(format!(
-                    "{namespace} needs {approvals} approvals, and its parent {parent} only {of_parent}. Raise the \
-                     approvals of {parent} first"
-                ));
+            if let Some(why) = self.way_round((parent, &Policies::above(self.view, [parent])?), (namespace, policies)) {
+                return conflict(why);
             }
         }
         let above = levels(parents, |it| parents_of(self.view, it))?;
@@ -96,34 +92,48 @@ impl<V: View> Transition<'_, V> {
         conflict(format!("{} inherits from {namespace}. Change its parents first", self.named(&child)))
     }
 
-    /// Passes the schemas of a policy on to the ancestors of its namespaces, or returns why it is refused. A policy that
-    /// is deleted counts as an empty one.
-    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, policy: &Policy) -> Refusal<V> {
-        let approvals = |namespace: &Namespace| {
-            let mut others = Policies::above(self.view, [namespace])?;
-            others.0.remove(prefix);
-            Ok(others.approvals().max(if namespace.is_within(prefix) { policy.approvals } else { 0 }))
+    /// Why a change of the parent would need less of a review than one of its child.
+    fn way_round(
+        &self,
+        (parent, of_parent): (&Namespace, &Policies),
+        (child, of_child): (&Namespace, &Policies),
+    ) -> Option<String> {
+        let counts = [
+            ("approvals", of_parent.approvals(), of_child.approvals()),
+            ("approvals besides the author's", of_parent.approvals_of_others(), of_child.approvals_of_others()),
+        ];
+        let (what, has, needs) = counts.into_iter().find(|(_, has, needs)| has < needs)?;
+        let (parent, child) = (self.named(parent), self.named(child));
+        Some(format!(
+            "{child} would need {needs} {what}, and its parent {parent} only {has}. A parent needs at least as many as its \
+             children"
+        ))
+    }
+
+    /// Passes the schemas of a policy on to the ancestors of its namespaces, or returns why it is refused. `None` deletes
+    /// the policy.
+    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, policy: Option<&Policy>) -> Refusal<V> {
+        let policies = |namespace: &Namespace| {
+            let mut all = Policies::above(self.view, [namespace])?;
+            all.0.remove(prefix);
+            let new = policy.filter(|_| namespace.is_within(prefix));
+            all.0.extend(new.map(|new| (prefix.clone(), (self.at, Policy { schemas: Default::default(), ..*new }))));
+            Ok(all)
         };
         let mut outside = BTreeSet::new();
         for Inheritance { parent, child } in Inheritance::all(self.view)? {
             if !parent.is_within(prefix) && !child.is_within(prefix) {
                 continue;
             }
-            let (of_parent, of_child): (u32, u32) = (approvals(&parent)?, approvals(&child)?);
-            if of_parent < of_child {
-                return conflict(format!(
-                    "{} would need {of_child} approvals, and its parent {} only {of_parent}. A parent needs at least as \
-                     many as its children",
-                    self.named(&child),
-                    self.named(&parent)
-                ));
+            if let Some(why) = self.way_round((&parent, &policies(&parent)?), (&child, &policies(&child)?)) {
+                return conflict(why);
             }
             outside.extend(Some(parent).filter(|parent| !parent.is_within(prefix)));
         }
         for ancestor in lineage_in(self.view, &Vec::from_iter(outside))? {
             self.change_heir_policies(&ancestor, |prefixes| {
                 prefixes.remove(prefix);
-                prefixes.extend((!policy.schemas.is_empty()).then(|| prefix.clone()));
+                prefixes.extend(policy.filter(|policy| !policy.schemas.is_empty()).map(|_| prefix.clone()));
             })?;
         }
         Ok(None)

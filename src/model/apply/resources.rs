@@ -41,7 +41,7 @@ impl<V: View> Transition<'_, V> {
             }
         }
         if let Some(prefix) = op.id.home.as_ref().filter(|_| kind.byte == Policy::KIND.byte)
-            && let Some(refusal) = self.inherit_policy(prefix, &after.as_ref().map(Record::body).unwrap_or_default())?
+            && let Some(refusal) = self.inherit_policy(prefix, after.as_ref().map(Record::body).as_ref())?
         {
             return Ok(refusal);
         }
@@ -100,7 +100,7 @@ impl<V: View> Transition<'_, V> {
             Op::Rollback { namespace, key, revision } => {
                 let schemas = SchemaPolicies::new(self.view, policies, [namespace])?;
                 let is_set = || Ok(matches!(self.view.key_at(namespace, key, *revision)?, Some(KeyState::Live(_))));
-                Ok(if !schemas.is_empty() && is_set()? { self.verdict(&schemas, Some(*revision)) } else { None })
+                Ok(if !schemas.is_empty() && is_set()? { self.verdict(&schemas, Some(*revision))? } else { None })
             }
             _ => Ok(None),
         }
@@ -135,18 +135,24 @@ impl<V: View> Transition<'_, V> {
         source: Option<LogId>,
     ) -> Result<Option<Outcome>, V::Error> {
         let schemas = SchemaPolicies::new(self.view, above, namespaces)?;
-        Ok(if schemas.is_empty() { None } else { self.verdict(&schemas, source) })
+        Ok(if schemas.is_empty() { None } else { self.verdict(&schemas, source)? })
     }
 
-    fn verdict(&self, schemas: &SchemaPolicies, source: Option<LogId>) -> Option<Outcome> {
+    fn verdict(&self, schemas: &SchemaPolicies, source: Option<LogId>) -> Result<Option<Outcome>, V::Error> {
+        if source.is_some()
+            && schemas.heirs.is_some()
+            && let Some(refusal) = self.refused_as_guess(schemas)?
+        {
+            return Ok(Some(refusal));
+        }
         let (policies, heirs) = (schemas.policies.with_schemas(), schemas.heirs);
         let checked = self.command.write.clearance.as_ref().and_then(|clearance| clearance.checked.as_ref());
-        match checked
-            .filter(|checked| checked.policies == policies && checked.source == source && checked.heirs == heirs)
-        {
+        let checked = checked
+            .filter(|checked| checked.policies == policies && checked.source == source && checked.heirs == heirs);
+        Ok(match checked {
             None => Some(Outcome::Unchecked),
             Some(checked) if checked.violations.is_empty() => None,
             Some(checked) => Some(Denial::Violations(checked.violations.clone()).into()),
-        }
+        })
     }
 }

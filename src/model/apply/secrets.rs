@@ -4,11 +4,14 @@ use std::borrow::Cow;
 
 use super::Transition;
 use crate::base::{Level, LogId};
-use crate::model::{Content, Denial, Key, KeyState, Namespace, Outcome, TxnOp, View};
+use crate::model::policy::key_matches;
+use crate::model::{
+    Content, Denial, Key, KeyState, Missing, Namespace, NewValues, Outcome, Role, SchemaPolicies, TxnOp, View,
+};
 
 impl<V: View> Transition<'_, V> {
     /// The content to write over `before`, or the outcome if it is refused. `source` is that of
-    /// [`NewValues`](crate::model::NewValues).
+    /// [`NewValues`].
     pub(super) fn kept_secret<'c>(
         &self,
         (namespace, key): (&Namespace, &Key),
@@ -33,6 +36,24 @@ impl<V: View> Transition<'_, V> {
         let mut content = content.clone();
         content.seal(value.clone());
         Ok(Cow::Owned(content))
+    }
+
+    /// The outcome if the schema of a descendant would check a stored secret that the request may not read. The admin of
+    /// that descendant could otherwise guess the secret, one schema after the other.
+    pub(super) fn refused_as_guess(&self, schemas: &SchemaPolicies) -> Result<Option<Outcome>, V::Error> {
+        for (namespace, key, content) in NewValues::of(self.view, &self.command.write.op)?.values {
+            let mut of_heirs = schemas.policies.0.iter().filter(|(prefix, _)| !namespace.is_within(prefix));
+            let is_checked = of_heirs.any(|(prefix, (_, policy))| {
+                schemas.applies(prefix, &namespace) && policy.schemas.keys().any(|it| key_matches(it, key.as_str()))
+            });
+            if content.is_sealed
+                && is_checked
+                && let Err(Missing(grant)) = self.grants.require(Role::Secrets, Some(&namespace))
+            {
+                return Ok(Some(Denial::Forbidden(grant).into()));
+            }
+        }
+        Ok(None)
     }
 
     /// [`Self::kept_secret`] for each operation.

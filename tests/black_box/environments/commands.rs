@@ -35,6 +35,9 @@ fn promote_rollback_and_delete_show_and_make_their_changes() {
     assert!(!admin.says("promote a b password host only --prune", 0, "(secret)").contains("of-"));
     assert_eq!(admin.pairs("b"), "both=2 host=b new=1 password=of-a");
     admin.says("promote a b password", 0, "nothing to change");
+    admin.says("diff a b", 0, "unknown\tpassword");
+    admin.put("c/password", "plain");
+    admin.says("promote a c password", 0, "c/password was not a secret before");
 
     let writer = User::create(&cluster, "writer", "writer");
     writer.says(&format!("rollback b --to {before}"), 3, "--keep-secrets");
@@ -48,6 +51,9 @@ fn promote_rollback_and_delete_show_and_make_their_changes() {
     assert_eq!(admin.pairs("b"), original);
     admin.says("namespaces delete base --recursive", 3, "a inherits from base");
     assert_eq!(admin.pairs("base"), "inherited=i");
+    admin.inherit("empty", &[]).expect(201);
+    admin.says("namespaces delete empty --recursive --propose why", 0, "nothing to change");
+    admin.ask("GET namespaces/empty").expect(200);
     fill(&admin, "large", 0..600, "v");
     admin.says("namespaces delete large --recursive", 0, "600 changes exceed one transaction");
     admin.ask("GET namespaces/large").expect(404);

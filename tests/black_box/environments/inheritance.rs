@@ -203,6 +203,7 @@ fn approvals_and_schemas_hold_for_what_is_inherited() {
     policy("eu", one.clone()).expect(201);
     policy("prod", one).expect(200);
     refused(admin.ask("DELETE policies/eu"), 409, "inheritance-conflict");
+    refused(policy("eu", json!({ "approvals": 1, "selfApproval": true })), 409, "inheritance-conflict");
     refused(admin.inherit("prod%2Fb", &["base"]), 409, "inheritance-conflict");
     refused(admin.inherit("prod%2Fb", &["eu"]), 403, "change-required");
     admin.inherit("prod%2Fb?override=new", &["eu"]).expect(201);

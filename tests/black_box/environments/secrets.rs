@@ -162,6 +162,40 @@ fn a_secret_never_becomes_plain() {
     admin.put("other/k", "1");
     let warned = admin.send("PUT config/other/k", json!({ "value": "2", "secret": true })).expect(200);
     assert!(warned.header("x-confman-warning").contains("change the password"));
+    admin.put("other/l", "1");
+    let warned = admin.send("POST txn", json!({ "ops": [secret("other", "l", "2")] })).expect(200);
+    assert!(warned.header("x-confman-warning").contains("change the password"));
+}
+
+#[test]
+fn a_repeat_after_a_delete_is_not_plain_in_the_log() {
+    let mut cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let once = || admin.send_with("PUT config/app/k", &[("Idempotency-Key", "once")], json!({ "value": MARK }));
+    admin.put_secret("app/k", "first");
+    let first = once().expect(200);
+    admin.ask("DELETE config/app/k").expect(204);
+    assert_eq!(once().body, first.body);
+    cluster.node(1).stop();
+    assert_nowhere(&cluster.node(1).data);
+}
+
+#[test]
+fn the_schema_of_a_child_cannot_guess_a_secret() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let back = json!({ "revision": admin.put_secret("base/k", "right")["revision"] });
+    admin.inherit("app", &["base"]).expect(201);
+    let grants = json!([{ "role": "admin", "prefix": "app" }, { "role": "writer", "prefix": "base" }]);
+    let guesser = User::with(&cluster, json!({ "name": "guesser", "grants": grants }));
+    for (guess, status) in [("right", 200), ("wrong", 422)] {
+        let policy = guesser.send("PUT policies/app", json!({ "schemas": { "k": { "const": guess } } }));
+        assert!(policy.status < 300, "{guess}");
+        for query in ["", "?dryRun=true"] {
+            refused(guesser.send(&format!("POST config/base/k/rollback{query}"), back.clone()), 403, "forbidden");
+        }
+        admin.send("POST config/base/k/rollback?dryRun=true", back.clone()).expect(status);
+    }
 }
 
 #[test]
@@ -170,6 +204,7 @@ fn keys_are_rotated_and_a_node_without_one_still_lists_and_deletes() {
     let old = User::admin(&cluster).put_secret("app/k", "one");
     let first_key = User::admin(&cluster).get("keyring")["masterKey"].clone();
     let both = master_key('1') + &master_key('2');
+    refused(User::admin(&cluster).ask("POST keyring/rotate"), 409, "secret-conflict");
     reload(&mut cluster, 1, &both);
     refused(User::admin(&cluster).ask("POST keyring/rotate"), 409, "secret-conflict");
     reload(&mut cluster, 2, &both);

@@ -272,7 +272,7 @@
 < 200 OK
 < content-type: application/json
 
-> leader admin POST /api/v1/keyring/rotate
+> leader admin POST /api/v1/keyring/rotate?force=true
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r6>
