@@ -88,7 +88,7 @@ pub(super) async fn write(
 /// See [`Submission::secrecy`].
 pub(super) type Secrecy = BTreeMap<(Namespace, Key), bool>;
 
-/// Like [`write`], of values that may be secrets.
+/// Like [`write()`], of values that may be secrets.
 pub(super) async fn write_values(
     state: &HttpState,
     headers: &HeaderMap,
