@@ -87,7 +87,7 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
     let format = connection.format()?;
     let destination =
         Destination { namespace: arguments.namespace.as_deref(), prefix, separator: &arguments.separator };
-    let Parsed { mut lines, problems, has_secrets } =
+    let Parsed { mut lines, problems, has_secrets, .. } =
         source::read(file.as_deref(), &read(file.as_ref())?, arguments.format, &destination)?;
     // An invalid entry is in the file all the same: --prune must not delete its current value.
     if !problems.is_empty() && (*prune || !arguments.skip_invalid) {

@@ -10,7 +10,9 @@
 mod entries;
 mod flat;
 mod json;
+mod scalar;
 mod stores;
+pub(super) mod tree;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -58,12 +60,21 @@ pub(super) struct Destination<'a> {
     pub separator: &'a str,
 }
 
+impl<'a> Destination<'a> {
+    /// A namespace, with the defaults of `confman import`.
+    pub const fn namespace(namespace: &'a str) -> Destination<'a> {
+        Destination { namespace: Some(namespace), prefix: "", separator: "." }
+    }
+}
+
 /// The content of a file.
 #[derive(Debug, Default)]
 pub(super) struct Parsed {
     pub lines: Vec<Line>,
     /// The reasons why the other items cannot be entries.
     pub problems: Problems,
+    /// Items that other programs read differently, or that lose a part of their meaning.
+    pub warnings: Problems,
     /// Whether it has a Kubernetes Secret.
     pub has_secrets: bool,
 }
@@ -135,7 +146,7 @@ pub(super) fn read(
         let key = format!("{}{}", destination.prefix, path.join(destination.separator));
         (line, Line { namespace: namespace.to_owned(), key, value_type, value, ..Line::default() })
     });
-    let mut parsed = Parsed { lines: Vec::new(), problems, has_secrets };
+    let mut parsed = Parsed { lines: Vec::new(), problems, has_secrets, ..Parsed::default() };
     parsed.add_lines(lines, ValueType::check_new);
     Ok(parsed)
 }
