@@ -48,7 +48,7 @@ contract: ## A live cluster against its own OpenAPI document, with Schemathesis 
 	cargo build --release --locked
 	@scripts/contract --binary "$(TARGET)/release/confman" $(ARGS)
 
-fuzz: ## Fuzz frames, log records, snapshots and requests, each for: make fuzz [TIME=60] [TARGETS="frames ..."]
+fuzz: ## Fuzz frames, log records, snapshots, requests and imports, each for: make fuzz [TIME=60] [TARGETS="frames ..."]
 	@scripts/fuzz $(TIME) $(TARGETS)
 
 dev: ## Three real nodes on this machine, with keys and a curl to copy

@@ -56,3 +56,8 @@ fn requests() {
 fn values() {
     hold("values");
 }
+
+#[test]
+fn files() {
+    hold("files");
+}

@@ -1,5 +1,6 @@
 //! `confman export`: writes entries as lines of JSON, or a namespace as a file of another format.
 
+mod losses;
 mod stores;
 
 use std::collections::BTreeSet;
@@ -38,8 +39,8 @@ namespace and key. `confman import` reads these lines. Inherited entries, the se
 and the history are not exported: use `confman backup` for those.
 
 The formats env, dotenv, properties, yaml and json are for programs; ini, consul, etcd, azure and kubernetes are for
-other configuration stores. `confman import` reads all of them. From json and yaml files it creates an entry for each
-member of an object, like limits.perDay.
+other configuration stores. `confman import` reads all of them. Notes on standard error name the keys, types and
+labels that an import would not restore.
 
 Examples:
   confman export > all.ndjson
@@ -84,8 +85,10 @@ impl Export {
 fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
     let text = arguments.connection.run(async |client| {
         let entries = without_secrets(read_all(&arguments.client(client), namespace, "", at).await?);
-        write(format, namespace, &entries)
-            .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))
+        let text = write(format, namespace, &entries)
+            .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
+        losses::notes(format, namespace, &text, &entries).iter().for_each(|note| output::note(note));
+        Ok(text)
     })?;
     output::print(&text)
 }

@@ -5,7 +5,7 @@
 //! outcome. Therefore an interrupted import knows how many changes were made.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::pin;
 
 use futures_util::future::{Either, select};
@@ -16,7 +16,7 @@ use super::connection::{ConnectionOptions, Format};
 use super::entries::{self, Line};
 use super::output::{self, Progress, ProgressLines, count};
 use super::signals::{self, Signals};
-use super::source::{self, Destination, Parsed, Source};
+use super::source::{self, Destination, Parsed, Problems, Source, existing};
 use super::{Failure, input};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::client::{Client, Error};
@@ -50,6 +50,15 @@ pub(super) struct Import {
     /// prefix. Requires a file without invalid entries. Secrets are never deleted.
     #[arg(long)]
     prune: bool,
+    /// Let --prune accept a file without entries, which deletes all entries of the namespace.
+    #[arg(long, requires = "prune")]
+    allow_empty: bool,
+    /// Refuse a file with warnings, like a value that programs read differently.
+    #[arg(long)]
+    strict: bool,
+    /// Import the documents of this Spring profile, in addition to the general ones. Can be repeated.
+    #[arg(long = "spring-profile", value_name = "NAME", value_delimiter = ',')]
+    spring_profiles: Vec<String>,
     /// Store all entries of the file as secrets.
     #[arg(long)]
     secret: bool,
@@ -63,9 +72,10 @@ pub(super) struct Import {
 }
 
 const IMPORT_EXAMPLES: &str = "\
-Reads the output of `confman export`, .env, .properties and INI files, YAML and JSON documents (including
+Reads the output of `confman export`, .env, .properties and INI files, YAML, TOML and JSON documents (including
 appsettings.json), exports of Consul, etcd and Azure App Configuration, and Kubernetes ConfigMaps and Secrets.
-Nested documents are flattened to keys like db.url. A list becomes one value of the type json.
+Nested documents are flattened to keys like db.url. A list becomes one value of the type json, and so does a mapping
+whose key is already an entry with a JSON object.
 
 The whole file is checked before anything is written. Entries that already have their value are skipped. The others
 are written in transactions of up to 512 entries, and each is printed as created, updated or deleted. --prune keeps
@@ -85,31 +95,42 @@ unknown, 130 and 143 interrupted.";
 pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
     let Import { file, prune, dry_run, prefix, review, connection, .. } = arguments;
     let format = connection.format()?;
-    let destination =
-        Destination { namespace: arguments.namespace.as_deref(), prefix, separator: &arguments.separator };
-    let Parsed { mut lines, problems, has_secrets, .. } =
-        source::read(file.as_deref(), &read(file.as_ref())?, arguments.format, &destination)?;
-    // An invalid entry is in the file all the same: --prune must not delete its current value.
-    if !problems.is_empty() && (*prune || !arguments.skip_invalid) {
-        let advice = if *prune {
-            "Nothing was imported. Correct the file, or omit --prune, which would delete these entries"
-        } else {
-            "Nothing was imported. Use --skip-invalid to import the other entries"
-        };
-        return Err(Failure::invalid(problems.text()).advise(advice));
+    let (text, warnings) = read(file.as_deref(), arguments.format)?;
+    let destination = Destination {
+        namespace: arguments.namespace.as_deref(),
+        prefix,
+        separator: &arguments.separator,
+        profiles: &arguments.spring_profiles,
+        objects: &[],
+    };
+    let mut parsed = source::read(file.as_deref(), &text, arguments.format, &destination)?;
+    parsed.warnings.extend(warnings);
+    // An invalid name within a mapping is valid if the cluster has that mapping as one entry.
+    let mut refusal = match check(&parsed, arguments) {
+        Err(failure) if !parsed.is_nested => return Err(failure),
+        checked => checked.err(),
+    };
+    if !parsed.is_nested {
+        note_flaws(&parsed, arguments);
     }
-    if !problems.is_empty() {
-        output::note(&problems.text());
-    }
-    if arguments.secret {
-        lines.iter_mut().for_each(|line| line.secret = Some(true));
-    } else if has_secrets {
-        output::note(
-            "the file has Kubernetes Secrets, which become plain entries: add --secret to store them encrypted",
-        );
-    }
-    connection.run_linearizable(async |client| {
-        let current = current_entries(&client, &lines).await?;
+    let imported = connection.run_linearizable(async |client| {
+        let named = parsed.lines.iter().map(|line| line.namespace.as_str());
+        let mut current = current_entries(&client, named.chain(destination.namespace).collect()).await?;
+        refusal = None;
+        if parsed.is_nested {
+            let objects = &existing::objects(current.values());
+            if !objects.is_empty() {
+                parsed = source::read(file.as_deref(), &text, parsed.source, &Destination { objects, ..destination })?;
+            }
+            check(&parsed, arguments)?;
+            note_flaws(&parsed, arguments);
+        }
+        let mut lines = std::mem::take(&mut parsed.lines);
+        if arguments.secret {
+            lines.iter_mut().for_each(|line| line.secret = Some(true));
+        }
+        reveal(&client, &lines, &mut current).await?;
+        fit(&mut lines, &current, parsed.source.unwrap_or(Source::Entries));
         for line in lines.iter().filter(|line| line.secret == Some(true)) {
             if current.get(&(line.namespace.clone(), line.key.clone())).is_some_and(|entry| !entry.secret) {
                 entries::warn_of_old_values(&format!("{}/{}", line.namespace, line.key));
@@ -135,7 +156,58 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
             output::note(&summary(made, unchanged));
         }
         report.finish()
-    })
+    });
+    refusal.map_or(imported, Err)
+}
+
+/// Refuses a file that the options do not allow.
+fn check(parsed: &Parsed, arguments: &Import) -> Result<(), Failure> {
+    let Parsed { lines, problems, warnings, .. } = parsed;
+    let refuse =
+        |what: &str, advice: &str| Err(Failure::invalid(what).advise(format!("Nothing was imported. {advice}")));
+    // An invalid entry is in the file all the same: --prune must not delete its current value.
+    if !problems.is_empty() && arguments.prune {
+        return refuse(&problems.text(), "Correct the file, or omit --prune, which would delete these entries");
+    }
+    if !problems.is_empty() && !arguments.skip_invalid {
+        return refuse(&problems.text(), "Use --skip-invalid to import the other entries");
+    }
+    if parsed.is_partial && (arguments.prune || arguments.strict) {
+        return refuse(PARTIAL, "Export the whole list, or omit --prune and --strict");
+    }
+    if !warnings.is_empty() && arguments.strict {
+        return refuse(&warnings.text(), "Correct the file, or omit --strict");
+    }
+    if lines.is_empty() && arguments.prune && !(arguments.allow_empty && arguments.namespace.is_some()) {
+        return refuse("the file has no entries", "To delete all entries, use --allow-empty with --namespace");
+    }
+    Ok(())
+}
+
+const PARTIAL: &str = "the file is only a part of a longer list";
+
+fn note_flaws(parsed: &Parsed, arguments: &Import) {
+    parsed.problems.text().lines().for_each(output::note);
+    let warnings = parsed.warnings.text();
+    let warnings = warnings.lines().chain(parsed.is_partial.then_some(PARTIAL));
+    warnings.for_each(|warning| output::note(&format!("warning: {warning}")));
+    if parsed.has_secrets && !arguments.secret {
+        output::note(
+            "the file has Kubernetes Secrets, which become plain entries: add --secret to store them encrypted",
+        );
+    }
+}
+
+/// Fits the lines to the current entries, and names those that get another type.
+fn fit(lines: &mut [Line], current: &CurrentEntries, source: Source) {
+    for line in lines.iter_mut().filter(|_| source != Source::Entries) {
+        let Some(entry) = current.get(&(line.namespace.clone(), line.key.clone())) else { continue };
+        existing::fit(line, entry, source);
+        if line.value_type != entry.value_type {
+            let (old, new) = (entry.value_type.as_str(), line.value_type.as_str());
+            output::note(&format!("the type of {}/{} changes from {old} to {new}", line.namespace, line.key));
+        }
+    }
 }
 
 fn summary(changes: usize, unchanged: usize) -> String {
@@ -331,12 +403,14 @@ fn batches(changes: Vec<Change>) -> Vec<TxnRequest> {
     batches
 }
 
-fn read(file: Option<&PathBuf>) -> Result<String, Failure> {
-    let (name, read) = match file.filter(|file| file.as_os_str() != "-") {
-        Some(file) => (file.display().to_string(), input::file(file)),
-        None => ("standard input".to_owned(), input::stdin()),
+/// The text of the file, and warnings about its encoding.
+fn read(file: Option<&Path>, source: Option<Source>) -> Result<(String, Problems), Failure> {
+    let (name, bytes) = match file.filter(|file| file.as_os_str() != "-") {
+        Some(file) => (file.display().to_string(), std::fs::read(file)),
+        None => ("standard input".to_owned(), input::stdin_bytes()),
     };
-    read.map_err(|error| Failure::invalid(format!("cannot read {name}: {error}")))
+    let text = bytes.and_then(|bytes| source::decode(file, &bytes, source));
+    text.map_err(|error| Failure::invalid(format!("cannot read {name}: {error}")))
 }
 
 /// The current entries, by namespace and key.
@@ -344,15 +418,19 @@ type CurrentEntries = BTreeMap<(String, String), Entry>;
 
 /// All entries of the namespaces in the file. The reads must be linearizable: an entry that seems to have its value
 /// already is skipped, and a stale read would lose the change.
-async fn current_entries(client: &Client, lines: &[Line]) -> Result<CurrentEntries, Failure> {
+async fn current_entries(client: &Client, namespaces: BTreeSet<&str>) -> Result<CurrentEntries, Failure> {
     let mut current = CurrentEntries::new();
-    for namespace in lines.iter().map(|line| line.namespace.as_str()).collect::<BTreeSet<_>>() {
+    for namespace in namespaces {
         let mut pages = client.masked().list(namespace, "")?;
         while let Some(page) = pages.next_page().await? {
             current.extend(page.items.into_iter().map(|it| ((it.namespace.clone(), it.key.clone()), it)));
         }
     }
-    // A secret that cannot be read counts as changed.
+    Ok(current)
+}
+
+/// Reads the secrets that the file sets. A secret that cannot be read counts as changed.
+async fn reveal(client: &Client, lines: &[Line], current: &mut CurrentEntries) -> Result<(), Failure> {
     for line in lines {
         if let Some(entry) = current.get_mut(&(line.namespace.clone(), line.key.clone())).filter(|entry| entry.masked) {
             match client.get(&line.namespace, &line.key).await {
@@ -362,7 +440,7 @@ async fn current_entries(client: &Client, lines: &[Line]) -> Result<CurrentEntri
             }
         }
     }
-    Ok(current)
+    Ok(())
 }
 
 /// The changes that turn the current entries into those of the file: first sets, in the order of the file, then

@@ -12,9 +12,13 @@ pub(super) fn file(path: &Path) -> io::Result<String> {
 }
 
 pub(super) fn stdin() -> io::Result<String> {
+    decode(&stdin_bytes()?)
+}
+
+pub(super) fn stdin_bytes() -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     io::stdin().lock().read_to_end(&mut bytes)?;
-    decode(&bytes)
+    Ok(bytes)
 }
 
 /// Standard input as the value or the body of one request.
@@ -29,7 +33,7 @@ pub(super) fn stdin_of_request() -> Result<String, Failure> {
     })
 }
 
-fn decode(bytes: &[u8]) -> io::Result<String> {
+pub(super) fn decode(bytes: &[u8]) -> io::Result<String> {
     if let Some(text) = from_utf16(bytes) {
         return Ok(text);
     }

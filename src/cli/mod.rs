@@ -80,6 +80,9 @@ mod tls;
 mod txn;
 mod watch;
 
+#[doc(hidden)]
+pub use self::source::probe::{ProbedFile, probe_file};
+
 use std::fmt;
 use std::process::ExitCode;
 

@@ -116,7 +116,8 @@ impl Arguments {
 /// The variables for entries, or an error that lists all keys that cannot be one.
 fn variables(entries: Vec<Entry>) -> Result<Variables, Failure> {
     let (mut names, mut variables, mut wrong) = (wire::Variables::default(), Variables::new(), Vec::new());
-    for Entry { key, value, .. } in entries {
+    for Entry { key, value_type, value, .. } in entries {
+        let value = value_type.as_text(&value).to_owned();
         match names.add(&key, &value) {
             Ok(name) => _ = variables.insert(name, value),
             Err(unsayable) => wrong.push(unsayable.why),

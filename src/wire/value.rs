@@ -72,6 +72,11 @@ impl ValueType {
         model::ValueType::from(self).as_str()
     }
 
+    /// The value for a format that has only text, like a variable: JSON's `null` is empty.
+    pub fn as_text(self, value: &str) -> &str {
+        if self == ValueType::Json && value.trim() == "null" { "" } else { value }
+    }
+
     /// Checks that `value` parses as this type. Takes time and memory in proportion to the value; follows no YAML
     /// alias, so that nothing expands.
     pub fn check(self, value: &str) -> Result<(), InvalidValue> {

@@ -2,7 +2,7 @@
 //!
 //! | format | read by |
 //! |---|---|
-//! | `ini` | INI parsers; values that they interpret differently are refused |
+//! | `ini` | INI parsers; a value is in quotes if PHP requires them |
 //! | `consul` | `consul kv import` |
 //! | `etcd` | scripts: it has the form of `etcdctl get -w json` |
 //! | `azure` | `az appconfig kv import --format json --profile appconfig/kvset` |
@@ -14,6 +14,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
+use crate::cli::source::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::wire::{Entry, FileFormat, FileWriter, ValueType};
 
 /// Maximum length of the name of a ConfigMap, and of a key in it.
@@ -42,24 +43,31 @@ impl StoreFormat {
         match self {
             StoreFormat::Ini => ini(entries),
             StoreFormat::Consul => {
-                let item = |it: &Entry| json!({ "key": it.key, "flags": 0, "value": STANDARD.encode(&it.value) });
+                let item = |it: &Entry| json!({ "key": it.key, "flags": 0, "value": STANDARD.encode(text(it)) });
                 Ok(pretty(&entries.iter().map(item).collect()))
             }
             StoreFormat::Etcd => {
-                let item = |it: &Entry| json!({ "key": STANDARD.encode(&it.key), "value": STANDARD.encode(&it.value) });
+                let item = |it: &Entry| json!({ "key": STANDARD.encode(&it.key), "value": STANDARD.encode(text(it)) });
                 let items: Vec<Value> = entries.iter().map(item).collect();
                 Ok(pretty(&json!({ "header": {}, "kvs": items, "count": items.len() })))
             }
             StoreFormat::Azure => {
                 let item = |it: &Entry| {
-                    let content_type = if it.value_type == ValueType::Json { "application/json" } else { "" };
-                    json!({ "key": it.key, "value": it.value, "label": null, "content_type": content_type, "tags": {} })
+                    let mut tags = it.labels.clone().unwrap_or_default();
+                    let implied = if it.value_type == ValueType::Json { "application/json" } else { "" };
+                    let content_type = tags.remove(AZURE_CONTENT_TYPE).unwrap_or_else(|| implied.to_owned());
+                    let (key, value, label) = (&it.key, &it.value, tags.remove(AZURE_LABEL));
+                    json!({ "key": key, "value": value, "label": label, "content_type": content_type, "tags": tags })
                 };
                 Ok(pretty(&json!({ "items": entries.iter().map(item).collect::<Vec<_>>() })))
             }
             StoreFormat::Kubernetes => config_map(namespace, entries),
         }
     }
+}
+
+fn text(entry: &Entry) -> &str {
+    entry.value_type.as_text(&entry.value)
 }
 
 fn pretty(value: &Value) -> String {
@@ -69,9 +77,10 @@ fn pretty(value: &Value) -> String {
 /// The section is the part of the key before the first dot.
 fn ini(entries: &[Entry]) -> Result<String, String> {
     let mut sections = BTreeMap::<&str, String>::new();
-    for Entry { key, value, .. } in entries {
+    for entry in entries {
+        let (key, value) = (&entry.key, text(entry));
         let (section, name) = key.split_once('.').filter(|(section, _)| !section.is_empty()).unwrap_or(("", key));
-        if name.is_empty() || name.starts_with('[') || section.contains(']') || key.contains(':') {
+        if !is_ini_name(name) || section.contains(']') || key.contains(':') {
             return Err(format!("the key {key:?} is not a valid name in an INI file"));
         }
         let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));
@@ -82,11 +91,35 @@ fn ini(entries: &[Entry]) -> Result<String, String> {
         {
             return Err(format!("the value of {key:?} contains a line break, a comment sign, outer spaces or quotes"));
         }
-        let text = sections.entry(section).or_default();
-        text.extend([name, " = ", value, "\n"]);
+        let quote = ini_quote(value)
+            .ok_or_else(|| format!("the value of {key:?} contains an apostrophe and one of \" $ \\"))?;
+        sections.entry(section).or_default().extend([name, " = ", quote, value, quote, "\n"]);
     }
     let section = |(name, text): (&str, String)| if name.is_empty() { text } else { format!("[{name}]\n{text}") };
     Ok(sections.into_iter().map(section).collect::<Vec<_>>().join("\n"))
+}
+
+/// PHP refuses these words as a name, and within a longer value without quotes.
+fn is_php_word(word: &str) -> bool {
+    ["true", "false", "on", "off", "yes", "no", "none", "null"].iter().any(|it| word.eq_ignore_ascii_case(it))
+}
+
+/// PHP accepts brackets only as one index at the end, like `hosts[0]`.
+fn is_ini_name(name: &str) -> bool {
+    let (name, index) = name.strip_suffix(']').and_then(|name| name.split_once('[')).unwrap_or((name, ""));
+    !name.is_empty() && !is_php_word(name) && !name.contains(['[', '~']) && !index.contains(['[', ']'])
+}
+
+/// The quote in which PHP reads a value as it is.
+fn ini_quote(value: &str) -> Option<&'static str> {
+    let has_word = value.contains([' ', '\t']) && value.split([' ', '\t']).any(is_php_word);
+    if !has_word && !value.contains([';', '=', '|', '&', '~', '!', '(', ')', '^', '"', '\'', '$']) {
+        Some("")
+    } else if !value.contains(['"', '$', '\\']) {
+        Some("\"")
+    } else {
+        (!value.contains('\'')).then_some("'")
+    }
 }
 
 fn config_map(namespace: &str, entries: &[Entry]) -> Result<String, String> {
@@ -100,7 +133,8 @@ fn config_map(namespace: &str, entries: &[Entry]) -> Result<String, String> {
     }
     // Each value is a string in double quotes on one line, as in a YAML export.
     let mut data = FileWriter::new(FileFormat::Yaml);
-    for Entry { key, value, .. } in entries {
+    for entry in entries {
+        let (key, value) = (&entry.key, text(entry));
         let is_good = key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
         if !is_good || key.len() > KUBERNETES_NAME_MAX {
             return Err(format!(
@@ -140,7 +174,7 @@ mod tests {
         let plain = entries(&[("db.pool.size", "10"), ("db.url", "postgres://db?a=b&c"), ("name", "it's ä")]);
         for (name, format) in StoreFormat::ALL {
             let text = format.write("teams/pay", &plain).expect("all of it can be written");
-            let destination = Destination { namespace: Some("teams/pay"), prefix: "", separator: "." };
+            let destination = Destination::namespace("teams/pay");
             let parsed = source::read(None, &text, source::Source::named(name), &destination).expect("the format");
             assert!(parsed.problems.is_empty(), "{name}: {}", parsed.problems.text());
             let mut read: Vec<_> = parsed.lines.into_iter().map(|line| (line.key, line.value)).collect();

@@ -1,22 +1,18 @@
+//! The output of `confman export` and `confman list -o json`.
+
 use std::collections::BTreeMap;
 
-use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
-use super::{Destination, Lines, Parsed};
+use super::{Destination, Item, Lines, Parsed};
 use crate::cli::Failure;
 use crate::cli::entries::Line;
 use crate::wire::{Entry, ValueType};
 
 const EXAMPLE: &str = r#"Each line must be like {"namespace":"payments","key":"db.url","type":"string","value":"..."}"#;
 
-/// Whether the first line is a complete entry.
-pub(super) fn starts_with_entry(text: &str) -> bool {
-    text.lines().find(|line| !line.trim().is_empty()).is_some_and(|line| serde_json::from_str::<Line>(line).is_ok())
-}
-
 /// Parses a sequence of JSON objects, or lists of them. An object may span several lines.
-pub(super) fn read(text: &str, destination: &Destination<'_>) -> Result<Parsed, Failure> {
+pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parsed) -> Result<(), Failure> {
     let lines = Lines::of(text);
     let mut found = Vec::new();
     let refuse = |line: usize, why: String| Failure::invalid(format!("line {line}: {why}")).advise(EXAMPLE);
@@ -34,7 +30,8 @@ pub(super) fn read(text: &str, destination: &Destination<'_>) -> Result<Parsed, 
             }
             let line: Line = serde_json::from_str(item.get()).map_err(|error| refuse(without_line(&error)))?;
             // A list has other members of an entry, too.
-            let members: BTreeMap<String, IgnoredAny> = serde_json::from_str(item.get()).expect("it was parsed before");
+            let members: BTreeMap<String, &RawValue> =
+                serde_json::from_str(item.get()).map_err(|error| refuse(without_line(&error)))?;
             if let Some(unknown) =
                 members.keys().find(|name| !Entry::MEMBERS.iter().chain(&Entry::FURTHER_MEMBERS).any(|it| it == name))
             {
@@ -42,12 +39,13 @@ pub(super) fn read(text: &str, destination: &Destination<'_>) -> Result<Parsed, 
             }
             let namespace = destination.namespace.map_or(line.namespace, str::to_owned);
             let key = format!("{}{}", destination.prefix, line.key);
-            found.push((number, Line { namespace, key, ..line }));
+            let is_masked = members.get("masked").is_some_and(|masked| masked.get() == "true");
+            let problem = is_masked.then(|| "the file lacks the value of this secret".to_owned());
+            found.push(Item { number, line: Line { namespace, key, ..line }, problem, origin: None });
         }
     }
-    let mut parsed = Parsed::default();
-    parsed.add_lines(found.into_iter(), ValueType::check);
-    Ok(parsed)
+    parsed.add_items(found, ValueType::check);
+    Ok(())
 }
 
 /// The text of the error without the line number, which the caller reports, and without control characters, which it

@@ -1,10 +1,15 @@
+//! JSON as a tree, and as members with their original text.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use super::{Leaf, Lines};
+use super::Lines;
+use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
 use crate::cli::Failure;
-use crate::wire::ValueType;
 
 /// The members of an object, in order, with their original text.
 pub(super) struct Members<'a>(pub Vec<(String, &'a RawValue)>);
@@ -33,7 +38,17 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
 
 impl<'a> Members<'a> {
     pub fn get(&self, name: &str) -> Option<&'a RawValue> {
-        self.0.iter().find(|(known, _)| known == name).map(|(_, value)| *value)
+        self.0.iter().rfind(|(known, _)| known == name).map(|(_, value)| *value)
+    }
+
+    /// Whether it has all required members, and otherwise only optional ones.
+    pub fn has_shape(&self, required: &[&str], optional: &[&str]) -> bool {
+        let is_known = |name: &str| required.contains(&name) || optional.contains(&name);
+        self.has(required) && self.0.iter().all(|(name, _)| is_known(name))
+    }
+
+    pub fn has(&self, names: &[&str]) -> bool {
+        names.iter().all(|name| self.get(name).is_some())
     }
 
     /// A member that is a string.
@@ -47,24 +62,88 @@ pub(super) fn document<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Failu
     serde_json::from_str(text).map_err(|error| Failure::invalid(format!("invalid JSON: {error}")))
 }
 
-pub(super) fn leaves(text: &str) -> Result<Vec<Leaf>, Failure> {
-    let text = &strict(text);
-    let (lines, mut leaves) = (Lines::of(text), Vec::new());
-    // Checked first, so that a list with a syntax error is not reported as the wrong type.
-    let whole: &RawValue = document(text)?;
-    let Members(members) = document(whole.get())?;
-    members_of(members, &lines, &mut Vec::new(), &mut leaves);
-    Ok(leaves)
+/// A JSON text. A string is a quoted scalar, and other scalars are plain.
+pub(super) struct Tree<'a> {
+    pub root: Rc<Node>,
+    /// The original text of each list and object.
+    pub texts: BTreeMap<*const Node, &'a str>,
 }
 
-/// Removes comments and trailing commas, which .NET accepts in its settings. Line numbers stay the same.
-fn strict(text: &str) -> String {
+/// Parses strict JSON.
+pub(super) fn tree(text: &str) -> Result<Tree<'_>, Failure> {
+    let whole: &RawValue = document(text)?;
+    let mut scanner = Scanner { rest: whole.get(), lines: Lines::of(text), texts: BTreeMap::new() };
+    Ok(Tree { root: scanner.node(0)?, texts: scanner.texts })
+}
+
+/// Reads a text whose syntax has been checked, in one pass.
+struct Scanner<'a> {
+    rest: &'a str,
+    lines: Lines<'a>,
+    texts: BTreeMap<*const Node, &'a str>,
+}
+
+impl Scanner<'_> {
+    fn node(&mut self, depth: usize) -> Result<Rc<Node>, Failure> {
+        let (start, line) = (self.rest, self.lines.number(self.rest));
+        if depth > DEPTH_MAX {
+            return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));
+        }
+        let kind = if self.take('{') {
+            let mut members = Vec::new();
+            while !self.take('}') {
+                let (line, name) = (self.lines.number(self.rest), self.string()?);
+                self.skip_separators();
+                members.push(Member { name, line, value: self.node(depth + 1)? });
+            }
+            Kind::Map(members)
+        } else if self.take('[') {
+            let mut items = Vec::new();
+            while !self.take(']') {
+                items.push(self.node(depth + 1)?);
+            }
+            Kind::List(items)
+        } else if start.starts_with('"') {
+            Kind::Scalar { text: self.string()?, is_plain: false }
+        } else {
+            let end = start.find([',', ']', '}', ' ', '\t', '\n', '\r']).unwrap_or(start.len());
+            self.rest = &start[end..];
+            Kind::Scalar { text: start[..end].to_owned(), is_plain: true }
+        };
+        let node = Rc::new(Node { line, tag: None, kind });
+        if start.starts_with(['{', '[']) {
+            self.texts.insert(Rc::as_ptr(&node), &start[..start.len() - self.rest.len()]);
+        }
+        Ok(node)
+    }
+
+    fn skip_separators(&mut self) {
+        self.rest = self.rest.trim_start_matches([',', ':', ' ', '\t', '\n', '\r']);
+    }
+
+    fn take(&mut self, c: char) -> bool {
+        self.skip_separators();
+        self.rest.strip_prefix(c).map(|rest| self.rest = rest).is_some()
+    }
+
+    fn string(&mut self) -> Result<String, Failure> {
+        let (literal, rest) = self.rest.split_at(end_of_string(self.rest));
+        self.rest = rest;
+        serde_json::from_str(literal)
+            .map_err(|_| refuse(self.lines.number(literal), r"invalid JSON: a \u escape is half of a surrogate pair"))
+    }
+}
+
+/// Removes comments and trailing commas, which .NET accepts in its settings. Line numbers do not change.
+pub(super) fn strict(text: &str) -> String {
     let (mut strict, mut rest, mut comma) = (String::with_capacity(text.len()), text, None);
     while let Some(first) = rest.chars().next() {
         let comment = if rest.starts_with("//") {
             Some(rest.find('\n').unwrap_or(rest.len()))
         } else if let Some(inside) = rest.strip_prefix("/*") {
-            inside.find("*/").map(|end| end + 4)
+            // The JSON parser reports a comment without an end.
+            let Some(end) = inside.find("*/") else { return strict + rest };
+            Some(end + 4)
         } else {
             None
         };
@@ -76,10 +155,14 @@ fn strict(text: &str) -> String {
         let (token, after) = rest.split_at(length);
         rest = after;
         if comment.is_some() {
+            if strict.ends_with(|c: char| c.is_alphanumeric() || "+-.".contains(c)) && token.starts_with("/*") {
+                strict.push(' ');
+            }
             strict.extend(token.matches('\n'));
             continue;
         }
         if let (']' | '}', Some(at)) = (first, comma) {
+            // Only white space follows the comma, and it is moved once.
             strict.remove(at);
         }
         match first {
@@ -101,30 +184,4 @@ fn end_of_string(text: &str) -> usize {
         ends
     });
     end.map_or(text.len(), |(at, _)| at + 1)
-}
-
-fn members_of(members: Vec<(String, &RawValue)>, lines: &Lines<'_>, path: &mut Vec<String>, leaves: &mut Vec<Leaf>) {
-    for (name, value) in members {
-        path.push(name);
-        value_of(value, lines, path, leaves);
-        path.pop();
-    }
-}
-
-fn value_of(value: &RawValue, lines: &Lines<'_>, path: &mut Vec<String>, leaves: &mut Vec<Leaf>) {
-    let text = value.get();
-    let (value_type, value) = match text.as_bytes()[0] {
-        b'{' => {
-            let Members(members) = serde_json::from_str(text).expect("it was parsed before");
-            if !members.is_empty() {
-                return members_of(members, lines, path, leaves);
-            }
-            (ValueType::Json, "{}".to_owned())
-        }
-        b'"' => (ValueType::String, serde_json::from_str(text).expect("it was parsed before")),
-        b't' | b'f' => (ValueType::Boolean, text.to_owned()),
-        b'[' | b'n' => (ValueType::Json, text.to_owned()),
-        _ => (ValueType::Number, text.to_owned()),
-    };
-    leaves.push(Leaf { line: lines.number(text), path: path.clone(), value_type, value });
 }

@@ -1,160 +1,157 @@
+//! The exports of Consul, etcd and Azure App Configuration.
+
+use std::collections::BTreeSet;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::value::RawValue;
 
 use super::json::{self, Members};
-use super::{Leaf, Lines, Problems, Source, yaml};
+use super::{Leaf, Lines, Parsed, clipped};
 use crate::base::text;
 use crate::cli::Failure;
-use crate::wire::ValueType;
+use crate::model;
+use crate::wire::{Labels, ValueType};
 
-/// Detects the format of a JSON document from its members.
-pub(super) fn detect_json(from: &str) -> Source {
-    // The text may be a sequence of entries.
-    let mut values = serde_json::Deserializer::from_str(from).into_iter::<&RawValue>();
-    let Some(Ok(document)) = values.next() else { return Source::Json };
-    let items: Option<Vec<&RawValue>> = serde_json::from_str(document.get()).ok();
-    let first = items.as_ref().and_then(|items| items.first()).unwrap_or(&document).get();
-    let Ok(members) = serde_json::from_str::<Members<'_>>(first) else { return Source::Json };
-    let has = |names: &[&str]| names.iter().all(|name| members.get(name).is_some());
-    match items.is_some() {
-        _ if has(&["namespace", "key", "value"]) => Source::Entries,
-        true if has(&["key", "value", "flags"]) => Source::Consul,
-        true if has(&["key", "value"]) => Source::Azure,
-        false if has(&["header", "kvs"]) => Source::Etcd,
-        // A document with other members has settings of its own.
-        false if members.0.len() == 1 && azure_items(&members).is_some() => Source::Azure,
-        false if has(&["apiVersion", "kind"]) => Source::Kubernetes,
-        _ => Source::Json,
+/// The label of an entry that has the label of its item in Azure.
+pub(in crate::cli) const AZURE_LABEL: &str = "azure.label";
+/// The label of an entry that has its content type in Azure, unless that follows from the type of the entry.
+pub(in crate::cli) const AZURE_CONTENT_TYPE: &str = "azure.content-type";
+
+pub(super) fn decoded(encoded: &str) -> Result<String, String> {
+    // Go's decoder skips line breaks.
+    let encoded = encoded.trim().replace(['\n', '\r'], "");
+    let bytes = STANDARD.decode(encoded).map_err(|error| format!("the value is not base64: {error}"))?;
+    // A byte order mark is a part of the value.
+    text(&bytes).map_err(|why| format!("the value is not text: {why}"))?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// An item of an export.
+struct Pair<'a> {
+    line: usize,
+    key: String,
+    members: Members<'a>,
+}
+
+impl Pair<'_> {
+    /// A value that is null is empty. `None` if the item lacks the member.
+    fn value(&self) -> Option<Result<String, String>> {
+        let value = serde_json::from_str::<Option<String>>(self.members.get("value")?.get());
+        Some(value.map(Option::unwrap_or_default).map_err(|_| "the value is not a string".to_owned()))
+    }
+
+    fn required_value(&self) -> Result<String, String> {
+        self.value().unwrap_or_else(|| Err("missing value".to_owned()))
     }
 }
 
-/// Whether a YAML document is a Kubernetes object.
-pub(super) fn is_kubernetes(from: &str) -> bool {
-    let has = |start: &str| from.lines().any(|line| line.starts_with(start));
-    has("apiVersion:") && has("kind:")
-}
-
-fn decoded(encoded: &str) -> Result<String, String> {
-    let bytes = STANDARD.decode(encoded.trim()).map_err(|error| format!("the value is not base64: {error}"))?;
-    text(&bytes).map(str::to_owned).map_err(|why| format!("the value is not text: {why}"))
-}
-
-pub(super) fn consul(from: &str, problems: &mut Problems) -> Result<Vec<Leaf>, Failure> {
-    let items: Vec<&RawValue> = json::document(from)?;
-    let of_item = |members: &Members<'_>| Some((members.text("key")?, members.text("value").unwrap_or_default()));
-    Ok(encoded_items(from, items, of_item, problems))
-}
-
-pub(super) fn etcd(from: &str, problems: &mut Problems) -> Result<Vec<Leaf>, Failure> {
-    let document: Members<'_> = json::document(from)?;
-    let items: Vec<&RawValue> = document.get("kvs").map_or(Ok(Vec::new()), |items| json::document(items.get()))?;
-    let of_item =
-        |members: &Members<'_>| Some((decoded(&members.text("key")?).ok()?, members.text("value").unwrap_or_default()));
-    Ok(encoded_items(from, items, of_item, problems))
-}
-
-/// Parses items with a key and a value in base64.
-fn encoded_items(
-    from: &str,
-    items: Vec<&RawValue>,
-    of_item: impl Fn(&Members<'_>) -> Option<(String, String)>,
-    problems: &mut Problems,
-) -> Vec<Leaf> {
-    let (lines, mut leaves) = (Lines::of(from), Vec::new());
-    for item in items {
-        let line = lines.number(item.get());
-        let Some((name, value)) = serde_json::from_str(item.get()).ok().and_then(|members| of_item(&members)) else {
-            problems.add(line, "missing key");
-            continue;
-        };
-        // Consul exports folders as empty keys that end with a slash.
-        if name.ends_with('/') && value.is_empty() {
-            continue;
-        }
-        match decoded(&value) {
-            Ok(value) => leaves.push(Leaf { line, path: vec![name], value_type: ValueType::String, value }),
-            Err(why) => problems.add(line, format!("{name:?}: {why}")),
-        }
-    }
-    leaves
-}
-
-/// The member `items` of an export.
-fn azure_items<'a>(document: &Members<'a>) -> Option<Vec<&'a RawValue>> {
-    let items: Vec<&RawValue> = serde_json::from_str(document.get("items")?.get()).ok()?;
-    let is_one =
-        |item: &&RawValue| serde_json::from_str(item.get()).is_ok_and(|item: Members<'_>| item.get("key").is_some());
-    items.first().is_none_or(is_one).then_some(items)
-}
-
-pub(super) fn azure(from: &str, problems: &mut Problems) -> Result<Vec<Leaf>, Failure> {
-    let items = match from.trim_start().starts_with('[') {
-        true => json::document(from)?,
-        false => azure_items(&json::document(from)?).unwrap_or_default(),
-    };
-    let (lines, mut leaves) = (Lines::of(from), Vec::new());
+fn pairs<'a>(from: &str, items: Vec<&'a RawValue>, parsed: &mut Parsed) -> Vec<Pair<'a>> {
+    let (lines, mut pairs) = (Lines::of(from), Vec::new());
     for item in items {
         let line = lines.number(item.get());
         let members: Option<Members<'_>> = serde_json::from_str(item.get()).ok();
-        let Some((members, name)) = members.and_then(|members| members.text("key").map(|key| (members, key))) else {
-            problems.add(line, "missing key");
-            continue;
+        match members.and_then(|members| Some((members.text("key")?, members))) {
+            Some((key, members)) => pairs.push(Pair { line, key, members }),
+            None => parsed.problems.add(line, "missing key"),
+        }
+    }
+    pairs
+}
+
+/// A member that is a number. The HTTP gateway of etcd writes numbers as strings.
+fn number(members: &Members<'_>, name: &str) -> i128 {
+    members.get(name).and_then(|value| value.get().trim_matches('"').parse().ok()).unwrap_or_default()
+}
+
+/// Consul exports folders as empty keys that end with a slash.
+fn is_folder(leaf: &Leaf) -> bool {
+    leaf.key.ends_with('/') && leaf.value.as_ref().is_ok_and(|(_, value)| value.is_empty())
+}
+
+pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    let leaf = |pair: Pair<'_>| {
+        let value = pair.value().unwrap_or(Ok(String::new())).and_then(|value| decoded(&value));
+        let doubt = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
+        Leaf::text(pair.line, pair.key, value).doubted(doubt)
+    };
+    Ok(pairs(from, json::document(from)?, parsed).into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
+}
+
+pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    let document: Members<'_> = json::document(from)?;
+    if !document.has(&["header"]) && !document.has(&["kvs"]) {
+        return Err(Failure::invalid("expected the output of `etcdctl get -w json`, with header or kvs"));
+    }
+    // etcd leaves out what is empty: the list, and values.
+    let items: Vec<&RawValue> = document.get("kvs").map_or(Ok(Vec::new()), |items| json::document(items.get()))?;
+    parsed.is_partial = document.get("more").is_some_and(|more| more.get() == "true")
+        || number(&document, "count") > items.len() as i128;
+    let pairs = pairs(from, items, parsed);
+    let has_values = pairs.iter().any(|pair| pair.members.has(&["value"]));
+    let is_keys_only = !has_values && pairs.len() > 1;
+    let leaf = |pair: Pair<'_>| {
+        let Ok(key) = decoded(&pair.key) else {
+            return Leaf::text(pair.line, pair.key, Err("the key is not text in base64".to_owned()));
         };
-        let value = members.text("value").unwrap_or_default();
-        let content_type = members.text("contentType").or_else(|| members.text("content_type")).unwrap_or_default();
-        let media_type = content_type.split(';').next().unwrap_or_default().trim();
-        let is_json = media_type == "application/json" || media_type.ends_with("+json");
-        let value_type =
-            if is_json && ValueType::Json.check(&value).is_ok() { ValueType::Json } else { ValueType::String };
-        leaves.push(Leaf { line, path: vec![name], value_type, value });
+        let value = match pair.value() {
+            None if is_keys_only => Err("no item has a value: run etcdctl without --keys-only".to_owned()),
+            None => Ok(String::new()),
+            Some(value) => value.and_then(|value| decoded(&value)),
+        };
+        let is_doubtful = !has_values && !is_keys_only;
+        Leaf::text(pair.line, key, value)
+            .doubted(is_doubtful.then_some("imported as empty: with --keys-only, etcdctl leaves out the value"))
+            .doubted((number(&pair.members, "lease") != 0).then_some("its lease is left out: the entry never expires"))
+    };
+    Ok(pairs.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
+}
+
+pub(super) fn azure(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    let items = if from.trim_start().starts_with('[') {
+        json::document(from)?
+    } else {
+        let document: Members<'_> = json::document(from)?;
+        parsed.is_partial = document.text("@nextLink").is_some_and(|link| !link.is_empty());
+        let missing = || Failure::invalid("expected a list, or an object with items");
+        json::document(document.get("items").ok_or_else(missing)?.get())?
+    };
+    let (mut leaves, mut known) = (Vec::new(), BTreeSet::new());
+    for pair in pairs(from, items, parsed) {
+        let label = pair.members.text("label").filter(|label| !label.is_empty());
+        if known.insert(label.clone()) && known.len() == 2 {
+            parsed.warnings.add(pair.line, "items with different labels are merged: export one label at a time");
+        }
+        leaves.push(azure_leaf(&pair, label));
     }
     Ok(leaves)
 }
 
-pub(super) fn kubernetes(from: &str, problems: &mut Problems, has_secrets: &mut bool) -> Result<Vec<Leaf>, Failure> {
-    let is_json = from.trim_start().starts_with('{');
-    let objects = if is_json { vec![json::leaves(from)?] } else { yaml::documents(from, problems)? };
-    let mut found = Vec::new();
-    objects.into_iter().for_each(|leaves| object(leaves, problems, &mut found, has_secrets));
-    Ok(found)
-}
-
-/// Adds the data of a Kubernetes object to `found`.
-fn object(leaves: Vec<Leaf>, problems: &mut Problems, found: &mut Vec<Leaf>, has_secrets: &mut bool) {
-    let is_secret = leaves.iter().any(|leaf| leaf.path == ["kind"] && leaf.value == "Secret");
-    *has_secrets |= is_secret;
-    for leaf in leaves {
-        let path: Vec<&str> = leaf.path.iter().map(String::as_str).collect();
-        let (name, is_encoded) = match path[..] {
-            ["kind"] if !matches!(leaf.value.as_str(), "ConfigMap" | "Secret" | "List") => {
-                problems.add(leaf.line, format!("unsupported kind {:?}: expected ConfigMap or Secret", leaf.value));
-                continue;
-            }
-            ["items"] if leaf.value_type == ValueType::Json => {
-                let items: Vec<&RawValue> = serde_json::from_str(&leaf.value).unwrap_or_default();
-                for item in items {
-                    let mut of_item = json::leaves(item.get()).unwrap_or_default();
-                    of_item.iter_mut().for_each(|inner| inner.line += leaf.line - 1);
-                    object(of_item, problems, found, has_secrets);
-                }
-                continue;
-            }
-            ["data", name] => (name, is_secret),
-            ["binaryData", name] => (name, true),
-            ["stringData", name] => (name, false),
-            _ => continue,
-        };
-        // Kubernetes reads a null as an empty text.
-        let is_null = leaf.value_type == ValueType::Json && leaf.value == "null";
-        let text = if is_null { "" } else { leaf.value.as_str() };
-        let value = if is_encoded { decoded(text) } else { Ok(text.to_owned()) };
-        match value {
-            Ok(value) => {
-                let path = vec![name.to_owned()];
-                found.push(Leaf { line: leaf.line, path, value_type: ValueType::String, value });
-            }
-            Err(why) => problems.add(leaf.line, format!("{name:?}: {why}")),
+fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
+    let Pair { line, key, members } = pair;
+    let content_type = members.text("contentType").or_else(|| members.text("content_type")).unwrap_or_default();
+    let media_type = content_type.split(';').next().unwrap_or_default().trim().to_lowercase();
+    let value = pair.required_value();
+    let is_json = (media_type == "application/json" || media_type.ends_with("+json"))
+        && value.as_ref().is_ok_and(|value| ValueType::Json.check(value).is_ok());
+    let value_type = if is_json { ValueType::Json } else { ValueType::String };
+    let mut leaf = Leaf::new(*line, key.clone(), value.map(|value| (value_type, value)))
+        .doubted(media_type.contains("keyvaultref").then_some("the reference to Key Vault is imported, not the secret"))
+        .doubted(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
+    leaf.origin = Some(label.as_ref().map_or("no label".to_owned(), |label| format!("label {:?}", clipped(label))));
+    let is_implied = content_type.is_empty() || (is_json && content_type == "application/json");
+    let own = [(AZURE_LABEL, label), (AZURE_CONTENT_TYPE, Some(content_type).filter(|_| !is_implied))];
+    let own = own.into_iter().filter_map(|(name, value)| Some((name.to_owned(), Some(value?))));
+    let tags = members.get("tags").and_then(|tags| serde_json::from_str::<Members<'_>>(tags.get()).ok());
+    let tags = tags.into_iter().flat_map(|tags| tags.0).map(|(name, it)| (name, serde_json::from_str(it.get()).ok()));
+    let (mut labels, mut is_complete) = (Labels::new(), true);
+    for (name, value) in own.chain(tags) {
+        let is_valid = |value: &String| model::Labels::try_from(Labels::from([(name.clone(), value.clone())])).is_ok();
+        match value.filter(|value| is_valid(value) && labels.len() < model::LABELS_MAX && !labels.contains_key(&name)) {
+            Some(value) => _ = labels.insert(name, value),
+            None => is_complete = false,
         }
     }
+    leaf.labels = Some(labels).filter(|labels| !labels.is_empty());
+    leaf.doubted((!is_complete).then_some("left out a label, content type or tag that breaks the rules for labels"))
 }

@@ -2,7 +2,7 @@ use expect_test::{Expect, expect};
 
 use super::*;
 
-const INTO_N: Destination<'static> = Destination { namespace: Some("n"), prefix: "", separator: "." };
+const INTO_N: Destination<'static> = Destination::namespace("n");
 
 /// The entries of a file, one per line, and its problems.
 fn parsed(name: &str, text: &str) -> String {
@@ -35,15 +35,15 @@ PLAIN=it's "x" y
 KEY="-----BEGIN
 -----END"   # two lines
 no assignment
-OPEN='x
 POOL=11
+OPEN='x
 "##;
     check(
         ".env.production",
         text,
         expect![[r#"
             DB_URL String "postgres://db-1:5432/pay?ssl=on"
-            POOL String "10"
+            POOL String "11"
             EMPTY String ""
             THEME String "dark#fff"
             GREETING String "it's $HOME\n"
@@ -51,8 +51,7 @@ POOL=11
             PLAIN String "it's \"x\" y"
             KEY String "-----BEGIN\n-----END"
             line 12: missing =
-            line 13: "OPEN": missing closing quote
-            line 14: duplicate key "POOL" in "n": first set on line 4"#]],
+            line 14: "OPEN": missing closing quote: the rest of the file is not read"#]],
     );
     assert_eq!(parsed(".env", "A='a\r\nb'\nB=c\r\n"), "A String \"a\\r\\nb\"\nB String \"c\"\n");
 }
@@ -70,7 +69,7 @@ fn properties_files() {
             flag String ""
             spring.routes[0].id String "x"
             path String "C:\\x"
-            line 10: invalid \u escape: expected four hexadecimal digits of a character"#]],
+            line 10: "bad": invalid \u escape: expected four hexadecimal digits of a character"#]],
     );
 }
 
@@ -86,17 +85,16 @@ fn ini_files() {
             remote.origin.url String "x"
             remote.origin.path2 String "a # b"
             line 8: expected [section] or name = value
-            line 9: "retries": some programs read a comment here, others do not: remove it, or put the value in quotes"#]],
+            line 9: "remote.origin.retries": some programs read a comment here, others do not: remove it, or put the value in quotes"#]],
     );
     check(
         "prometheus.ini",
         "[metrics]\ntargets =\n    http://a:1/x\n    # c\njob = a\n[rules]\n  all = \"x\" and \"y\"\n  one = 'x'\n",
         expect![[r#"
-            metrics.targets String ""
             metrics.job String "a"
             rules.all String "\"x\" and \"y\""
             rules.one String "x"
-            line 3: some programs read this line as part of the value before it, others do not: remove the indentation"#]],
+            line 2: "metrics.targets": some programs read the next line as part of this value, others do not: remove its indentation"#]],
     );
     // Old Macintosh editors end lines with CR.
     assert_eq!(parsed("a.ini", "[a]\rb = 1\rc = 2\r"), parsed("a.ini", "[a]\nb = 1\nc = 2\n"));
@@ -139,7 +137,6 @@ fn yaml_and_json_documents() {
         json,
         expect![[r#"
             Logging.LogLevel.Default String "Warning"
-            Big Number "123456789012345678901234567890"
             On Boolean "true"
             Hosts Json "[\"a\", 1]"
             None Json "null"
@@ -166,11 +163,7 @@ fn yaml_and_json_documents() {
             Quote String "\",}"
         "#]],
     );
-    check(
-        "list.json",
-        "[1]",
-        expect!["invalid JSON: invalid type: sequence, expected a JSON object at line 1 column 0"],
-    );
+    check("list.json", "[1]", expect!["line 1: the document is not a mapping"]);
     check("broken.yaml", "a: [1", expect!["line 2: while parsing a flow sequence, expected ',' or ']'"]);
     check("text.yaml", "just text", expect!["line 1: the document is not a mapping"]);
     // Aliases that multiply each other, and aliases that contain themselves.
@@ -212,17 +205,15 @@ fn exports_of_other_stores() {
         "azure.json",
         azure,
         expect![[r#"
-            app:db String "x"
             app:limits Json "{\"a\":1}"
-            line 2: duplicate key "app:db" in "n": first set on line 1"#]],
+            line 2: duplicate key "app:db" (label "prod") in "n": first set on line 1 (no label)"#]],
     );
     check(
         "kvset.json",
         &format!("{{\"items\":{azure}}}"),
         expect![[r#"
-            app:db String "x"
             app:limits Json "{\"a\":1}"
-            line 2: duplicate key "app:db" in "n": first set on line 1"#]],
+            line 2: duplicate key "app:db" (label "prod") in "n": first set on line 1 (no label)"#]],
     );
 }
 
@@ -233,11 +224,11 @@ fn kubernetes_objects() {
         "objects.yaml",
         yaml,
         expect![[r#"
-        port String "5432"
-        app.conf String "a=1\n"
-        password String "hunter"
-        user String "me"
-        line 16: unsupported kind "Service": expected ConfigMap or Secret"#]],
+            port String "5432"
+            app.conf String "a=1\n"
+            password String "hunter"
+            user String "me"
+            line 16: unsupported kind "Service": expected ConfigMap or Secret, or use --format yaml"#]],
     );
     check(
         "empty.yaml",
@@ -327,7 +318,7 @@ fn namespace_prefix_and_separator_are_applied() {
         parsed.map(|parsed| parsed.lines.into_iter().map(|line| (line.namespace, line.key)).collect::<Vec<_>>())
     };
     let name = |namespace: &str, key: &str| Ok(vec![(namespace.to_owned(), key.to_owned())]);
-    let of = |namespace, prefix, separator| Destination { namespace, prefix, separator };
+    let of = |namespace, prefix, separator| Destination { namespace, prefix, separator, ..INTO_N };
     assert_eq!(read(r#"{"a":{"b":1}}"#, &of(Some("m"), "p/", ":")), name("m", "p/a:b"));
     let entry = r#"{"namespace":"n","key":"k","value":""}"#;
     assert_eq!(read(entry, &of(None, "", ".")), name("n", "k"));

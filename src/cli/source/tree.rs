@@ -17,7 +17,7 @@ pub(super) const DEPTH_MAX: usize = 400;
 /// Maximum number of nodes that aliases add to a file.
 const ALIAS_NODES_MAX: usize = 1_000_000;
 /// Maximum size of the keys and values that aliases add to a file.
-const ALIAS_BYTES_MAX: usize = 16 << 20;
+pub(super) const ALIAS_BYTES_MAX: usize = 16 << 20;
 
 /// A value in a document.
 #[derive(Debug)]

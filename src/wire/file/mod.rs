@@ -1,8 +1,8 @@
 //! A namespace as a file that programs read: `env`, `dotenv`, `properties`, `yaml` or `json`.
 //!
 //! One entry is one variable, property or member, in the order of the keys' bytes. Where a format has types, a
-//! `number`, a `boolean` and a `json` value is one of its own; everything else is text, a `yaml` value too. What a
-//! format cannot say is an error that names the key: nothing is left out, and nothing altered.
+//! `number`, a `boolean` and a `json` value is one of its own; everything else is text, a `yaml` value too. Where it has
+//! none, JSON's `null` is empty. What a format cannot say is an error that names the key.
 
 mod dotenv;
 mod env;
@@ -91,6 +91,8 @@ impl FileWriter {
     pub fn add(&mut self, key: &str, value_type: ValueType, value: &str) -> Result<(), Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
         let is_first = !std::mem::replace(&mut self.has_entries, true);
+        let has_types = matches!(self.format, FileFormat::Yaml | FileFormat::Json);
+        let value = if has_types { value } else { value_type.as_text(value) };
         match self.format {
             FileFormat::Env => {
                 let name = self.variables.add(key, value)?;

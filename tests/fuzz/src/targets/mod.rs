@@ -7,6 +7,7 @@
 //! | `snapshots` | snapshot files and backups, in chunks or complete |
 //! | `requests` | HTTP requests, from their bytes to the calls of the API |
 //! | `values` | values of each type |
+//! | `files` | the files that `confman import` reads |
 //!
 //! Each target accepts any bytes, and panics if the product breaks a promise. Targets only use what is `pub`. The
 //! bytes are a script and not a file: the target computes the checksums, because a fuzzer would never find a valid
@@ -14,6 +15,7 @@
 //! toolchain.
 
 pub mod disk;
+pub mod files;
 pub mod frames;
 pub mod input;
 pub mod memory;

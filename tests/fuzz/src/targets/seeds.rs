@@ -7,7 +7,7 @@ use confman::peer::{Frame, FrameKind, FrameRole};
 
 use super::input::Input;
 use super::node::{ADMIN, READER};
-use super::{frames, records, requests, snapshots, values};
+use super::{files, frames, records, requests, snapshots, values};
 
 /// A target: its name, its function and its seeds.
 pub struct Target {
@@ -16,7 +16,8 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 5] = [
+pub const TARGETS: [Target; 6] = [
+    Target { name: "files", run: files::run, seeds: files::seeds },
     Target { name: "frames", run: frames::run, seeds: of_frames },
     Target { name: "records", run: records::run, seeds: of_records },
     Target { name: "snapshots", run: snapshots::run, seeds: of_snapshots },

@@ -1,0 +1,66 @@
+//! Finds what an import does not restore from an exported file, by reading the file as `confman import` does.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::cli::entries::Line;
+use crate::cli::source::{self, Destination, Source, existing};
+use crate::wire::{Entry, ValueType};
+
+/// Maximum number of keys that a note names.
+const KEYS_SHOWN: usize = 10;
+
+/// The notes for a file of this format, which has these entries.
+pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]) -> Vec<String> {
+    let source = Source::named(format).expect("an import reads every format of an export");
+    let objects = existing::objects(entries.iter());
+    let to = Destination { objects: &objects, ..Destination::namespace(namespace) };
+    let parsed = match source::read(None, text, Some(source), &to) {
+        Ok(parsed) => parsed,
+        Err(failure) => return vec![format!("an import cannot read this file: {}", failure.what)],
+    };
+    let mut lines: BTreeMap<String, Line> = parsed.lines.into_iter().map(|line| (line.key.clone(), line)).collect();
+    let (mut missing, mut changed, mut retyped, mut unlabelled) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let splits_objects = matches!(source, Source::Yaml | Source::Json);
+    for entry in entries {
+        let key = entry.key.as_str();
+        let Some(mut line) = lines.remove(key) else {
+            missing.push(key);
+            continue;
+        };
+        let is_split =
+            splits_objects && entry.value_type == ValueType::Json && objects.binary_search(&entry.key).is_ok();
+        retyped.extend((is_split || line.value_type != entry.value_type).then_some(key));
+        let has_labels = entry.labels.as_ref().is_some_and(|labels| !labels.is_empty());
+        unlabelled.extend((has_labels && line.labels != entry.labels).then_some(key));
+        existing::fit(&mut line, entry, source);
+        changed.extend((!line.matches(entry)).then_some(key));
+    }
+    let of_missing = match source {
+        Source::Env => "an import creates entries with the names of the variables, and --prune deletes",
+        _ => "an import does not restore",
+    };
+    let lists = [
+        (of_missing, missing),
+        ("an import changes", changed),
+        ("an import into another namespace loses the types of", retyped),
+        ("an import into another namespace loses the labels of", unlabelled),
+    ];
+    let lists = lists.into_iter().filter(|(_, keys)| !keys.is_empty());
+    let mut notes: Vec<String> = lists.map(|(what, keys)| format!("{what}: {}", listed(&keys))).collect();
+    if source == Source::Ini && !parsed.warnings.is_empty() {
+        notes.push("some values are in quotes, which PHP requires and Python's configparser keeps".to_owned());
+    }
+    let name = format!("export.{format}");
+    if splits_objects && source::detect(Some(Path::new(&name)), text).ok() != Some(source) {
+        notes.push(format!("the keys make the file look like another format: import it with --format {format}"));
+    }
+    notes
+}
+
+fn listed(keys: &[&str]) -> String {
+    match keys.split_at_checked(KEYS_SHOWN) {
+        Some((shown, more @ [_, ..])) => format!("{} and {} more", shown.join(", "), more.len()),
+        _ => keys.join(", "),
+    }
+}

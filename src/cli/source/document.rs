@@ -1,0 +1,159 @@
+//! The entries of a YAML, JSON or TOML document. A key is the path of names to a value, and a list is one value.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use super::tree::{self, ALIAS_BYTES_MAX, Kind, Member, Node, refuse};
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, json, scalar, toml};
+use crate::cli::Failure;
+use crate::wire::ValueType;
+
+/// Maximum number of entries that aliases add to a file.
+pub(super) const ALIAS_ENTRIES_MAX: usize = 100_000;
+
+type Value<'a> = &'a dyn Fn(&Node) -> Result<(ValueType, String), String>;
+type Doubt = fn(&Node) -> Option<&'static str>;
+
+/// The items of each document.
+pub(super) fn yaml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Vec<Leaf>>, Failure> {
+    let doubt: Doubt = |node| match (&node.kind, node.tag.as_deref()) {
+        (Kind::Scalar { text, is_plain: true }, None) => scalar::doubt(text),
+        (Kind::Scalar { text, .. }, Some("!!timestamp")) => scalar::doubt(text),
+        _ => None,
+    };
+    let (roots, mut walk) = (tree::documents(text)?, Walk::new(to, &Node::value, doubt));
+    roots.iter().filter(|root| !is_blank(root)).map(|root| walk.document(root, parsed)).collect()
+}
+
+/// Whether a YAML document has only comments.
+pub(super) fn is_blank(root: &Node) -> bool {
+    matches!(&root.kind, Kind::Scalar { text, .. } if text.is_empty())
+}
+
+pub(super) fn json(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    let text = json::strict(text);
+    let json::Tree { root, texts } = json::tree(&text)?;
+    let value = |node: &Node| match &node.kind {
+        // A number that is out of range is an invalid number.
+        Kind::Scalar { text, is_plain: true } if !text.starts_with(['t', 'f', 'n']) => {
+            Ok((ValueType::Number, text.clone()))
+        }
+        Kind::Scalar { .. } => node.value(),
+        Kind::Map(members) if members.is_empty() => node.value(),
+        _ => Ok((ValueType::Json, texts[&std::ptr::from_ref(node)].to_owned())),
+    };
+    Walk::new(to, &value, |_| None).document(&root, parsed)
+}
+
+pub(super) fn toml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    let doubt: Doubt = |node| node.tag.as_ref().map(|_| "a date, a time, inf or nan is imported as a string");
+    Walk::new(to, &Node::value, doubt).document(&*toml::tree(text)?, parsed)
+}
+
+struct Walk<'a> {
+    to: &'a Destination<'a>,
+    value: Value<'a>,
+    doubt: Doubt,
+    /// The prefix of the destination, and the path to the current node.
+    key: String,
+    leaves: Vec<Leaf>,
+    is_nested: bool,
+    /// The nodes that aliases share, and that have been visited.
+    shared: BTreeSet<*const Node>,
+    repeated_entries: usize,
+    repeated_key_bytes: usize,
+}
+
+impl<'a> Walk<'a> {
+    fn new(to: &'a Destination<'a>, value: Value<'a>, doubt: Doubt) -> Walk<'a> {
+        let (key, leaves, shared) = (to.prefix.to_owned(), Vec::new(), BTreeSet::new());
+        Walk { to, value, doubt, key, leaves, is_nested: false, shared, repeated_entries: 0, repeated_key_bytes: 0 }
+    }
+
+    fn document(&mut self, root: &Node, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+        let Kind::Map(members) = &root.kind else { return Err(refuse(root.line, "the document is not a mapping")) };
+        if let Some(tag) = unknown_tag(root) {
+            return Err(refuse(root.line, format!("unsupported tag {tag:?}")));
+        }
+        self.members(members, false)?;
+        parsed.is_nested |= self.is_nested;
+        Ok(std::mem::take(&mut self.leaves))
+    }
+
+    fn members(&mut self, members: &[Member], is_repeated: bool) -> Result<(), Failure> {
+        // A mapping that has the name of another member is refused: programs take the last one, or merge them.
+        let mut by_name = BTreeMap::<&str, Vec<&Member>>::new();
+        members.iter().for_each(|member| by_name.entry(&member.name).or_default().push(member));
+        by_name.retain(|_, all| all.len() > 1 && all.iter().any(|it| matches!(it.value.kind, Kind::Map(_))));
+        let start = self.key.len();
+        for member in members {
+            let Member { name, line, value: node } = member;
+            let is_repeated = is_repeated || (Rc::strong_count(node) > 1 && !self.shared.insert(Rc::as_ptr(node)));
+            self.key.truncate(start);
+            self.key.push_str(name);
+            match (&node.kind, by_name.get(name.as_str())) {
+                (_, Some(all)) if std::ptr::eq(all[0], member) => {}
+                (_, Some(all)) => {
+                    let why = format!("duplicate key: first set on line {}", all[0].line);
+                    self.add(*line, Err(why), Vec::new(), is_repeated)?;
+                }
+                (Kind::Map(inner), None) if !inner.is_empty() && !self.is_one_entry(node) => {
+                    self.is_nested = true;
+                    self.key.push_str(self.to.separator);
+                    self.members(inner, is_repeated)?;
+                }
+                _ => {
+                    let mut doubts = Vec::new();
+                    self.doubts(node, &mut doubts);
+                    self.add(*line, (self.value)(node), doubts, is_repeated)?;
+                }
+            }
+        }
+        self.key.truncate(start);
+        Ok(())
+    }
+
+    /// A mapping with an unknown tag or too long a key is one invalid entry.
+    fn is_one_entry(&self, node: &Node) -> bool {
+        self.to.objects.binary_search(&self.key).is_ok()
+            || unknown_tag(node).is_some()
+            || self.key.len() > KEY_BYTES_MAX
+    }
+
+    /// Collects the first doubt of each kind.
+    fn doubts(&self, node: &Node, found: &mut Vec<(usize, &'static str)>) {
+        match &node.kind {
+            Kind::Scalar { .. } => {
+                let new = (self.doubt)(node).filter(|why| found.iter().all(|(_, known)| known != why));
+                found.extend(new.map(|why| (node.line, why)));
+            }
+            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, found)),
+            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, found)),
+        }
+    }
+
+    fn add(
+        &mut self,
+        line: usize,
+        value: Result<(ValueType, String), String>,
+        doubts: Vec<(usize, &'static str)>,
+        is_repeated: bool,
+    ) -> Result<(), Failure> {
+        if is_repeated {
+            self.repeated_entries += 1;
+            self.repeated_key_bytes += self.key.len();
+        }
+        if self.repeated_entries > ALIAS_ENTRIES_MAX {
+            return Err(refuse(line, format!("aliases add more than {ALIAS_ENTRIES_MAX} entries")));
+        }
+        if self.repeated_key_bytes > ALIAS_BYTES_MAX {
+            return Err(refuse(line, format!("aliases add more than {} MiB of keys", ALIAS_BYTES_MAX >> 20)));
+        }
+        self.leaves.push(Leaf { doubts, ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value) });
+        Ok(())
+    }
+}
+
+fn unknown_tag(mapping: &Node) -> Option<&str> {
+    mapping.tag.as_deref().filter(|tag| !matches!(*tag, "!" | "!!map"))
+}

@@ -1,0 +1,103 @@
+//! Fits the lines of a file to the entries that exist, so that an import of an unchanged export changes nothing.
+
+use std::collections::BTreeMap;
+
+use super::tree::{self, Kind, Node};
+use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, Source, json};
+use crate::cli::entries::Line;
+use crate::model::LABELS_MAX;
+use crate::wire::{Entry, ValueType};
+
+/// The sorted keys of the entries whose value is a mapping with members. A mapping at such a key is one entry.
+pub(in crate::cli) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<String> {
+    let is_object = |entry: &&Entry| {
+        let has_members = |json: String| json.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim() != "}");
+        matches!(entry.value_type, ValueType::Json | ValueType::Yaml)
+            && (entry.masked || as_json(entry.value_type, &entry.value).is_some_and(has_members))
+    };
+    let mut keys: Vec<String> = entries.filter(is_object).map(|entry| entry.key.clone()).collect();
+    keys.sort();
+    keys
+}
+
+/// Gives a line what its format cannot express: the type of the entry, the notation of its value, and its labels.
+pub(in crate::cli) fn fit(line: &mut Line, entry: &Entry, source: Source) {
+    if source == Source::Entries {
+        return;
+    }
+    if source == Source::Azure {
+        fit_labels(line, entry);
+    }
+    let is_text = line.value_type == ValueType::String;
+    let has_types = matches!(source, Source::Yaml | Source::Json | Source::Toml);
+    let is_same = match (has_types, entry.value_type) {
+        _ if entry.masked => false,
+        _ if line.value_type == entry.value_type && line.value == entry.value => true,
+        (false, _) => is_text && (line.value == entry.value || line.value == entry.value_type.as_text(&entry.value)),
+        (true, ValueType::Yaml) if is_text => line.value == entry.value,
+        (true, ValueType::String | ValueType::Boolean) => false,
+        (true, _) => is_same_document(line, entry),
+    };
+    if is_same {
+        (line.value_type, line.value) = (entry.value_type, entry.value.clone());
+        return;
+    }
+    // As with `confman set`, an entry keeps its type if the new value parses as it.
+    let is_object = line.value_type == ValueType::Json && line.value.starts_with('{');
+    let may_keep_type = if has_types { entry.value_type == ValueType::Yaml && (is_text || is_object) } else { is_text };
+    if may_keep_type && entry.value_type.check_new(&line.value).is_ok() {
+        line.value_type = entry.value_type;
+    }
+}
+
+/// The tags of an item are added to the labels of the entry. Its label and content type replace the former ones.
+fn fit_labels(line: &mut Line, entry: &Entry) {
+    let mut labels = entry.labels.clone().unwrap_or_default();
+    labels.retain(|name, _| name != AZURE_LABEL && name != AZURE_CONTENT_TYPE);
+    labels.extend(line.labels.clone().unwrap_or_default());
+    if labels.len() <= LABELS_MAX {
+        line.labels = Some(labels).filter(|labels| *labels != entry.labels.clone().unwrap_or_default());
+    }
+}
+
+fn as_json(value_type: ValueType, value: &str) -> Option<String> {
+    match value_type {
+        ValueType::String => serde_json::to_string(value).ok(),
+        ValueType::Yaml => {
+            let [root] = &tree::documents(value).ok()?[..] else { return None };
+            root.value().ok().and_then(|(value_type, value)| as_json(value_type, &value))
+        }
+        _ => Some(value.to_owned()),
+    }
+}
+
+fn is_same_document(line: &Line, entry: &Entry) -> bool {
+    let root = |value_type, value| json::tree(&as_json(value_type, value)?).ok().map(|tree| tree.root);
+    let both = root(line.value_type, &line.value).zip(root(entry.value_type, &entry.value));
+    both.is_some_and(|(new, old)| is_equal(&new, &old))
+}
+
+/// Compares JSON without the order of members. Numbers keep their digits: 1.10 differs from 1.1.
+fn is_equal(a: &Node, b: &Node) -> bool {
+    match (&a.kind, &b.kind) {
+        (Kind::Scalar { text: a, is_plain: false }, Kind::Scalar { text: b, is_plain: false }) => a == b,
+        (Kind::Scalar { text: a, is_plain: true }, Kind::Scalar { text: b, is_plain: true }) => parts(a) == parts(b),
+        (Kind::List(a), Kind::List(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_equal(a, b)),
+        (Kind::Map(a), Kind::Map(b)) => {
+            let mut others: BTreeMap<&str, &Node> = b.iter().map(|it| (it.name.as_str(), &*it.value)).collect();
+            a.len() == b.len()
+                && a.iter().all(|a| others.remove(a.name.as_str()).is_some_and(|b| is_equal(&a.value, b)))
+        }
+        _ => false,
+    }
+}
+
+/// The mantissa and the exponent. A YAML export writes `1e6` as `1.0e+6`.
+fn parts(number: &str) -> (&str, Option<&str>) {
+    match number.split_once(['e', 'E']) {
+        Some((digits, exponent)) => {
+            (digits.strip_suffix(".0").unwrap_or(digits), Some(exponent.trim_start_matches('+')))
+        }
+        None => (number, None),
+    }
+}

@@ -1,0 +1,73 @@
+//! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`.
+
+use super::{Leaf, Parsed, clipped};
+
+const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
+const COMMENT: &str = "some programs read a comment here, others do not: remove it, or put the value in quotes";
+
+pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Vec<Leaf> {
+    // The start of the keys. `None` in an invalid section.
+    let (mut section, mut leaves) = (Some(String::new()), Vec::<Leaf>::new());
+    let mut indent_of_name: Option<usize> = None;
+    for (number, line) in (1..).zip(from.lines()) {
+        let indent = line.len() - line.trim_start().len();
+        let line = line.trim();
+        if line.is_empty() || line.starts_with(['#', ';']) {
+            continue;
+        }
+        if let Some(leaf) = leaves.last_mut().filter(|_| indent_of_name.is_some_and(|of_name| indent > of_name)) {
+            (leaf.value, leaf.doubts) = (Err(CONTINUED.to_owned()), Vec::new());
+            continue;
+        }
+        if let Some(header) = line.strip_prefix('[') {
+            (section, indent_of_name) = (start_of_keys(header, separator, number, parsed), None);
+            continue;
+        }
+        let Some((name, value)) = line.split_once(['=', ':']) else {
+            parsed.problems.add(number, "expected [section] or name = value");
+            continue;
+        };
+        indent_of_name = Some(indent);
+        let (value, doubt) = match section {
+            Some(_) => value_of(value.trim()),
+            None => (Err("its section is invalid".to_owned()), None),
+        };
+        let key = format!("{}{}", section.as_deref().unwrap_or("["), name.trim());
+        leaves.push(Leaf::text(number, key, value).doubted(doubt));
+    }
+    leaves
+}
+
+fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Parsed) -> Option<String> {
+    let Some((name, rest)) = header.split_once(']') else {
+        parsed.problems.add(number, "missing ] after the name of the section");
+        return None;
+    };
+    if !rest.is_empty() && !rest.trim_start().starts_with(['#', ';']) {
+        parsed.warnings.add(number, "the text after ] is left out");
+    } else if name == "DEFAULT" {
+        parsed.warnings.add(number, "[DEFAULT] is imported as a section, but Python adds its values to all sections");
+    }
+    let names = name.split('"').map(str::trim).filter(|part| !part.is_empty());
+    Some(clipped(&names.flat_map(|name| [name, separator]).collect::<String>()).to_owned())
+}
+
+/// The value, and how other programs read it.
+fn value_of(text: &str) -> (Result<String, String>, Option<&'static str>) {
+    // `"x" and "y"` is not one text in quotes.
+    let in_quotes = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote).filter(|it| !it.contains(quote));
+    if let Some(inside) = in_quotes('"').or_else(|| in_quotes('\'')) {
+        return (Ok(inside.to_owned()), Some("imported without the quotes, but Python keeps them"));
+    }
+    if [" #", " ;", "\t#", "\t;"].iter().any(|sign| text.contains(sign)) {
+        return (Err(COMMENT.to_owned()), None);
+    }
+    let doubt = if text.contains(';') || text.starts_with('#') {
+        Some("imported to the end of the line, but some programs read a comment: put the value in quotes")
+    } else if text.contains('"') {
+        Some("imported with the quotes, but PHP and Git remove them")
+    } else {
+        text.ends_with('\\').then_some("imported with the backslash, but some programs continue on the next line")
+    };
+    (Ok(text.to_owned()), doubt)
+}

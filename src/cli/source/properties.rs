@@ -1,0 +1,70 @@
+//! The format of `java.util.Properties`, as documented for its method `load`.
+
+use super::Leaf;
+
+/// The items of each document. Spring separates documents with `#---`, which is a comment for Java.
+pub(super) fn documents(from: &str) -> Vec<Vec<Leaf>> {
+    let skipped = [' ', '\t', '\x0c'];
+    let from = from.replace("\r\n", "\n");
+    let (mut lines, mut documents, mut leaves) = ((1..).zip(from.split(['\n', '\r'])), Vec::new(), Vec::new());
+    let mut comment_before = None;
+    while let Some((number, line)) = lines.next() {
+        let mut part = line.trim_start_matches(skipped);
+        let comment = part.chars().next().filter(|c| ['#', '!'].contains(c));
+        // Within a block of comments, Spring reads the separator as a comment too.
+        if comment.is_some() && comment != comment_before && line.trim_end().get(1..) == Some("---") {
+            documents.push(std::mem::take(&mut leaves));
+        }
+        comment_before = comment;
+        if part.is_empty() || part == "\\" || comment.is_some() {
+            continue;
+        }
+        let mut logical = String::new();
+        while (part.len() - part.trim_end_matches('\\').len()) % 2 == 1 {
+            logical.push_str(&part[..part.len() - 1]);
+            part = lines.next().map_or("", |(_, next)| next.trim_start_matches(skipped));
+        }
+        logical.push_str(part);
+        let mut is_escaped = false;
+        let end = logical.find(|c: char| {
+            let ends = !is_escaped && (['=', ':'].contains(&c) || skipped.contains(&c));
+            is_escaped = c == '\\' && !is_escaped;
+            ends
+        });
+        let (key, rest) = logical.split_at(end.unwrap_or(logical.len()));
+        let rest = rest.trim_start_matches(skipped);
+        let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(skipped);
+        let invalid = || r"invalid \u escape: expected four hexadecimal digits of a character".to_owned();
+        leaves.push(match unescaped(key) {
+            Some(key) => Leaf::text(number, key, unescaped(value).ok_or_else(invalid)),
+            None => Leaf::text(number, key.to_owned(), Err(invalid())),
+        });
+    }
+    documents.push(leaves);
+    documents
+}
+
+/// Resolves the escapes of Java properties.
+fn unescaped(text: &str) -> Option<String> {
+    let (mut units, mut chars) = (Vec::new(), text.chars());
+    while let Some(c) = chars.next() {
+        let c = match c {
+            '\\' => match chars.next()? {
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'f' => '\x0c',
+                'u' => {
+                    let digits: String = chars.by_ref().take(4).collect();
+                    let is_whole = digits.len() == 4 && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
+                    units.push(u16::from_str_radix(&digits, 16).ok().filter(|_| is_whole)?);
+                    continue;
+                }
+                other => other,
+            },
+            c => c,
+        };
+        units.extend_from_slice(c.encode_utf16(&mut [0; 2]));
+    }
+    String::from_utf16(&units).ok()
+}

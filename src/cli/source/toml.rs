@@ -1,0 +1,54 @@
+//! TOML as a tree. Dates, times, `inf` and `nan` are strings with a tag.
+
+use std::rc::Rc;
+
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::Lines;
+use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
+use crate::cli::Failure;
+
+pub(super) fn tree(text: &str) -> Result<Rc<Node>, Failure> {
+    let lines = Lines::of(text);
+    let table = DeTable::parse(text).map_err(|error| {
+        let why = error.message().replace(char::is_control, " ");
+        refuse(lines.at(error.span().map_or(0, |span| span.start)), format!("invalid TOML: {why}"))
+    })?;
+    Ok(Rc::new(Node { line: 1, tag: None, kind: mapping(table.get_ref(), &lines, 0)? }))
+}
+
+fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind, Failure> {
+    let mut pairs: Vec<_> = table.iter().collect();
+    pairs.sort_by_key(|(name, _)| name.span().start);
+    let mut members = Vec::new();
+    for (name, value) in pairs {
+        let (line, value) = (lines.at(name.span().start), node(value, lines, depth + 1)?);
+        members.push(Member { name: name.get_ref().to_string(), line, value });
+    }
+    Ok(Kind::Map(members))
+}
+
+fn node(value: &Spanned<DeValue<'_>>, lines: &Lines<'_>, depth: usize) -> Result<Rc<Node>, Failure> {
+    let line = lines.at(value.span().start);
+    if depth > DEPTH_MAX {
+        return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));
+    }
+    let plain = |text: String| (None, Kind::Scalar { text, is_plain: true });
+    let retyped = || (Some("!!str".to_owned()), Kind::Scalar { text: lines.text[value.span()].into(), is_plain: true });
+    let (tag, kind) = match value.get_ref() {
+        DeValue::String(text) => (None, Kind::Scalar { text: text.to_string(), is_plain: false }),
+        DeValue::Integer(integer) => {
+            let number = i128::from_str_radix(integer.as_str(), integer.radix());
+            plain(number.map_err(|_| refuse(line, "invalid TOML: invalid integer"))?.to_string())
+        }
+        DeValue::Float(float) if float.as_str().parse().is_ok_and(f64::is_finite) => plain(float.as_str().to_owned()),
+        DeValue::Float(_) | DeValue::Datetime(_) => retyped(),
+        DeValue::Boolean(boolean) => plain(boolean.to_string()),
+        DeValue::Array(items) => {
+            (None, Kind::List(items.iter().map(|item| node(item, lines, depth + 1)).collect::<Result<_, _>>()?))
+        }
+        DeValue::Table(table) => (None, mapping(table, lines, depth)?),
+    };
+    Ok(Rc::new(Node { line, tag, kind }))
+}
