@@ -21,7 +21,8 @@ use std::process::Command;
 /// `lib.rs` is not checked.
 const IMPORTS: &[(&str, &[&str])] = &[
     ("main", &["cli", "real", "http", "node", "config"]),
-    ("cli", &["client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets"]),
+    // `schema` and `model`: `apply --check` validates files for a key that may not ask for a dry run.
+    ("cli", &["client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets", "schema", "model"]),
     ("client", &["wire", "host"]),
     ("inspect", &["node", "raft", "apply", "audit", "log", "keys", "model", "host"]),
     (

@@ -13,6 +13,7 @@ use hyper::{Request, Response};
 
 use super::connection::{ConnectionOptions, Endpoints};
 use super::offline::{self, Seekable};
+use super::progress::Progress;
 use super::{Failure, output};
 use crate::inspect::{Report, SnapshotReport};
 use crate::real::{self, ClientTls};
@@ -157,13 +158,15 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
     if let Some(warning) = response.headers().get("x-confman-warning") {
         output::remark(&format!("warning: {}", String::from_utf8_lossy(warning.as_bytes())));
     }
-    let mut out = &partial.file;
+    let (mut out, mut bytes, mut progress) = (&partial.file, 0, Progress::of("KiB received", None));
     loop {
         match tokio::time::timeout(IDLE_TIMEOUT, response.body_mut().frame()).await {
             Ok(None) => return Ok(revision),
             Ok(Some(Ok(frame))) => {
                 let data = frame.into_data().unwrap_or_default();
                 out.write_all(&data).map_err(|error| partial.failed(error))?;
+                bytes += data.len();
+                progress.show(bytes >> 10);
             }
             Ok(Some(Err(error))) => return Err(interrupted(&error)),
             Err(_) => return Err(interrupted(&format_args!("no data for {} s", IDLE_TIMEOUT.as_secs()))),

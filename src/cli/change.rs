@@ -9,6 +9,7 @@ use clap::builder::PossibleValue;
 use clap::{Subcommand, ValueEnum};
 
 use self::editor::{Sheet, Workspace};
+pub(super) use self::text::result as result_line;
 use super::connection::{ConnectionOptions, Format, WriteOptions};
 use super::output::{self, Listing, plain};
 use super::{Failure, txn};

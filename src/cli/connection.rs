@@ -64,7 +64,7 @@ pub(super) struct ConnectionOptions {
     timeout: Option<String>,
     /// Output format [env: CONFMAN_OUTPUT] [default: text].
     #[arg(long, short, value_name = "FORMAT")]
-    output: Option<Format>,
+    output: Option<Output>,
 }
 
 /// Options for `https://` addresses. A profile has them, too.
@@ -289,12 +289,29 @@ pub(super) enum Format {
     Json,
 }
 
+/// The values of `--output`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Output {
+    Text,
+    Json,
+    #[value(hide = true)]
+    Markdown,
+}
+
 impl ConnectionOptions {
     pub fn format(&self) -> Result<Format, Failure> {
+        match self.output()? {
+            Output::Text => Ok(Format::Text),
+            Output::Json => Ok(Format::Json),
+            Output::Markdown => Err(Failure::invalid("only `confman apply` prints markdown: expected text or json")),
+        }
+    }
+
+    pub fn output(&self) -> Result<Output, Failure> {
         match (self.output, variable(OUTPUT)) {
             (Some(format), _) => Ok(format),
-            (None, None) => Ok(Format::Text),
-            (None, Some(text)) => Format::from_str(&text, false)
+            (None, None) => Ok(Output::Text),
+            (None, Some(text)) => Output::from_str(&text, false)
                 .map_err(|_| Failure::invalid(format!("invalid {OUTPUT} {text:?}: expected text or json"))),
         }
     }

@@ -14,7 +14,8 @@ use serde_json::json;
 use super::change::{self, ReviewOptions};
 use super::connection::{ConnectionOptions, Format};
 use super::entries::{self, Line};
-use super::output::{self, Progress, ProgressLines, count};
+use super::output::{self, ProgressLines, count};
+use super::progress::Progress;
 use super::signals::{self, Signals};
 use super::source::{self, Destination, Parsed, Problems, Source, existing};
 use super::{Failure, input};
@@ -347,7 +348,7 @@ fn interrupted(signal: Option<&'static str>) -> Failure {
 }
 
 /// The entries for which a transaction was refused because somebody else has changed them since they were read.
-fn entries_changed_by_others(error: &Error) -> Option<Vec<FailedCompare>> {
+pub(super) fn entries_changed_by_others(error: &Error) -> Option<Vec<FailedCompare>> {
     let Error::Refused(refusal) = error else { return None };
     let failed = refusal.problem.as_ref()?.members.get("failed")?;
     serde_json::from_value(failed.clone()).ok().filter(|failed: &Vec<FailedCompare>| !failed.is_empty())

@@ -16,6 +16,7 @@
 //! | `search.rs`, `keyring.rs` | `confman search` and `secrets` |
 //! | `watch.rs` | `confman watch` |
 //! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
+//! | `folder/` | `confman pull` and `apply` |
 //! | `source/` | parsers for the files that `import` accepts |
 //! | `run.rs`, `restart.rs` | `confman run`: a command with entries as environment variables, restarted when they change |
 //! | `job.rs` | the process group of that command, and its terminal |
@@ -28,7 +29,7 @@
 //! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
 //! | `completions.rs` | `confman completions` |
 //! | `logging.rs` | the log on stderr |
-//! | `input.rs`, `output.rs` | text from files and stdin; tables, JSON and colours on stdout |
+//! | `input.rs`, `output.rs`, `progress.rs` | text from files and stdin; tables, JSON and colours on stdout; a bar |
 //! | `signals.rs` | SIGTERM, SIGINT and SIGHUP |
 //! | `order.rs` | accepts options before the command |
 //! | `problem_text.rs` | error details of nodes, rephrased for the command line |
@@ -45,6 +46,7 @@ mod connection;
 mod dev;
 mod entries;
 mod export;
+mod folder;
 mod group;
 mod history;
 mod hook;
@@ -63,6 +65,7 @@ mod plan;
 mod policy;
 mod problem_text;
 mod profile;
+mod progress;
 mod promote;
 mod quota;
 mod restart;
@@ -110,6 +113,7 @@ Exit codes:
   4   unavailable; nothing was changed
   5   outcome unknown: the write may have been applied
   6   the requested history is no longer kept
+  7   apply --check: the cluster differs from the files
   70  serve: the node stopped itself to protect its data; the log has the reason
   74  standard output cannot be written
 `confman run` exits with the code of its command.";
@@ -148,6 +152,10 @@ enum Command {
     Export(export::Export),
     /// Set entries from a file.
     Import(import::Import),
+    /// Write a file for each namespace into a folder.
+    Pull(folder::Pull),
+    /// Make the cluster match the files of a folder.
+    Apply(folder::Apply),
     /// Print changes as they happen.
     Watch(watch::Arguments),
     /// Run a command with the entries of a namespace as environment variables.
@@ -232,6 +240,8 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Secrets(arguments) => keyring::run(&arguments),
         Command::Export(arguments) => export::export(&arguments),
         Command::Import(arguments) => import::import(&arguments),
+        Command::Pull(arguments) => folder::pull(&arguments),
+        Command::Apply(arguments) => folder::apply(&arguments),
         Command::Watch(arguments) => watch::run(&arguments),
         Command::Run(arguments) => run::run(&arguments),
         Command::Audit(arguments) => audit::run(&arguments),

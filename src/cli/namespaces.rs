@@ -189,6 +189,11 @@ async fn update(
     }
 }
 
+/// Whether a namespace is `top`, or lies below it.
+pub(super) fn is_within(namespace: &str, top: &str) -> bool {
+    namespace.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
 pub(super) fn not_found(namespace: &str) -> Failure {
     Failure::not_found(format!("namespace not found: {namespace}"))
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use super::Failure;
 use super::connection::Format;
+use super::progress::Progress;
 use crate::host::Files;
 use crate::inspect::{self, Damage, Report, SnapshotReport};
 use crate::real::{self, OpenError, TemporaryFolder};
@@ -89,7 +90,7 @@ pub(super) fn check_file(path: &Path) -> Result<Report, Failure> {
         _ => Path::new("."),
     };
     let files = real::read_only_folder(folder);
-    block_on(inspect::file::<real::Runtime>(&*files, name))
+    Progress::of("verifying", None).during(|| 0, || block_on(inspect::file::<real::Runtime>(&*files, name)))
 }
 
 /// The summary of a backup.

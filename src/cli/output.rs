@@ -97,8 +97,13 @@ impl ProgressLines {
     }
 
     pub fn print(&mut self, text: &str) {
+        self.print_painted(&for_stdout(text));
+    }
+
+    /// Like [`ProgressLines::print`], for the text of a [`Screen`].
+    pub fn print_painted(&mut self, text: &str) {
         if self.error.is_none() {
-            self.error = write(&for_stdout(text)).err();
+            self.error = write(text).err();
         }
     }
 
@@ -147,40 +152,6 @@ pub(super) fn confirm(question: &str) -> Result<(), Failure> {
 /// A number with its noun: `1 change`, `2 changes`.
 pub(super) fn count(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })
-}
-
-/// The progress of a long command: one line on stderr, if stderr is a terminal.
-pub(super) struct Progress {
-    total: usize,
-    is_shown: bool,
-    is_terminal: bool,
-}
-
-impl Progress {
-    pub fn new(total: usize) -> Progress {
-        let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
-        Progress { total, is_shown: false, is_terminal: io::stderr().is_terminal() && !is_dumb }
-    }
-
-    /// Erases the line with `\r` and "erase in line" (ECMA-48, 8.3.41), so that the next output can take its place.
-    pub fn hide(&mut self) {
-        if std::mem::take(&mut self.is_shown) {
-            let _ = write!(io::stderr(), "\r\x1b[K");
-        }
-    }
-
-    pub fn show(&mut self, done: usize) {
-        self.hide();
-        if self.is_terminal && done < self.total {
-            self.is_shown = write!(io::stderr(), "{done} of {} ({} %)", self.total, done * 100 / self.total).is_ok();
-        }
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        self.hide();
-    }
 }
 
 /// Prints a JSON document on one line.

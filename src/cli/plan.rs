@@ -53,6 +53,50 @@ impl Snapshot {
     }
 }
 
+/// An operation that depends on the revision that was shown.
+#[derive(Clone)]
+pub(super) struct Step {
+    compare: Compare,
+    op: TxnOp,
+    /// The size of both in JSON.
+    bytes: usize,
+}
+
+impl Step {
+    /// Without `new`, it deletes the entry.
+    pub fn new(namespace: &str, key: &str, old: Option<&Entry>, new: Option<NewValue>) -> Step {
+        let (namespace, key, revision) = (namespace.to_owned(), key.to_owned(), old.map(|it| it.revision.clone()));
+        let compare = Compare { namespace: namespace.clone(), key: key.clone(), revision };
+        let op = match new {
+            Some(new) => TxnOp::set(namespace, key, new),
+            None => TxnOp::Delete { namespace, key },
+        };
+        let bytes = serde_json::to_vec(&(&op, &compare)).expect("plain data with string keys").len();
+        Step { compare, op, bytes }
+    }
+}
+
+/// Packs steps into transactions, in order. A unit is divided only if it exceeds one transaction.
+pub(super) fn transactions(units: impl IntoIterator<Item = Vec<Step>>) -> Vec<TxnRequest> {
+    let (mut all, mut used) = (Vec::<TxnRequest>::new(), 0);
+    for unit in units {
+        // The first step needs room for the whole unit.
+        let mut whole = Some((unit.len(), unit.iter().map(|step| step.bytes).sum()));
+        for Step { compare, op, bytes } in unit {
+            let (ops, needed) = whole.take().unwrap_or((1, bytes));
+            if all.last().is_none_or(|last| last.ops.len() + ops > TXN_OPS_MAX || used + needed > TXN_BYTES_MAX) {
+                all.push(TxnRequest::default());
+                used = 0;
+            }
+            let last = all.last_mut().expect("one was added");
+            last.compare.push(compare);
+            last.ops.push(op);
+            used += bytes;
+        }
+    }
+    all
+}
+
 /// See the module.
 pub(super) struct Plan {
     target: Snapshot,
@@ -114,36 +158,17 @@ impl Plan {
         self.changes.iter().map(item).collect()
     }
 
-    /// Each operation depends on the revision that was shown.
     fn transactions(&self) -> Vec<TxnRequest> {
-        let (mut all, mut bytes) = (Vec::<TxnRequest>::new(), 0);
-        for (key, new) in self.changes.clone() {
-            let (namespace, revision) =
-                (self.target.namespace.clone(), self.target.entries.get(&key).map(|it| it.revision.clone()));
-            let compare = Compare { namespace: namespace.clone(), key: key.clone(), revision };
-            let op = match new {
-                Some(Entry { value, value_type, labels, secret, .. }) => {
-                    // Without the member, the entry would keep its labels.
-                    let had_labels = self.target.entries.get(&key).is_some_and(|old| old.labels.is_some());
-                    let labels = labels.or_else(|| had_labels.then(Default::default));
-                    TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret: secret.then_some(true) })
-                }
-                None => TxnOp::Delete { namespace, key },
-            };
-            let size = serde_json::to_vec(&(&op, &compare)).expect("plain data with string keys").len();
-            bytes += size;
-            match all.last_mut().filter(|last| last.ops.len() < TXN_OPS_MAX && bytes <= TXN_BYTES_MAX) {
-                Some(last) => {
-                    last.compare.push(compare);
-                    last.ops.push(op);
-                }
-                None => {
-                    bytes = size;
-                    all.push(TxnRequest { compare: vec![compare], ops: vec![op] });
-                }
-            }
-        }
-        all
+        let step = |(key, new): (&String, &Option<Entry>)| {
+            let old = self.target.entries.get(key);
+            let new = new.clone().map(|Entry { value, value_type, labels, secret, .. }| {
+                // Without the member, the entry would keep its labels.
+                let labels = labels.or_else(|| old.is_some_and(|old| old.labels.is_some()).then(Default::default));
+                NewValue { value, value_type, labels, secret: secret.then_some(true) }
+            });
+            Step::new(&self.target.namespace, key, old, new)
+        };
+        transactions([self.changes.iter().map(step).collect()])
     }
 
     /// Shows the changes, asks, and makes them. Where a policy wants approvals, it proposes them with `reason`.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::connection::Format;
 use super::offline::{self, Seekable, damage_line};
+use super::progress::Progress;
 use super::{Failure, output, salvage};
 use crate::inspect::SnapshotReport;
 use crate::node::restore;
@@ -75,11 +76,14 @@ pub(super) fn run(arguments: Arguments) -> Result<(), Failure> {
         _ => Path::new("."),
     };
     let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    offline::block_on(async {
+    let stage = async {
         let source = real::read_only_folder(folder).open(name).await.map_err(|error| failed(&error))?;
         let files = real::files_of(&data).map_err(|error| failed(&error))?;
         restore::stage(&*files, source).await.map_err(|error| failed(&error))
-    })??;
+    };
+    let kibibytes = |path: &Path| path.metadata().map_or(0, |found| (found.len() >> 10) as usize);
+    let (progress, copy) = (Progress::of("KiB restored", Some(kibibytes(file))), data.join(restore::BEFORE_RENAME));
+    progress.during(|| kibibytes(&copy), || offline::block_on(stage))??;
     let next_steps = format!(
         "\nRestored to {}.\nNext steps:\n  1. Start a node with this `dataDir`: `confman serve`. It forms a new \
          cluster of one node.\n  2. Start the other nodes with empty data directories, and add each of them: `confman cluster \

@@ -60,6 +60,17 @@ impl Client {
         self.put(Call::write(Method::PUT, path::namespace(namespace)?, json(new))).await
     }
 
+    /// Like [`Client::set_settings`], on the condition of [`Client::update_namespace`].
+    pub async fn update_settings(
+        &self,
+        namespace: &str,
+        found: Option<&Namespace>,
+        new: &NamespaceSettings,
+    ) -> Result<Written<Namespace>, Error> {
+        let call = Call::write(Method::PUT, path::namespace(namespace)?, json(new));
+        self.put(call.if_revision(found.map(|found| found.revision.as_str()))).await
+    }
+
     /// Asks for the deletion of a namespace on a condition that never holds. The refusal tells what else would prevent it.
     pub async fn may_delete_namespace(&self, namespace: &str) -> Result<(), Error> {
         let call = Call::write(Method::DELETE, path::namespace(namespace)?, Bytes::new());

@@ -37,7 +37,8 @@ use crate::raft::{self, Member};
 const DIR: &str = "restore";
 /// The backup that the next start will restore.
 pub const STAGED: &str = "restore/backup";
-const BEFORE_RENAME: &str = "restore/backup.tmp";
+/// The backup while it is copied.
+pub const BEFORE_RENAME: &str = "restore/backup.tmp";
 limits! {
     PIECE_BYTES: usize = 1 << 20;
 }

@@ -36,6 +36,7 @@ mod proxy;
 mod read_only;
 #[cfg(feature = "node")]
 mod receivers;
+mod replace;
 mod sockets;
 #[cfg(feature = "node")]
 mod spawn;
@@ -78,6 +79,7 @@ pub use proxy::transport_by_proxy;
 pub use read_only::{read_only_data_dir, read_only_folder};
 #[cfg(feature = "node")]
 pub use receivers::hook_receivers;
+pub use replace::{Readers, replace_file};
 #[cfg(feature = "node")]
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]

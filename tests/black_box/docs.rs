@@ -4,6 +4,8 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write;
+use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -11,12 +13,16 @@ use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
+use serde_json::json;
 use tempfile::TempDir;
 
+use crate::environments::{KEY_FILE, give_keys, master_key};
+use crate::oidc::Provider;
+use crate::support::browser::read_request;
 use crate::support::dev::Dev;
 use crate::support::network::Network;
 use crate::support::node::signal;
-use crate::support::{binary, skip, wait_up_to};
+use crate::support::{ADMIN, Cluster, binary, skip, wait_up_to};
 
 /// How long a whole page may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -126,6 +132,44 @@ fn environments_as_the_page_says() {
     tried.says("deleted namespace staging/shop");
 }
 
+/// With the `[auth.oidc]` of the page, and a stand-in for the service that gives a job its token.
+#[test]
+fn configuration_in_git_as_the_page_says() {
+    let (provider, page) = (Provider::start(), include_str!("../../src/docs/git.md"));
+    let oidc = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("the settings");
+    let oidc = oidc.replace("https://token.actions.githubusercontent.com", &provider.issuer);
+    let mut cluster = Cluster::prepare(1, &format!("{oidc}{KEY_FILE}"));
+    give_keys(&mut cluster, 1, &master_key('1'));
+    let cluster = cluster.run_all();
+
+    let tokens = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let url = format!("http://{}/token?version=2", tokens.local_addr().expect("an address"));
+    let jobs = ["pull_request", "ref:refs/heads/main"].map(|job| {
+        json!({ "value": provider.sign(json!({ "sub": format!("repo:example/config:{job}") }), 3600) }).to_string()
+    });
+    std::thread::spawn(move || {
+        for (n, mut stream) in tokens.incoming().map_while(Result::ok).enumerate() {
+            let (head, _) = read_request(&mut stream).expect("a request");
+            assert!(head.contains("audience=confman") && head.contains("Bearer of-the-job"), "{head}");
+            let body = &jobs[n.min(1)];
+            _ = write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len());
+        }
+    });
+    let prelude = format!(
+        "export CONFMAN_ADDRESS={} CONFMAN_KEY={ADMIN} ACTIONS_ID_TOKEN_REQUEST_URL='{url}' \
+         ACTIONS_ID_TOKEN_REQUEST_TOKEN=of-the-job\ngit config --global user.name Tester\n\
+         git config --global user.email tester@example.org\n",
+        cluster.url(1)
+    );
+    let Some(tried) = Tried::pages_after(&prelude, &["src/docs/git.md"], false) else { return };
+    tried.says("checked only the schemas and quotas that your key may read");
+    tried.says("```diff\n+ timeout: 60\n```");
+    tried.says("created change");
+    tried.says("oidc:repo:example/config:ref:refs/heads/main");
+    tried.says("the timeout is 60");
+    tried.says("nothing to change");
+}
+
 /// The folder of a `python3` that has the package `standardwebhooks`.
 fn python_with_webhooks() -> Option<PathBuf> {
     let tools = std::env::var_os("CONFMAN_TOOLS").map(|tools| PathBuf::from(tools).join("python/bin"));
@@ -211,7 +255,7 @@ fn missing() -> Option<String> {
     if !cfg!(target_os = "linux") {
         return Some("all of 127.0.0.0/8 is needed".to_owned());
     }
-    let tools = ["bash", "curl", "jq", "openssl", "setsid"];
+    let tools = ["bash", "curl", "git", "jq", "openssl", "setsid"];
     let absent = |tool: &&str| !Command::new("which").arg(tool).output().is_ok_and(|found| found.status.success());
     tools.iter().find(|tool| absent(tool)).map(|tool| format!("{tool} is not installed"))
 }

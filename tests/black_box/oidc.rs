@@ -13,13 +13,13 @@ use serde_json::{Value, json};
 use crate::support::browser::read_request;
 use crate::support::{Cluster, confman, entry_url, printed};
 
-struct Provider {
-    issuer: String,
+pub struct Provider {
+    pub issuer: String,
     key: Ed25519KeyPair,
 }
 
 impl Provider {
-    fn start() -> Provider {
+    pub fn start() -> Provider {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let issuer = format!("http://{}", listener.local_addr().expect("an address"));
         let key = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
@@ -41,9 +41,12 @@ impl Provider {
 
     /// A token for a member of this group.
     fn token(&self, group: &str, valid_s: u64) -> String {
+        self.sign(json!({ "sub": "ann", "groups": [group] }), valid_s)
+    }
+
+    pub fn sign(&self, mut claims: Value, valid_s: u64) -> String {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("a clock after 1970").as_secs();
-        let claims =
-            json!({ "iss": self.issuer, "aud": "confman", "sub": "ann", "groups": [group], "exp": now + valid_s });
+        (claims["iss"], claims["aud"], claims["exp"]) = (json!(self.issuer), json!("confman"), json!(now + valid_s));
         let encode = |part: &Value| URL_SAFE_NO_PAD.encode(part.to_string());
         let message = format!("{}.{}", encode(&json!({ "alg": "EdDSA", "kid": "1" })), encode(&claims));
         format!("{message}.{}", URL_SAFE_NO_PAD.encode(self.key.sign(message.as_bytes())))

@@ -102,6 +102,23 @@ fn the_command_can_use_the_terminal() {
 }
 
 #[test]
+fn apply_asks_and_keeps_what_has_changed_since_its_plan() {
+    let (cluster, folder) = (Cluster::start(1, ""), tempfile::tempdir().expect("a folder"));
+    cluster.set("app", "k", "old");
+    std::fs::write(folder.path().join("app.yaml"), "k: planned\nother: 1\n").expect("a file");
+    let script =
+        format!(r#"$CONFMAN apply {}; echo "code $?"; $CONFMAN export app; echo end"#, folder.path().display());
+    let mut screen = Screen::start(&cluster, &script);
+    screen.wait_for("Make 2 changes in 1 namespace? [y/N]");
+    cluster.set("app", "k", "faster");
+    screen.press("y\n");
+    screen.wait_for("somebody has changed app/k");
+    screen.wait_for("code 3");
+    screen.wait_for("\"faster\"}\r\nend");
+    wait_end("the shell", &mut screen.shell);
+}
+
+#[test]
 fn a_person_is_asked_before_a_split_and_sees_values_as_text() {
     let cluster = Cluster::start(1, "");
     cluster.set("app", "k", "\x1b[2J");

@@ -8,7 +8,7 @@ pub(super) fn state(change: &ChangeRequest) -> String {
 }
 
 /// The line that reports a step.
-pub(super) fn result(did: &str, change: &ChangeRequest) -> String {
+pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
     let mut facts = Vec::new();
     let mut add = |words: &str, value: &Option<String>| facts.extend(value.iter().map(|it| format!("{words} {it}")));
     match change.state {

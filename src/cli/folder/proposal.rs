@@ -1,0 +1,76 @@
+//! The change that holds a plan for review. Its reason begins with its name, by which the next run finds it.
+
+use crate::cli::{Failure, output};
+use crate::client::{ChangeStep, Client};
+use crate::wire::{ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+
+pub(super) struct Proposal<'a> {
+    pub name: Option<&'a str>,
+    pub reason: Option<&'a str>,
+}
+
+/// Parses the value of `--change`.
+pub(super) fn name(text: &str) -> Result<String, &'static str> {
+    let is_valid =
+        (1..=200).contains(&text.len()) && !text.contains(|c: char| c.is_control() || matches!(c, '[' | ']'));
+    if is_valid {
+        Ok(text.to_owned())
+    } else {
+        Err("a name has 1 to 200 bytes, without brackets or control characters")
+    }
+}
+
+impl Proposal<'_> {
+    fn title(&self) -> String {
+        format!("[apply{}]", self.name.map(|name| format!(" {name}")).unwrap_or_default())
+    }
+
+    /// The changes of this name that are not published yet, newest first.
+    async fn open(&self, client: &Client) -> Result<Vec<ChangeRequest>, Failure> {
+        let mut found = client.changes("", Some(ChangeState::Scheduled)).all().await?;
+        found.extend(client.changes("", Some(ChangeState::Draft)).all().await?);
+        found.retain(|change| change.reason.starts_with(&self.title()));
+        Ok(found)
+    }
+
+    /// Makes the change hold this transaction. Returns what was done to it, and the change.
+    pub async fn submit(&self, client: &Client, txn: TxnRequest) -> Result<(&'static str, ChangeRequest), Failure> {
+        let open = self.open(client).await?;
+        if let Some(same) = open.iter().find(|change| holds(change, &txn)) {
+            return Ok(("kept", same.clone()));
+        }
+        let reason = format!("{} {}", self.title(), self.reason.unwrap_or("Make the cluster match the files"));
+        let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
+        let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
+            return Ok(("created", client.propose(&draft).await.map_err(super::apply::refusal)?));
+        };
+        let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
+        Ok(("edited", client.review(&old.id, ChangeStep::Edit(draft)).await.map_err(super::apply::refusal)?))
+    }
+
+    /// Rejects the change of this name: publishing it would write what the files do not say.
+    pub async fn withdraw(&self, client: &Client) -> Result<(), Failure> {
+        if self.name.is_none() {
+            return Ok(());
+        }
+        for ChangeRequest { id, .. } in self.open(client).await? {
+            match client.review(&id, ChangeStep::Reject).await {
+                Ok(_) => output::note(&format!("rejected change {id}, which the files do not need any more")),
+                Err(error) => {
+                    output::note(&format!("the files do not need change {id} any more, but it is open: {error}"))
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn holds(change: &ChangeRequest, txn: &TxnRequest) -> bool {
+    let has = |op: &TxnOp| {
+        let (namespace, key, new) = op.clone().into_new_value();
+        let new = new.map(|new| (Some(new.value), new.value_type, new.labels));
+        let item = change.diff.iter().find(|item| item.namespace == namespace && item.key == key);
+        item.is_some_and(|item| item.proposed.clone().map(|it| (it.value, it.value_type, it.labels)) == new)
+    };
+    !change.stale && change.diff.len() == txn.ops.len() && txn.ops.iter().all(has)
+}
