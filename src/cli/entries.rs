@@ -11,6 +11,7 @@ use serde_json::json;
 use super::change::{self, ReviewOptions};
 use super::connection::{Format, ReadOptions, WriteOptions};
 use super::output::{self, Listing, Screen, plain};
+use super::progress::Progress;
 use super::{Failure, input, namespaces};
 use crate::client::{Client, Deleted, Page};
 use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, TxnRequest, ValueType};
@@ -232,8 +233,10 @@ pub(super) async fn completed(client: &Client, namespace: &str, page: Page<Entry
 /// exist, which is probably a typo.
 pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at: &str) -> Result<Vec<Entry>, Failure> {
     let (mut pages, mut entries) = (client.list_at(namespace, prefix, at)?, Vec::new());
+    let mut progress = Progress::of("entries", None);
     while let Some(page) = pages.next_page().await? {
         entries.extend(completed(client, namespace, page).await?);
+        progress.show(entries.len());
     }
     if entries.is_empty() && client.namespace(namespace).await?.is_none() {
         return Err(namespaces::not_found(namespace));

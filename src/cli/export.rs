@@ -4,12 +4,14 @@ mod losses;
 mod stores;
 
 use std::collections::BTreeSet;
+use std::io::IsTerminal;
 
 use clap::builder::PossibleValuesParser;
 
 use self::stores::StoreFormat;
 use super::connection::ConnectionOptions;
 use super::entries::{Line, completed, read_all};
+use super::progress::Progress;
 use super::{Failure, namespaces, output};
 use crate::client::Client;
 use crate::wire::{Entry, FileFormat, FileWriter};
@@ -113,6 +115,8 @@ pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
         }
         let is_several = names.len() > 1;
         let mut missing = Vec::new();
+        // On a terminal, the entries themselves show the progress.
+        let mut progress = (!std::io::stdout().is_terminal()).then(|| Progress::of("entries", None));
         for name in names {
             let mut pages = client.list_at(&name, "", at.as_deref().unwrap_or_default())?;
             let mut is_empty = true;
@@ -128,12 +132,14 @@ pub(super) fn export(arguments: &Export) -> Result<(), Failure> {
                 at = at.or(page.revision.clone());
                 let entries = completed(&client, &name, page).await?;
                 is_empty &= entries.is_empty();
-                let mut text = String::new();
+                let (mut text, count) = (String::new(), entries.len());
+                progress.iter_mut().filter(|_| entries.iter().any(|it| it.masked)).for_each(Progress::hide);
                 for line in without_secrets(entries).into_iter().map(Line::from) {
                     text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
                     text.push('\n');
                 }
                 output::print(&text)?;
+                progress.iter_mut().for_each(|progress| progress.advance(count));
             }
             // With `--at`, a namespace without entries that has been deleted since is also reported as missing.
             if is_empty && !namespaces.is_empty() && client.namespace(&name).await?.is_none() {

@@ -80,7 +80,7 @@ pub(super) struct Rollback {
     /// Roll all entries of the namespace back to a revision or a time.
     #[arg(long, value_name = "REVISION|TIME", conflicts_with = "idempotency_key")]
     to: Option<String>,
-    /// With --to, leave secrets as they are. Otherwise your key must be able to read those that are restored.
+    /// With --to, do not restore secrets. Otherwise your key must be able to read those that are restored.
     #[arg(long)]
     keep_secrets: bool,
     #[command(flatten)]

@@ -1,14 +1,16 @@
 //! Reads the file of a namespace: one that `pull` has written, or a plain one.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 
 use super::layout::Found;
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::cli::entries::Line;
 use crate::cli::source::tree::{self, Kind, Member, Node};
-use crate::cli::source::{self, Destination, Source};
+use crate::cli::source::{self, Destination, Parsed, Source, existing};
 use crate::cli::{input, output};
 use crate::model;
-use crate::wire::{Labels, NewValue, ValueType, check_names};
+use crate::wire::{Entry, Labels, NewValue, ValueType, check_names};
 
 /// The value of the key `confman` in a pulled file.
 pub(super) const MARKER: &str = "namespace/v1";
@@ -21,8 +23,17 @@ pub(super) struct File {
     /// Without `labels`, an entry keeps those that it has.
     pub entries: BTreeMap<String, NewValue>,
     pub secrets: BTreeSet<String>,
-    /// Whether the format has only text, so that an entry keeps its type.
-    pub is_untyped: bool,
+    /// `None` in a pulled file.
+    pub plain: Option<Plain>,
+}
+
+/// A file that somebody has written. Its meaning depends on the entries that exist, as for `confman import`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Plain {
+    path: PathBuf,
+    source: Source,
+    text: String,
+    is_nested: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -54,16 +65,40 @@ pub(super) fn parse(found: &Found, text: &str) -> Result<(File, String), String>
             return pulled(root, &found.namespace).map(|file| (file, String::new()));
         }
     }
-    let parsed = source::read(Some(&found.path), text, Some(found.source), &Destination::namespace(&found.namespace))
-        .map_err(|failure| failure.what)?;
-    if !parsed.problems.is_empty() {
-        return Err(parsed.problems.text());
+    let mut plain = Plain { path: found.path.clone(), source: found.source, text: text.to_owned(), is_nested: false };
+    let parsed = plain.read(&Destination::namespace(&found.namespace))?;
+    plain.is_nested = parsed.is_nested;
+    let entries = parsed.lines.into_iter().map(entry_of).collect();
+    Ok((File { entries, plain: Some(plain), ..File::default() }, parsed.warnings.text()))
+}
+
+fn entry_of(line: Line) -> (String, NewValue) {
+    (line.key, NewValue { value: line.value, value_type: line.value_type, labels: None, secret: None })
+}
+
+impl Plain {
+    fn read(&self, destination: &Destination<'_>) -> Result<Parsed, String> {
+        let parsed = source::read(Some(&self.path), &self.text, Some(self.source), destination);
+        let parsed = parsed.map_err(|failure| failure.what)?;
+        if parsed.problems.is_empty() { Ok(parsed) } else { Err(parsed.problems.text()) }
     }
-    let entries = parsed.lines.into_iter().map(|line| {
-        (line.key, NewValue { value: line.value, value_type: line.value_type, labels: None, secret: None })
-    });
-    let is_untyped = matches!(found.source, Source::Env | Source::Properties);
-    Ok((File { entries: entries.collect(), is_untyped, ..File::default() }, parsed.warnings.text()))
+}
+
+impl File {
+    /// Gives the entries of a plain file what its format cannot express: see [`existing`].
+    pub fn fit(&mut self, namespace: &str, stored: &BTreeMap<String, Entry>) -> Result<(), String> {
+        let Some(plain) = &self.plain else { return Ok(()) };
+        let objects = &if plain.is_nested { existing::objects(stored.values()) } else { Vec::new() };
+        if !objects.is_empty() {
+            let parsed = plain.read(&Destination { objects, ..Destination::namespace(namespace) })?;
+            self.entries = parsed.lines.into_iter().map(entry_of).collect();
+        }
+        for (key, new) in &mut self.entries {
+            let Some(entry) = stored.get(key) else { continue };
+            existing::fit_value(&mut new.value_type, &mut new.value, entry, plain.source);
+        }
+        Ok(())
+    }
 }
 
 fn marker(root: &Node) -> Option<&str> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::file::{File, Settings};
 use crate::cli::plan::Step;
-use crate::wire::{Entry, Namespace, NewValue, ValueType, yaml_documents};
+use crate::wire::{Entry, Namespace, NewValue};
 
 /// The changes of one namespace.
 pub(super) struct Difference {
@@ -54,21 +54,15 @@ impl Difference {
                 .problems
                 .push(format!("{name}: the secret {key} {why}. Run `confman set {namespace} {key} --secret`"));
         }
-        if file.settings.is_none() {
-            keep_documents(&mut file, &stored);
+        if let Err(problems) = file.fit(&namespace, &stored) {
+            remarks.problems.extend(problems.lines().map(|problem| format!("{name}: {problem}")));
         }
         let mut changes = Vec::new();
         for (key, mut new) in file.entries {
             let before = stored.remove(&key);
-            match &before {
-                Some(old) if old.secret => {
-                    remarks.problems.push(format!("{name}: {key} is a secret. Remove its value from the file"));
-                    continue;
-                }
-                Some(old) if file.is_untyped && old.value_type.check(&new.value).is_ok() => {
-                    new.value_type = old.value_type
-                }
-                _ => {}
+            if before.as_ref().is_some_and(|old| old.secret) {
+                remarks.problems.push(format!("{name}: {key} is a secret. Remove its value from the file"));
+                continue;
             }
             if before.as_ref().is_some_and(|old| has_content(old, &new)) {
                 continue;
@@ -124,45 +118,6 @@ impl Difference {
 fn has_content(old: &Entry, new: &NewValue) -> bool {
     let has_labels = new.labels.as_ref().is_none_or(|labels| labels.iter().eq(old.labels.iter().flatten()));
     has_labels && old.value_type == new.value_type && old.value == new.value
-}
-
-/// A plain file cannot say that a mapping is one entry. Where it equals a stored document, it stands for that entry.
-fn keep_documents(file: &mut File, stored: &BTreeMap<String, Entry>) {
-    let is_document = |old: &&Entry| !old.secret && matches!(old.value_type, ValueType::Json | ValueType::Yaml);
-    for old in stored.values().filter(is_document) {
-        let Some(expected) = leaves(&old.key, old.value_type, &old.value) else { continue };
-        let prefix = format!("{}.", old.key);
-        let below = file.entries.range(prefix.clone()..).take_while(|(key, _)| key.starts_with(&prefix));
-        let parts = Vec::from_iter(file.entries.get_key_value(&old.key).into_iter().chain(below));
-        let given: Option<Vec<_>> = parts.iter().map(|(key, new)| leaves(key, new.value_type, &new.value)).collect();
-        let are_entries = parts.iter().any(|(key, _)| **key != old.key && stored.contains_key(*key));
-        if !are_entries && given.is_some_and(|given| BTreeMap::from_iter(given.into_iter().flatten()) == expected) {
-            for key in Vec::from_iter(parts.into_iter().map(|(key, _)| key.clone())) {
-                file.entries.remove(&key);
-            }
-            let same = NewValue { value: old.value.clone(), value_type: old.value_type, ..NewValue::default() };
-            file.entries.insert(old.key.clone(), same);
-        }
-    }
-}
-
-/// The values in a document by their dotted keys.
-fn leaves(key: &str, value_type: ValueType, text: &str) -> Option<BTreeMap<String, serde_json::Value>> {
-    let root = match value_type {
-        ValueType::String => text.into(),
-        ValueType::Yaml => <[_; 1]>::try_from(yaml_documents(text).ok()?).ok().map(|[only]| only)?,
-        _ => serde_json::from_str(text).ok()?,
-    };
-    let (mut open, mut found) = (vec![(key.to_owned(), root)], BTreeMap::new());
-    while let Some((key, value)) = open.pop() {
-        match value {
-            serde_json::Value::Object(members) if !members.is_empty() => {
-                open.extend(members.into_iter().map(|(name, value)| (format!("{key}.{name}"), value)));
-            }
-            value => _ = found.insert(key, value),
-        }
-    }
-    Some(found)
 }
 
 /// The parents of all namespaces once the plan is applied.

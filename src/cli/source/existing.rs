@@ -28,25 +28,29 @@ pub(in crate::cli) fn fit(line: &mut Line, entry: &Entry, source: Source) {
     if source == Source::Azure {
         fit_labels(line, entry);
     }
-    let is_text = line.value_type == ValueType::String;
+    fit_value(&mut line.value_type, &mut line.value, entry, source);
+}
+
+pub(in crate::cli) fn fit_value(value_type: &mut ValueType, value: &mut String, entry: &Entry, source: Source) {
+    let is_text = *value_type == ValueType::String;
     let has_types = matches!(source, Source::Yaml | Source::Json | Source::Toml);
     let is_same = match (has_types, entry.value_type) {
         _ if entry.masked => false,
-        _ if line.value_type == entry.value_type && line.value == entry.value => true,
-        (false, _) => is_text && (line.value == entry.value || line.value == entry.value_type.as_text(&entry.value)),
-        (true, ValueType::Yaml) if is_text => line.value == entry.value,
+        _ if *value_type == entry.value_type && *value == entry.value => true,
+        (false, _) => is_text && (*value == entry.value || *value == entry.value_type.as_text(&entry.value)),
+        (true, ValueType::Yaml) if is_text => *value == entry.value,
         (true, ValueType::String | ValueType::Boolean) => false,
-        (true, _) => is_same_document(line, entry),
+        (true, _) => is_same_document(*value_type, value, entry),
     };
     if is_same {
-        (line.value_type, line.value) = (entry.value_type, entry.value.clone());
+        (*value_type, *value) = (entry.value_type, entry.value.clone());
         return;
     }
     // As with `confman set`, an entry keeps its type if the new value parses as it.
-    let is_object = line.value_type == ValueType::Json && line.value.starts_with('{');
+    let is_object = *value_type == ValueType::Json && value.starts_with('{');
     let may_keep_type = if has_types { entry.value_type == ValueType::Yaml && (is_text || is_object) } else { is_text };
-    if may_keep_type && entry.value_type.check_new(&line.value).is_ok() {
-        line.value_type = entry.value_type;
+    if may_keep_type && entry.value_type.check_new(value).is_ok() {
+        *value_type = entry.value_type;
     }
 }
 
@@ -71,9 +75,9 @@ fn as_json(value_type: ValueType, value: &str) -> Option<String> {
     }
 }
 
-fn is_same_document(line: &Line, entry: &Entry) -> bool {
+fn is_same_document(value_type: ValueType, value: &str, entry: &Entry) -> bool {
     let root = |value_type, value| json::tree(&as_json(value_type, value)?).ok().map(|tree| tree.root);
-    let both = root(line.value_type, &line.value).zip(root(entry.value_type, &entry.value));
+    let both = root(value_type, value).zip(root(entry.value_type, &entry.value));
     both.is_some_and(|(new, old)| is_equal(&new, &old))
 }
 
