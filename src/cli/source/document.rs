@@ -19,6 +19,7 @@ pub(super) fn yaml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Res
     let doubt: Doubt = |node| match (&node.kind, node.tag.as_deref()) {
         (Kind::Scalar { text, is_plain: true }, None) => scalar::doubt(text),
         (Kind::Scalar { text, .. }, Some("!!timestamp")) => scalar::doubt(text),
+        (Kind::Scalar { .. }, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
         _ => None,
     };
     let (roots, mut walk) = (tree::documents(text)?, Walk::new(to, &Node::value, doubt));

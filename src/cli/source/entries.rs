@@ -32,9 +32,8 @@ pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parse
             // A list has other members of an entry, too.
             let members: BTreeMap<String, &RawValue> =
                 serde_json::from_str(item.get()).map_err(|error| refuse(without_line(&error)))?;
-            if let Some(unknown) =
-                members.keys().find(|name| !Entry::MEMBERS.iter().chain(&Entry::FURTHER_MEMBERS).any(|it| it == name))
-            {
+            let known = Entry::MEMBERS.iter().chain(&Entry::FURTHER_MEMBERS).chain(&["masked"]);
+            if let Some(unknown) = members.keys().find(|name| !known.clone().any(|it| it == name)) {
                 return Err(refuse(format!("unknown field {unknown:?}")));
             }
             let namespace = destination.namespace.map_or(line.namespace, str::to_owned);

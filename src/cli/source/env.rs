@@ -9,6 +9,7 @@ const HASH: &str = "Node and python-dotenv read this # differently: put the valu
 const BACKTICKS: &str = "the backticks are imported, but Node reads them as quotes: use other quotes";
 const BACKSLASH: &str = "Node, python-dotenv and shells read this backslash differently: check the value";
 const JOINED: &str = "the text after the closing quote is imported, but only shells read it";
+const TAB: &str = "the tab around the value is not imported, but some versions of Node keep it";
 const VARIABLE: &str = "${...} is imported as text, but some programs replace it";
 const CARRIAGE_RETURN: &str = "the carriage return is imported, but Node and python-dotenv read a line break";
 
@@ -57,13 +58,15 @@ fn doubt_of_value(value: &str) -> Option<&'static str> {
 }
 
 fn unquoted(text: &str, doubt: &mut Option<&'static str>) -> String {
-    let text = text.trim_start_matches([' ', '\t']);
+    let (whole, text) = (text, text.trim_start_matches([' ', '\t']));
     let comment = text.match_indices('#').find(|(at, _)| *at == 0 || text[..*at].ends_with([' ', '\t']));
     let value = comment.map_or(text, |(at, _)| &text[..at]).trim();
     if value.contains('#') || text.starts_with('#') {
         *doubt = Some(HASH);
     } else if value.starts_with('`') {
         *doubt = Some(BACKTICKS);
+    } else if whole.split('#').next().is_some_and(|it| it.trim_matches(' ') != value) {
+        *doubt = Some(TAB);
     }
     value.to_owned()
 }
