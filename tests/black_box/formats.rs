@@ -46,7 +46,11 @@ fn an_import_of_an_export_changes_nothing_or_the_export_says_so() {
     ] {
         user.run(&["set", "app", key, value, "--type", value_type, "--label", "team:pay"], 0);
     }
-    for format in ["properties", "yaml", "json", "ini", "consul", "etcd", "azure", "kubernetes"] {
+    for format in ["properties", "yaml", "json", "consul", "etcd", "azure", "kubernetes", "ini"] {
+        if format == "ini" {
+            assert!(user.run(&["export", "app", "--format", format], 3).1.contains("\"quoted\""));
+            user.run(&["delete", "app", "quoted"], 0);
+        }
         let (file, notes) = user.run(&["export", "app", "--format", format], 0);
         assert!(notes.contains("another namespace loses the types of: "), "{format}: {notes}");
         assert!(!notes.contains("an import changes") && !notes.contains("does not restore"), "{format}: {notes}");
