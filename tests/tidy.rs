@@ -495,7 +495,7 @@ fn walk(root: &Path, folder: &Path, found: &mut Vec<String>) {
         let path = entry.path();
         let name = entry.file_name();
         if path.is_dir() {
-            if name != "target" && name != ".git" {
+            if name != "target" && name != ".git" && name != "node_modules" {
                 walk(root, &path, found);
             }
         } else if let Ok(relative) = path.strip_prefix(root) {

@@ -21,6 +21,15 @@ pub struct OidcConfig {
     /// The claim that names the principal.
     pub principal_claim: String,
     pub grants: Vec<ClaimGrant>,
+    /// `None` if the console offers only API keys.
+    pub sign_in: Option<SignInConfig>,
+}
+
+/// The console as a client of the provider.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SignInConfig {
+    pub client_id: String,
+    pub scope: String,
 }
 
 /// A grant for all tokens with this value in this claim.
@@ -37,7 +46,7 @@ const ISSUER_RULE: &str = "it must be the URL that the provider calls `issuer`, 
 /// Reads `[auth.oidc]`. `None` if nothing in it is set.
 pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> {
     let section = auth.section("oidc");
-    let settings = ["issuer", "audience", "authority", "principalClaim", "grants"];
+    let settings = ["issuer", "audience", "authority", "principalClaim", "clientId", "scope", "grants"];
     if !settings.iter().any(|key| section.has(key)) {
         return None;
     }
@@ -46,13 +55,17 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
     let issuer = section.required_string("issuer", ISSUER_RULE, |url| is_safe_url(url) && !url.contains(['?', '#']));
     let audience = section.required_string("audience", text_rule, is_text);
     let authority = section.checked_string("authority", "it must be a file in PEM format", |text| !text.is_empty());
-    let principal_claim = if section.has("principalClaim") {
-        section.checked_string("principalClaim", text_rule, is_text)
-    } else {
-        let fallback = section.fallback("principalClaim").expect("it has a default");
-        section.record_with_origin("principalClaim", format!("{fallback:?}"), Origin::Default);
+    let with_default = |key: &str| {
+        if section.has(key) {
+            return section.checked_string(key, text_rule, is_text);
+        }
+        let fallback = section.fallback(key).expect("it has a default");
+        section.record_with_origin(key, format!("{fallback:?}"), Origin::Default);
         Some(fallback.to_owned())
     };
+    let principal_claim = with_default("principalClaim");
+    let client_id = section.checked_string("clientId", text_rule, is_text);
+    let scope = (client_id.is_some() || section.has("scope")).then(|| with_default("scope")).flatten();
     if !section.has("grants") {
         section.reject("grants", "is missing: without [[auth.oidc.grants]], no token may do anything");
     }
@@ -63,6 +76,7 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
         authority: authority.map(|path| resolve_path(folder, &section, "authority", &path)),
         principal_claim: principal_claim?,
         grants,
+        sign_in: client_id.zip(scope).map(|(client_id, scope)| SignInConfig { client_id, scope }),
     })
 }
 

@@ -452,6 +452,13 @@ pub static SETTINGS: &[Setting] = &[
         "The claim that names the client in the audit log, after `oidc:`.",
     ),
     setting(
+        "auth.oidc.clientId",
+        Form::Text,
+        Other("none"),
+        "The id of a public client at the provider. With it, people can sign in to the console there.",
+    ),
+    setting("auth.oidc.scope", Form::Text, Value("openid profile email"), "The scopes that the console asks for."),
+    setting(
         "auth.oidc.grants.claim",
         Form::Text,
         Required,

@@ -141,7 +141,7 @@ async fn pass(
         }
     };
     let media_type = if endpoint.access == Access::Open { "" } else { media_type(endpoint, &parts.headers)? };
-    let query = match parts.uri.query() {
+    let query = match parts.uri.query().filter(|_| !endpoint.ignores_query) {
         None => Query::default(),
         raw => {
             let in_query = endpoint.parameters_with_effect().filter(|parameter| parameter.place == "query");

@@ -220,7 +220,7 @@ fn grant(grant: wire::Grant) -> Result<Grant, Problem> {
     Ok(Grant { prefix, role })
 }
 
-fn of_wire(key: &ApiKeyState) -> wire::ApiKey {
+pub(super) fn roles(grants: &Grants) -> Vec<wire::Grant> {
     let grant = |grant: &Grant| wire::Grant {
         role: match grant.role {
             Role::Reader => wire::Role::Reader,
@@ -231,10 +231,14 @@ fn of_wire(key: &ApiKeyState) -> wire::ApiKey {
         },
         prefix: grant.prefix.as_ref().map(Namespace::to_string),
     };
+    grants.roles().iter().map(grant).collect()
+}
+
+fn of_wire(key: &ApiKeyState) -> wire::ApiKey {
     wire::ApiKey {
         name: key.name.to_string(),
         principal: key.principal.clone(),
-        grants: key.grants.roles().iter().map(grant).collect(),
+        grants: roles(&key.grants),
         secrets: key.grants.secrets().map(str::to_owned).collect(),
         created_at: key.created_at.to_string(),
         created_by: key.created_by.clone(),

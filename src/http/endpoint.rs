@@ -31,6 +31,8 @@ pub(super) struct Endpoint {
     pub description: &'static str,
     /// In addition to the parameters of the effect.
     pub parameters: &'static [Parameter],
+    /// Whether it accepts any query. Otherwise an unknown parameter is refused.
+    pub ignores_query: bool,
     /// Whether the resource has an ETag. If so, the endpoint supports conditional requests.
     pub has_etag: bool,
     /// Whether a read combines several Raft groups. Its handler then waits until each is new enough.
@@ -160,6 +162,7 @@ const fn endpoint(
         summary: "",
         description: "",
         parameters: &[],
+        ignores_query: false,
         has_etag: false,
         spans_groups: false,
         body: &[],

@@ -12,8 +12,9 @@ use super::answer::{Context, Matched};
 use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
-    HttpState, admit, api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, list, members,
-    metrics, namespaces, openapi, past, path, policies, quotas, search, secrets, swagger, tickets, txn, watch,
+    HttpState, admit, api_keys, audit, backup, changes, cluster, config, console, diff, groups, health, hooks,
+    identity, list, members, metrics, namespaces, openapi, past, path, policies, quotas, search, secrets, swagger,
+    tickets, txn, watch,
 };
 use crate::wire::Slug;
 
@@ -50,7 +51,11 @@ pub(super) static GROUPS: &[Group] = &[
     group("Policies", "The approvals and schemas that namespaces require.", &[policies::ENDPOINTS]),
     group("Hooks", "Receivers of audit events.", &[hooks::ENDPOINTS]),
     group("Quotas", "Limits of entries and bytes for namespaces.", &[quotas::ENDPOINTS]),
-    group("Keys", "API keys of the cluster, each with grants on namespaces.", &[api_keys::ENDPOINTS]),
+    group(
+        "Keys",
+        "API keys of the cluster, each with grants on namespaces.",
+        &[api_keys::ENDPOINTS, identity::ENDPOINTS],
+    ),
     group("Secrets", "The keys that encrypt secrets.", &[secrets::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),
     group("Cluster", "The nodes and their state.", &[backup::ENDPOINTS, cluster::ENDPOINTS, members::ENDPOINTS]),
@@ -59,8 +64,8 @@ pub(super) static GROUPS: &[Group] = &[
     group("Health", "For load balancers and supervisors. No key is needed.", &[health::ENDPOINTS]),
     group(
         "Document",
-        "This document, and a page to try the API. No key is needed.",
-        &[openapi::ENDPOINTS, swagger::ENDPOINTS],
+        "This document, the console, and a page to try the API. No key is needed.",
+        &[openapi::ENDPOINTS, console::ENDPOINTS, swagger::ENDPOINTS],
     ),
 ];
 

@@ -38,6 +38,7 @@ struct Inner {
     issuer: String,
     /// `None` if they were never fetched.
     known: RwLock<Option<Arc<[SigningKey]>>>,
+    token_endpoint: RwLock<Option<String>>,
     /// One task at a time makes an attempt to fetch them.
     attempts: Mutex<Attempts>,
     waiting: Semaphore,
@@ -65,6 +66,7 @@ struct SigningKey {
 struct Discovery {
     issuer: String,
     jwks_uri: String,
+    token_endpoint: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -79,6 +81,7 @@ impl SigningKeys {
             transport,
             issuer: issuer.to_owned(),
             known: RwLock::default(),
+            token_endpoint: RwLock::default(),
             attempts: Mutex::default(),
             waiting: Semaphore::new(WAITING_MAX),
         });
@@ -118,6 +121,10 @@ impl SigningKeys {
         attempts.unpublished.truncate(UNPUBLISHED_MAX - 1);
         id.into_iter().for_each(|id| attempts.unpublished.push_front(id));
         Ok(())
+    }
+
+    pub fn token_endpoint(&self) -> Option<String> {
+        self.0.token_endpoint.read().expect("no holder of this lock can panic").clone()
     }
 
     fn known(&self) -> Option<Arc<[SigningKey]>> {
@@ -160,13 +167,14 @@ impl SigningKeys {
     async fn fetch(&self) -> Result<Vec<serde_json::Value>, String> {
         let issuer = &self.0.issuer;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-        let Discovery { issuer: named, jwks_uri } = self.get(&url).await?;
+        let Discovery { issuer: named, jwks_uri, token_endpoint } = self.get(&url).await?;
         if named != *issuer {
             return Err(format!("{url} says that its issuer is {named}, and auth.oidc.issuer is {issuer}"));
         }
         if !is_safe_url(&jwks_uri) || (issuer.starts_with("https:") && !jwks_uri.starts_with("https:")) {
             return Err(format!("{url} says that its keys are at {jwks_uri}, which is not HTTPS"));
         }
+        *self.0.token_endpoint.write().expect("no holder of this lock can panic") = token_endpoint;
         let KeySet { mut keys } = self.get(&jwks_uri).await?;
         keys.retain(|key| SigningKey::read(key.clone()).is_some());
         if keys.is_empty() { Err(format!("{jwks_uri} has no key that can be used")) } else { Ok(keys) }

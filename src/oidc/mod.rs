@@ -32,7 +32,7 @@ use serde_json::Value;
 use self::claims::Claims;
 use self::keys::SigningKeys;
 use crate::base::{WallTime, sha256};
-use crate::config::{ClaimGrant, OidcConfig};
+use crate::config::{ClaimGrant, OidcConfig, SignInConfig};
 use crate::host::{Host, Transport};
 use crate::model::Grants;
 
@@ -122,6 +122,19 @@ impl IdentityProvider {
             *self.rules.write().expect("no holder of this lock can panic") = Rules::new(config);
             self.sessions().clear();
         }
+    }
+
+    pub fn config(&self) -> &OidcConfig {
+        &self.config
+    }
+
+    pub fn sign_in(&self) -> Option<&SignInConfig> {
+        self.config.sign_in.as_ref()
+    }
+
+    /// The issuer, and its token endpoint once that is known.
+    pub fn urls_for_browsers(&self) -> Vec<String> {
+        [self.config.issuer.clone()].into_iter().chain(self.keys.token_endpoint()).collect()
     }
 
     /// Equal on nodes that give equal tokens equal rights.

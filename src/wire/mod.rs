@@ -14,6 +14,7 @@ mod file;
 mod groups;
 mod history;
 mod hook;
+mod identity;
 mod keyring;
 mod list;
 mod members;
@@ -42,6 +43,7 @@ pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, HistoryList, RollbackRequest};
 pub use hook::{Hook, HookFormat, HookResponse, SetHookRequest};
+pub use identity::{IdentityProvider, Me, SignIn};
 pub use keyring::{Keyring, NodeKeys};
 pub use list::{EntryList, Pagination};
 pub use members::{

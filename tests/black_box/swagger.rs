@@ -48,8 +48,6 @@ addEventListener("load", async () => {
 fn operations_of_the_page_can_be_executed_as_they_stand() {
     let Some(program) = Browser::find() else { return skip("the page to try the API: chromium is not installed") };
     let cluster = Cluster::start(1, "");
-    let root = cluster.http.get(cluster.url(1), None).expect("an answer");
-    assert_eq!((root.status, root.header("location")), (302, "swagger"));
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let page = format!("http://{}/swagger", listener.local_addr().expect("an address"));
     let (node, (tell, told)) = (cluster.url(1).trim_start_matches("http://").to_owned(), mpsc::channel());

@@ -29,7 +29,10 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("the model does not know them", &["/api/v1/search", "/api/v1/keyring"]),
-    ("they have no replicated state", &["/health", "/metrics", "/openapi.json", "/swagger"]),
+    (
+        "they have no replicated state",
+        &["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me", "/api/v1/sign-in"],
+    ),
 ];
 /// The parameters that no client draws, with the reason.
 const PARAMETERS_EXEMPT: &[(&str, &str)] = &[

@@ -90,8 +90,8 @@ fn as_text(cluster: &Cluster, children: &Children, leader: Option<u64>, after: D
         "\nWrite a value with the admin key, and read it from another node with the read-only key:\n\n  {curl} -L -X PUT \
          {write}/api/v1/config/demo/greeting -H 'X-API-Key: {admin}' \\\n       -H 'Content-Type: application/json' -d \
          '{{\"value\":\"hello\"}}'\n\n  {curl} {read}/api/v1/config/demo/greeting -H 'X-API-Key: {reader}'\n\nKill a \
-         node, and restart it:\n\n  kill -9 {pid}\n  {again}\n\nAPI documentation: {read}/swagger\nData, logs and \
-         configuration files stay in {folder}. Ctrl-C stops all nodes.\n",
+         node, and restart it:\n\n  kill -9 {pid}\n  {again}\n\nConsole: {write}/ui#key={admin}\nAPI documentation: \
+         {read}/swagger\nData, logs and configuration files stay in {folder}. Ctrl-C stops all nodes.\n",
         write = first.url,
         read = last.url,
         admin = cluster.admin_key,

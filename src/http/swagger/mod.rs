@@ -6,7 +6,7 @@ mod archive;
 use std::sync::LazyLock;
 
 use axum::body::{Body, Bytes};
-use axum::http::{HeaderName, HeaderValue, StatusCode, header};
+use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
@@ -14,7 +14,7 @@ use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, Header, answer, in_path, local, text};
 use super::openapi::forms::one_of;
-use super::problem::{LOCATION, Problem};
+use super::problem::Problem;
 use crate::wire::Slug;
 
 /// The files that the page loads.
@@ -22,25 +22,10 @@ const ASSETS: &[&str] = &["swagger-ui.css", "swagger-ui-bundle.js", "start.js"];
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
-        id: "getRoot",
-        summary: "Redirect to the page to try the API",
-        description: "For browsers.",
-        answers: &[answer(302, "The page is at `/swagger`.", &[]).with(&[LOCATION])],
-        ..local("GET", "/", Access::Open, |s, c| Box::pin(root(s, c)))
-    },
-    Endpoint {
         id: "getSwagger",
         summary: "Try the API",
         description: "Swagger UI. Everything that it loads comes from this node.",
-        answers: &[answer(200, "The page.", &[text("text/html")]).with(&[
-            Header {
-                name: "Content-Security-Policy",
-                description: "Allows nothing from other origins.",
-                example: "default-src 'none'",
-                required: true,
-            },
-            NO_SNIFFING,
-        ])],
+        answers: &[answer(200, "The page.", &[text("text/html")]).with(&[POLICY, NO_SNIFFING])],
         ..local("GET", "/swagger", Access::Open, |s, c| Box::pin(page(s, c)))
     },
     Endpoint {
@@ -62,7 +47,14 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     },
 ];
 
-const NO_SNIFFING: Header = Header {
+pub(super) const POLICY: Header = Header {
+    name: "Content-Security-Policy",
+    description: "Allows no script or style from other origins.",
+    example: "default-src 'none'",
+    required: true,
+};
+
+pub(super) const NO_SNIFFING: Header = Header {
     name: "X-Content-Type-Options",
     description: "The content type is as stated.",
     example: "nosniff",
@@ -94,15 +86,6 @@ pub(super) async fn page(_: HttpState, _: Call) -> Result<Response, Problem> {
     Ok(response)
 }
 
-/// Redirects to the page. People land here when they enter the address of the node in a browser.
-pub(super) async fn root(_: HttpState, _: Call) -> Result<Response, Problem> {
-    let mut response = Response::new(Body::empty());
-    *response.status_mut() = StatusCode::FOUND;
-    // Relative, because a proxy may serve the node below a path of its own.
-    response.headers_mut().insert(header::LOCATION, HeaderValue::from_static("swagger"));
-    Ok(response)
-}
-
 pub(super) async fn asset(_: HttpState, call: Call) -> Result<Response, Problem> {
     const SCRIPT: &str = "text/javascript; charset=utf-8";
     match call.param("asset") {
@@ -113,14 +96,14 @@ pub(super) async fn asset(_: HttpState, call: Call) -> Result<Response, Problem>
     }
 }
 
-fn file(content_type: &'static str, body: Bytes) -> Response {
+pub(super) fn file(content_type: &'static str, body: Bytes) -> Response {
     let mut response = Response::new(Body::from(body));
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, NOSNIFF);
     response
 }
 
-fn compressed(mut response: Response) -> Response {
+pub(super) fn compressed(mut response: Response) -> Response {
     response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     response
 }

@@ -53,7 +53,7 @@ fn seeded() -> Rest {
 fn path_of(template: &str, namespace: &str) -> String {
     let path =
         template.replace("{namespace}", namespace).replace("{key}", "k").replace("{node}", "1").replace("{group}", "0");
-    let path = path.replace("{asset}", "start.js").replace("{name}", "ours");
+    let path = path.replace("/ui/{asset}", "/ui/icon.svg").replace("{asset}", "start.js").replace("{name}", "ours");
     match path {
         path if path.contains("/diff/") => path + "?from=5:1",
         path if path.ends_with("/search") => path + "?q=d",

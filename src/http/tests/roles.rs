@@ -17,6 +17,7 @@ fn path_of(template: &str) -> String {
         .replace("{node}", "1")
         .replace("{group}", "0")
         .replace("{name}", "ci")
+        .replace("/ui/{asset}", "/ui/icon.svg")
         .replace("{asset}", "start.js")
 }
 

@@ -1,0 +1,1371 @@
+// Generated from the OpenAPI document by generate.mjs.
+
+export type paths = Record<string, never>;
+export type webhooks = Record<string, never>;
+export interface components {
+    schemas: {
+        /** @description The node to add. */
+        AddMemberRequest: {
+            /** @description An id that was never used in this cluster. */
+            id: components["schemas"]["NodeId"];
+            peer: components["schemas"]["PeerAddress"];
+            /**
+             * @description Whether the node becomes a voter once it has caught up. By default true.
+             * @example true
+             */
+            promote?: boolean;
+            url: components["schemas"]["Url"];
+        };
+        /** @description A condition that needs an operator. */
+        Alarm: {
+            /**
+             * @description What was seen, and what to do.
+             * @example nodes 1 and 2 have different API keys
+             */
+            detail: string;
+            kind: components["schemas"]["AlarmKind"];
+            /** @description The members concerned. */
+            nodes: number[];
+        };
+        /**
+         * @description The kind of an alarm. `state-hash-mismatch`: Two members have different states at the same applied id. It stays until the node restarts. `state-damaged`: A member found its own state damaged, and does not serve it. `api-keys-differ`: Two members have different API keys. `history-differs`: Two members have different settings of `[history]`. `clocks-differ`: The clock of a member is far from those of the others. `not-a-member`: The node that answers was removed from the cluster, or is not added yet.
+         * @enum {string}
+         */
+        AlarmKind: "state-hash-mismatch" | "state-damaged" | "api-keys-differ" | "history-differs" | "clocks-differ" | "not-a-member";
+        /** @description An API key, without its secret. */
+        ApiKey: {
+            createdAt: components["schemas"]["Time"];
+            createdBy: components["schemas"]["Principal"];
+            /** @description Absent if the key does not expire. */
+            expiresAt?: components["schemas"]["Time"];
+            grants: components["schemas"]["Grant"][];
+            name: components["schemas"]["ApiKeyName"];
+            principal: components["schemas"]["Principal"];
+            /** @description The write that created the key or last rotated it. */
+            revision: components["schemas"]["Revision"];
+            /** @description The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here. */
+            secrets?: string[];
+        };
+        /** @description The API keys that the request may manage. */
+        ApiKeyList: {
+            /** @description Sorted by name. */
+            items: components["schemas"]["ApiKey"][];
+            /** @description What this node had applied. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @example payments-ci */
+        ApiKeyName: string;
+        /** @description A new API key, or one with a new secret. */
+        ApiKeySecret: {
+            apiKey: components["schemas"]["ApiKey"];
+            /**
+             * @description What clients send as `X-API-Key`. It cannot be shown again: the cluster stores only its hash.
+             * @example cfm_2e1f0d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0
+             */
+            secret: string;
+        };
+        /** @description Who has approved a change. */
+        Approval: {
+            principal: components["schemas"]["Principal"];
+            timestamp: components["schemas"]["Time"];
+        };
+        /** @description Where and why an audit chain is broken. */
+        AuditBreak: {
+            /** @description The first invalid event. Absent if it cannot be read, or if events are missing after the last one. */
+            id?: components["schemas"]["EventId"];
+            /**
+             * @description What is wrong, and what to do.
+             * @example the event does not match its hash
+             */
+            reason: string;
+        };
+        /** @description One effective change, chained to the event before it by its hash. */
+        AuditEvent: {
+            /** @enum {string} */
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "hook.set" | "hook.delete" | "keyring.set" | "keyring.delete";
+            actor: components["schemas"]["Principal"];
+            /**
+             * @description The change that the event belongs to.
+             * @example 19b7d5c1a2e4f09c
+             */
+            change?: string;
+            /** @description The settings of a policy or a hook, the reason of a change, a comment, or why a timer has failed. */
+            detail?: string;
+            /** @description SHA-256 of `previousHash` and the event in canonical JSON (RFC 8785) without values and hashes. */
+            hash: components["schemas"]["Hash"];
+            id: components["schemas"]["EventId"];
+            /** @description The key of the entry, the name of the API key or the hook, or the id of the change. Absent if the action is on a namespace. */
+            key?: components["schemas"]["Key"];
+            /**
+             * @description Of an API key, the innermost namespace that contains all its grants. Empty if there is none.
+             * @example payments
+             */
+            namespace: string;
+            /** @description The digest of the new value, as it enters the hash. Absent if there is none. */
+            newDigest?: components["schemas"]["Digest"];
+            /** @description Absent if there is none, or if history no longer has it. */
+            newValue?: components["schemas"]["Value"];
+            /** @description The digest of the old value, as it enters the hash. Absent if there was none. */
+            oldDigest?: components["schemas"]["Digest"];
+            /** @description Absent if there was none, or if history no longer has it. */
+            oldValue?: components["schemas"]["Value"];
+            /** @description Why an admin wrote the entry without the approvals of its policy. */
+            override?: string;
+            /** @description The hash of the event before. Zeros for the first event. */
+            previousHash: components["schemas"]["Hash"];
+            requestId: components["schemas"]["RequestId"];
+            revision: components["schemas"]["Revision"];
+            /** @description Log time: it never goes back, and is the same on every node. */
+            timestamp: components["schemas"]["Time"];
+        };
+        /** @description A page of events, newest first. */
+        AuditList: {
+            /** @description With several Raft groups: the pages have all events up to this time, and no later ones. */
+            completeUntil?: string;
+            items: components["schemas"]["AuditEvent"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What this node had applied when it read the page. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description The result of verifying the audit chain of one node. */
+        AuditVerification: {
+            /** @description Absent if the chain is valid. */
+            broken?: components["schemas"]["AuditBreak"];
+            /** @description The number of valid events, from the first one on. */
+            events: number;
+            /** @description The first event. */
+            firstId?: components["schemas"]["EventId"];
+            /** @description The chains of the other Raft groups. `valid`, `events` and `broken` include them; the rest is about group 0. */
+            groups?: components["schemas"]["GroupChain"][];
+            /** @description The hash of the last valid event, which stands for all events up to it. Zeros if there is none. */
+            lastHash: components["schemas"]["Hash"];
+            /** @description The last valid event. */
+            lastId?: components["schemas"]["EventId"];
+            /** @description All events up to this revision were verified. */
+            revision?: components["schemas"]["Revision"];
+            /** @description Whether every event matches its hash and follows the event before it, and none is missing. */
+            valid: boolean;
+        };
+        /** @description What a change does to one entry. */
+        ChangeDiff: {
+            /** @description The entry when the change was written. Absent if there was none. */
+            base?: components["schemas"]["Entry"];
+            key: components["schemas"]["Key"];
+            /** @description The current entry, if it is stale and exists. Absent after 4 MiB of such values. */
+            live?: components["schemas"]["Entry"];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description Absent if the change deletes the entry. */
+            proposed?: components["schemas"]["Proposed"];
+            /** @description The namespaces that inherit the entry, while the change is open. Only those that the key may read, and not all of many. */
+            reaches?: string[];
+            /** @description The number of further namespaces that inherit it. */
+            reachesOthers?: number;
+            /** @description Whether the entry has changed since. */
+            stale: boolean;
+        };
+        /** @description A stored transaction with a reason. Readers of entries see it only once it is published. */
+        ChangeRequest: {
+            /** @description Of the current digest. */
+            approvals: components["schemas"]["Approval"][];
+            /** @description What its policies require now. */
+            approvalsNeeded: number;
+            author: components["schemas"]["Principal"];
+            comments: components["schemas"]["Comment"][];
+            /** @description Its comparisons. */
+            compare: components["schemas"]["Compare"][];
+            /**
+             * Format: date-time
+             * @description When it is reverted, unless it is confirmed.
+             */
+            confirmBy?: string;
+            confirmWithin?: string;
+            createdAt: components["schemas"]["Time"];
+            /** @description One item for each operation. */
+            diff: components["schemas"]["ChangeDiff"][];
+            /** @description Covers the operations, the recorded revisions and both times. Each edit changes it. */
+            digest: components["schemas"]["Digest"];
+            /** @example 19b7d5c1a2e4f09c */
+            id: string;
+            /** @description Why it was not published or reverted at its time. */
+            notice?: string;
+            /** Format: date-time */
+            publishAt?: string;
+            /** Format: date-time */
+            publishedAt?: string;
+            /** @description The revision of its entries. */
+            publishedRevision?: components["schemas"]["Revision"];
+            /** @example Move to the new database */
+            reason: string;
+            /**
+             * @description The change that it reverts.
+             * @example 19b7d5c1a2e4f09c
+             */
+            reverts?: string;
+            /** @description Its last step. */
+            revision: components["schemas"]["Revision"];
+            /** @description Whether an entry has changed since it was written. It must be edited before it can be published. */
+            stale: boolean;
+            state: components["schemas"]["ChangeState"];
+            updatedAt: components["schemas"]["Time"];
+        };
+        /** @description A page of policies, changes or hooks. */
+        ChangeRequestList: {
+            items: components["schemas"]["ChangeRequest"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What the node had applied. Later pages can be newer. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /**
+         * @description Where a change is in its life. `draft`: It can be edited, approved and published. `scheduled`: It is published at `publishAt`. `unconfirmed`: It is published, and is reverted at `confirmBy`. `published`: It is published. `reverted`: What it had replaced was restored. `rejected`: It will not be published.
+         * @enum {string}
+         */
+        ChangeState: "draft" | "scheduled" | "unconfirmed" | "published" | "reverted" | "rejected";
+        /** @description The cluster as one node sees it now. */
+        Cluster: {
+            /**
+             * @description What needs an operator. Empty if all is well.
+             * @example []
+             */
+            alarms: components["schemas"]["Alarm"][];
+            /**
+             * @description The name of the cluster.
+             * @example main
+             */
+            cluster: string;
+            /** @description The formats that the cluster uses. Absent from nodes of version 0.1.0. */
+            formats?: components["schemas"]["Formats"];
+            /** @description The Raft groups. Absent if there is only one. */
+            groups?: components["schemas"]["Group"][];
+            /** @description The node that answers. */
+            node: components["schemas"]["NodeId"];
+            /** @description All members, sorted by id. */
+            nodes: components["schemas"]["ClusterNode"][];
+            /** @description Further conditions that need an operator. Absent if there are none. */
+            warnings?: components["schemas"]["Warning"][];
+        };
+        /** @description One Raft group on one member, as that member reports it. */
+        ClusterGroup: {
+            /**
+             * Format: version-token
+             * @description The last log entry that it has applied.
+             * @example 5:42
+             */
+            applied: string | null;
+            /** @description Whether it has recovered and serves reads. */
+            caughtUp: boolean;
+            /**
+             * Format: version-token
+             * @description The last log entry that it knows to be committed.
+             * @example 5:42
+             */
+            committed: string | null;
+            /**
+             * @description The id of the group.
+             * @example 0
+             */
+            group: number;
+            /**
+             * @description How many log entries it has yet to apply, counted to the highest committed one that any member reported.
+             * @example 0
+             */
+            lag: number;
+            /** @description The last entry of its log. */
+            lastLogIndex: number | null;
+            /**
+             * @description The leader as this member knows it.
+             * @example 3
+             */
+            leader: number | null;
+            /**
+             * Format: version-token
+             * @description The last log entry that it has purged.
+             * @example 5:42
+             */
+            purged: string | null;
+            /** @enum {string} */
+            role: "leader" | "follower" | "candidate" | "learner";
+            /**
+             * Format: version-token
+             * @description The last log entry in its newest snapshot.
+             * @example 5:42
+             */
+            snapshot: string | null;
+            /**
+             * @description A hash of the state, in hexadecimal. The same on all members at equal `applied`.
+             * @example 00c9ff3d5f8f1d20a5f4d6ab2c1e9b73
+             */
+            stateHash: string;
+            /** @description The Raft term. */
+            term: number;
+        };
+        /** @description One member, as it reports itself. */
+        ClusterNode: {
+            address: components["schemas"]["PeerAddress"];
+            /** @description Why it did not answer. */
+            error?: string;
+            groups: components["schemas"]["ClusterGroup"][];
+            node: components["schemas"]["NodeId"];
+            /** @description Whether it answered in time. If not, `version` is absent and `groups` is empty. */
+            reachable: boolean;
+            storage: components["schemas"]["StorageId"];
+            /**
+             * @description The ports on which it accepts connections from other machines without TLS.
+             * @example [
+             *       "http",
+             *       "peer"
+             *     ]
+             */
+            unencrypted?: string[];
+            url: components["schemas"]["Url"];
+            /**
+             * @description Its release.
+             * @example 0.1.0
+             */
+            version?: string;
+            /** @description Whether it is a voter or a learner. */
+            voter: boolean;
+        };
+        /** @description A comment on a change. */
+        Comment: {
+            author: components["schemas"]["Principal"];
+            /** @example Is the replica ready? */
+            text: string;
+            timestamp: components["schemas"]["Time"];
+        };
+        /** @description A comment to add. */
+        CommentRequest: {
+            /** @example Is the replica ready? */
+            text: string;
+        };
+        /** @description The revision that an entry must be at. */
+        Compare: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            /**
+             * Format: version-token
+             * @description Null if the entry must not exist.
+             * @example 5:42
+             */
+            revision: string | null;
+        };
+        /** @description The API key to create. */
+        CreateApiKeyRequest: {
+            /** @description When the key expires. By default it does not. */
+            expiresAt?: components["schemas"]["Time"];
+            /** @description 1 to 32 grants. They add up. */
+            grants: components["schemas"]["Grant"][];
+            name: components["schemas"]["ApiKeyName"];
+            /** @description The author of what is written with the key. By default its name. Another one requires the role admin on everything. */
+            principal?: string;
+            /** @description The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here. */
+            secrets?: string[];
+        };
+        /**
+         * @description At most 4096 bytes of UTF-8.
+         * @example What the payment services read
+         */
+        Description: string;
+        /**
+         * @description How an entry differs.
+         * @enum {string}
+         */
+        DiffChange: "added" | "changed" | "removed";
+        /** @description An entry whose value, type or labels differ between two revisions. */
+        DiffItem: {
+            /** @description The entry at the second revision. Absent if it was removed. */
+            after?: components["schemas"]["Entry"];
+            /** @description The entry at the first revision. Absent if it was added. */
+            before?: components["schemas"]["Entry"];
+            change: components["schemas"]["DiffChange"];
+            key: components["schemas"]["Key"];
+            /** @description The JSON Patch (RFC 6902) from `before` to `after`, if both have the type `json`. */
+            patch?: {
+                [key: string]: unknown;
+            }[];
+        };
+        /** @description A page of the differences between two revisions of a namespace, or between two namespaces, keys in byte order. */
+        DiffList: {
+            /** @description The first revision. All pages of one cursor compare the same two. */
+            from: components["schemas"]["Revision"];
+            items: components["schemas"]["DiffItem"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description The second revision. */
+            to: components["schemas"]["Revision"];
+            /** @description The keys of the secrets that are left out, because the key may not read them. Absent if there are none. */
+            withheld?: string[];
+        };
+        /** @example sha256:2e1f0d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0 */
+        Digest: string;
+        /** @description The version of a change that its reviewer has seen. */
+        DigestRequest: {
+            digest: components["schemas"]["Digest"];
+        };
+        /** @description A transaction to be reviewed. */
+        DraftRequest: {
+            /** @description As in a transaction. They must hold now, and when it is published. */
+            compare?: components["schemas"]["Compare"][];
+            /**
+             * @description It is reverted unless it is confirmed within this time after its publishing.
+             * @example 10m
+             */
+            confirmWithin?: string;
+            /** @description As in a transaction. The old and new values may have 4 MiB together. */
+            ops: components["schemas"]["TxnOp"][];
+            /**
+             * Format: date-time
+             * @description Publishing only schedules it for this time.
+             */
+            publishAt?: string;
+            /**
+             * @description Why it is needed.
+             * @example Move to the new database
+             */
+            reason: string;
+        };
+        /** @description One entry. */
+        Entry: {
+            createdAt: components["schemas"]["Time"];
+            /** @description The namespace that it is inherited from. Absent if it is an entry of the namespace itself. */
+            from?: string;
+            key: components["schemas"]["Key"];
+            /** @description Absent if there are none. */
+            labels?: {
+                [key: string]: string;
+            };
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description The write that made this state. */
+            revision: components["schemas"]["Revision"];
+            /** @description Present only in a secret. */
+            secret?: boolean;
+            type: components["schemas"]["ValueType"];
+            updatedAt: components["schemas"]["Time"];
+            /** @description The principal that wrote it. */
+            updatedBy: components["schemas"]["Principal"];
+            /** @description Absent only from a secret that is shown without it. */
+            value?: components["schemas"]["Value"];
+            version: components["schemas"]["EntryVersion"];
+        };
+        /** @description A page of entries, keys in byte order. */
+        EntryList: {
+            items: components["schemas"]["ListedEntry"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description The revision that all pages of one cursor show. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+            /** @description The keys of the secrets that are left out, because the key may not read them. Absent if there are none. */
+            withheld?: string[];
+        };
+        /**
+         * @description The number of writes to the entry since it was created, from 1.
+         * @example 3
+         */
+        EntryVersion: number;
+        /**
+         * @description An audit event: its revision, and its number within that.
+         * @example 5:42:0
+         */
+        EventId: string;
+        /** @description A comparison that does not hold. */
+        FailedCompare: {
+            /**
+             * Format: version-token
+             * @description The current revision. Null if the entry does not exist.
+             * @example 5:42
+             */
+            current: string | null;
+            /**
+             * Format: version-token
+             * @description The revision in the request.
+             * @example 5:42
+             */
+            expected: string | null;
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+        };
+        /** @description How new the formats are that the cluster uses, and what an upgrade to newer ones waits for. */
+        Formats: {
+            /** @description All members run the new version: the upgrade finishes by itself after this time. */
+            finishesInMs?: number;
+            /** @description The format level of the cluster. Version 0.1.0 has level 1. */
+            level: number;
+            /** @description The level that the upgrade leads to. Absent if none is in progress. */
+            next?: number;
+            /** @description Members that do not run the new version, and why each one is named. */
+            waitsFor?: string[];
+        };
+        /** @description A role on a namespace prefix. */
+        Grant: {
+            /**
+             * @description The namespace. The grant also covers all namespaces below it. Without a prefix, it covers everything.
+             * @example teams/payments
+             */
+            prefix?: components["schemas"]["NamespacePath"];
+            role: components["schemas"]["Role"];
+        };
+        /** @description A Raft group: some namespaces with a log, a leader and members of their own. */
+        Group: {
+            /**
+             * Format: version-token
+             * @description The last log entry that one of its nodes has applied.
+             * @example 5:42
+             */
+            applied: string | null;
+            /**
+             * @description The voters that do not respond, or have no working replica.
+             * @example []
+             */
+            down: number[];
+            /**
+             * @description Its number.
+             * @example 1
+             */
+            group: number;
+            /**
+             * @description Its leader, if it has one.
+             * @example 3
+             */
+            leader: number | null;
+            /**
+             * @description The nodes that only receive its log.
+             * @example []
+             */
+            learners: number[];
+            /**
+             * @description It has these namespaces and all below them, unless another group has a longer prefix.
+             * @example [
+             *       "teams/payments"
+             *     ]
+             */
+            prefixes: string[];
+            /**
+             * @description It has the namespaces with these hash slots, unless a prefix applies. Empty if it has no slots.
+             * @example 128-255
+             */
+            slots: string;
+            /**
+             * @description The revision of group 0 at which it was split off.
+             * @example 5:42
+             */
+            splitAt?: string;
+            /**
+             * @description A split passes `preparing`, `starting` and `cleaning`. From `starting` on, the group has its namespaces.
+             * @enum {string}
+             */
+            state: "active" | "preparing" | "starting" | "cleaning" | "moving";
+            /** @description While it is moving: the voters that it will have. */
+            target?: number[];
+            /** @description The nodes that vote in it. */
+            voters: number[];
+        };
+        /** @description The audit chain of a Raft group. It begins with the event of its split in the chain of group 0. */
+        GroupChain: {
+            /** @description The number of valid events after that of the split. */
+            events: number;
+            /** @description The number of the group. */
+            group: number;
+            /** @description The hash of the last valid event. */
+            lastHash: components["schemas"]["Hash"];
+            /** @description Whether the chain and its beginning are valid. */
+            valid: boolean;
+        };
+        /** @description The Raft groups of a cluster. */
+        GroupList: {
+            /** @description Sorted by number. */
+            items: components["schemas"]["Group"][];
+        };
+        /** @example 2e1f0d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0 */
+        Hash: string;
+        /** @description The process can serve. */
+        Health: {
+            /** @constant */
+            status: "healthy";
+        };
+        /** @description One revision of an entry: as it was set, or its deletion. */
+        HistoryItem: {
+            createdAt?: components["schemas"]["Time"];
+            /**
+             * @description Whether this revision deleted the entry. Then `value`, `type`, `version` and `createdAt` are absent.
+             * @example false
+             */
+            deleted: boolean;
+            key: components["schemas"]["Key"];
+            labels?: {
+                [key: string]: string;
+            };
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description The write or deletion. */
+            revision: components["schemas"]["Revision"];
+            /** @description Present if it was a secret. Then `value` is absent, unless the key may read it. */
+            secret?: boolean;
+            type?: components["schemas"]["ValueType"];
+            /** @description When the entry was set or deleted. */
+            updatedAt: components["schemas"]["Time"];
+            /** @description The principal that set or deleted it. */
+            updatedBy: components["schemas"]["Principal"];
+            value?: components["schemas"]["Value"];
+            version?: components["schemas"]["EntryVersion"];
+        };
+        /** @description A page of an entry's history, newest first. */
+        HistoryList: {
+            items: components["schemas"]["HistoryItem"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What this node had applied when it read the page. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description A receiver of audit events. */
+        Hook: {
+            /**
+             * @example [
+             *       "change.*"
+             *     ]
+             */
+            actions: string[];
+            format: components["schemas"]["HookFormat"];
+            /** @description The number of revisions that wait for delivery, within the next 10,000 events of each group. Only a request for one hook has it, and only if all groups respond. */
+            lag?: number;
+            name: components["schemas"]["ApiKeyName"];
+            namespace?: components["schemas"]["NamespacePath"];
+            /** @description Whether it sends nothing until it is set again, because a backup was restored. */
+            paused: boolean;
+            /** @description Everything up to this revision was delivered. With several Raft groups, one of each. */
+            position: components["schemas"]["Revision"];
+            /** @description The last attempts, newest first. */
+            responses: components["schemas"]["HookResponse"][];
+            revision: components["schemas"]["Revision"];
+            /** @description The key for signatures. Only the response that creates the hook has it. */
+            secret?: string;
+            updatedAt: components["schemas"]["Time"];
+            updatedBy: components["schemas"]["Principal"];
+            /** @example https://ci.example.org/confman */
+            url: string;
+            values: boolean;
+        };
+        /**
+         * @description The form of the messages of a hook. `json`: The events of one revision. `slack`: A `text` for people, as the incoming webhooks of Slack take it.
+         * @enum {string}
+         */
+        HookFormat: "json" | "slack";
+        /** @description A page of policies, changes or hooks. */
+        HookList: {
+            items: components["schemas"]["Hook"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What the node had applied. Later pages can be newer. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description The result of one message to a receiver. */
+        HookResponse: {
+            /** @description Whether the status was 2xx. */
+            delivered: boolean;
+            /** @description Why there was no response. */
+            error?: string;
+            /** @description The revision of the message. */
+            revision: components["schemas"]["Revision"];
+            /** @description Absent if there was no response. */
+            status?: number;
+            timestamp: components["schemas"]["Time"];
+        };
+        /** @description The parameters of the authorization code flow with PKCE. */
+        IdentityProvider: {
+            /** @description What tokens must have in their claim `aud`. */
+            audience: string;
+            clientId: string;
+            issuer: string;
+            scope: string;
+        };
+        /**
+         * @description No segment between its slashes is empty, `.` or `..`. A `/` is `%2F` in a URL.
+         * @example db/url
+         */
+        Key: string;
+        /** @description The keys that encrypt secrets. A master key is named by its id. */
+        Keyring: {
+            /**
+             * @description Each rotation adds one.
+             * @example 1
+             */
+            dataKeys: number;
+            /**
+             * @description The key that each node needs. Absent before the first secret.
+             * @example 5f0c2b7e9a41d863
+             */
+            masterKey?: string;
+            nodes: components["schemas"]["NodeKeys"][];
+        };
+        /** @description The current leader. */
+        Leader: {
+            node: components["schemas"]["NodeId"];
+        };
+        /** @description One entry. With `fields` only the members that were asked for. */
+        ListedEntry: {
+            createdAt?: components["schemas"]["Time"];
+            /** @description The namespace that it is inherited from. Absent if it is an entry of the namespace itself. */
+            from?: string;
+            key?: components["schemas"]["Key"];
+            /** @description Absent if there are none. */
+            labels?: {
+                [key: string]: string;
+            };
+            namespace?: components["schemas"]["NamespacePath"];
+            /** @description The write that made this state. */
+            revision?: components["schemas"]["Revision"];
+            /** @description Present only in a secret. */
+            secret?: boolean;
+            type?: components["schemas"]["ValueType"];
+            updatedAt?: components["schemas"]["Time"];
+            /** @description The principal that wrote it. */
+            updatedBy?: components["schemas"]["Principal"];
+            /** @description Absent only from a secret that is shown without it. */
+            value?: components["schemas"]["Value"];
+            version?: components["schemas"]["EntryVersion"];
+        };
+        /** @description The sender of a request. */
+        Me: {
+            grants: components["schemas"]["Grant"][];
+            /** @description The name of its API key. Missing for a token. */
+            key?: components["schemas"]["Key"];
+            /** @description The author of what it writes. */
+            principal: components["schemas"]["Principal"];
+            /** @description The namespaces whose secrets it may read, besides those where it is an admin. `*` is all. */
+            secrets: string[];
+        };
+        /** @description One member of the cluster. */
+        Member: {
+            id: components["schemas"]["NodeId"];
+            /** @description Whether it is the leader, as the node that answers knows it. */
+            leader: boolean;
+            peer: components["schemas"]["PeerAddress"];
+            storage: components["schemas"]["StorageId"];
+            url: components["schemas"]["Url"];
+            /** @description Whether it is a voter. Otherwise it is a learner, which only receives the log. */
+            voter: boolean;
+        };
+        /** @description The result of a change that adds or promotes a node. */
+        MemberChanged: {
+            id: components["schemas"]["NodeId"];
+            /**
+             * @description Whether the node is still a learner. The leader promotes it once it has caught up.
+             * @example false
+             */
+            pending: boolean;
+            /**
+             * Format: version-token
+             * @description The log entry of the change, committed.
+             * @example 5:42
+             */
+            revision: string | null;
+        };
+        /** @description The members of the cluster, as the node that answers knows them. */
+        MemberList: {
+            /**
+             * @description Whether a change of voters is in progress: the old and the new voters then decide together.
+             * @example false
+             */
+            changing: boolean;
+            /** @description Sorted by id. */
+            items: components["schemas"]["Member"][];
+            /**
+             * Format: version-token
+             * @description The log entry of the last change of members.
+             * @example 5:42
+             */
+            revision: string | null;
+        };
+        /** @description The nodes that a group moves to. */
+        MoveRequest: {
+            /**
+             * @description Three or five members of the cluster. They may be learners in group 0.
+             * @example [
+             *       1,
+             *       2,
+             *       3
+             *     ]
+             */
+            voters: number[];
+        };
+        /** @description One namespace. */
+        Namespace: {
+            createdAt: components["schemas"]["Time"];
+            description: components["schemas"]["Description"];
+            /** @description At first the principal that created the namespace. */
+            owner: components["schemas"]["Owner"];
+            /** @description The namespaces that it inherits from. Absent if there are none. */
+            parents?: string[];
+            path: components["schemas"]["NamespacePath"];
+            /** @description The write that last set description, owner or parents. Writes of entries do not change it. */
+            revision: components["schemas"]["Revision"];
+        };
+        /** @description A page of namespaces, in byte order. */
+        NamespaceList: {
+            items: components["schemas"]["Namespace"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description The revision that all pages of one cursor show. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /**
+         * @description 1 to 8 segments joined by `/`, which is `%2F` in a URL.
+         * @example payments
+         * @example teams/payments
+         */
+        NamespacePath: string;
+        /**
+         * @description The id of a node.
+         * @example 3
+         */
+        NodeId: number;
+        /** @description The master keys in the file of a node. */
+        NodeKeys: {
+            /**
+             * @description Oldest first. Absent if the node does not respond.
+             * @example [
+             *       "5f0c2b7e9a41d863"
+             *     ]
+             */
+            masterKeys?: string[];
+            node: components["schemas"]["NodeId"];
+        };
+        /**
+         * @description At most 256 bytes of UTF-8.
+         * @example payments@example.org
+         */
+        Owner: string;
+        /** @description Where a page ends and how to get the next. */
+        Pagination: {
+            /** @description Whether more items follow. */
+            hasMore: boolean;
+            /** @description The requested limit. A page ends earlier at 4 MiB. */
+            limit: number;
+            /**
+             * @description The `cursor` of the next page, on any node. Opaque. Absent on the last page.
+             * @example AYEIAQ5nW2QmFvK0
+             */
+            nextCursor?: string;
+        };
+        /**
+         * @description Where other nodes reach the node: host and port.
+         * @example 10.0.0.3:7500
+         */
+        PeerAddress: string;
+        /** @description The rules for a namespace and all namespaces below it. */
+        Policy: {
+            approvals: number;
+            prefix: components["schemas"]["NamespacePath"];
+            revision: components["schemas"]["Revision"];
+            schemas: {
+                [key: string]: unknown;
+            };
+            selfApproval: boolean;
+            updatedAt: components["schemas"]["Time"];
+            updatedBy: components["schemas"]["Principal"];
+        };
+        /** @description The current values that the schemas of a policy refuse. */
+        PolicyCheck: {
+            /** @description Whether the check has ended early, because it has found so many. */
+            hasMore: boolean;
+            /** @description At most 1000. */
+            violations: components["schemas"]["Violation"][];
+        };
+        /** @description A page of policies, changes or hooks. */
+        PolicyList: {
+            items: components["schemas"]["Policy"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What the node had applied. Later pages can be newer. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /**
+         * @description The principal of the API key that was used.
+         * @example ann@example.org
+         */
+        Principal: string;
+        /** @description An error (RFC 9457). */
+        Problem: {
+            /** @description Of invalid-value: the column where the value does not parse, from 1. */
+            column?: number;
+            /** @description Of precondition-failed: the current revision, null if there is none. Of compacted: the newest revision. */
+            current?: string | null;
+            /** @description What happened this time, and what to do next. */
+            detail: string;
+            /** @description Of precondition-failed: the comparisons of a transaction that do not hold. */
+            failed?: components["schemas"]["FailedCompare"][];
+            /** @description Of storage-full: the free bytes on the disk. */
+            freeBytes?: number;
+            /** @description Of not-found: the namespace from which the entry is inherited. */
+            from?: string;
+            /** @description Of different-groups: their numbers. */
+            groups?: number[];
+            /** @description The path of the request. Empty if the request was too malformed to tell. */
+            instance?: string;
+            /** @description Of invalid-value: the keys that the format cannot represent. Of change-stale: those that have changed. */
+            keys?: components["schemas"]["Key"][];
+            /**
+             * Format: uri
+             * @description Of not-leader: the leader's base URL.
+             */
+            leader?: string;
+            /** @description Of invalid-value: the line where the value does not parse, from 1. */
+            line?: number;
+            /** @description Of compacted: the oldest revision that can still be read. */
+            oldest?: string;
+            /** @description Of a transaction: the number of the operation, from 0. */
+            op?: number;
+            /** @description Of change-required: the namespace with the policy. */
+            policy?: string;
+            /** @description Of quota-exceeded: the namespace with the quota. */
+            quota?: string;
+            /** @description The `X-Request-ID` of this response, also in the log. */
+            requestId: string;
+            /** @description Of invalid-request: a session whose time was refused. */
+            session?: string;
+            /** @description Of change-conflict: the state of the change. */
+            state?: string;
+            status: number;
+            /** @description The same for every occurrence. */
+            title: string;
+            /**
+             * @description The kind of problem. Its name never changes.
+             * @enum {string}
+             */
+            type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable";
+            /** @description Of version-unknown: the version that is not in the history of this cluster. */
+            version?: string;
+            /** @description Of schema-violation: what is refused. */
+            violations?: components["schemas"]["Violation"][];
+            /** @description Of forbidden: the secret. */
+            withheld?: components["schemas"]["Key"][];
+        };
+        /** @description What a learner becomes. */
+        PromoteMemberRequest: {
+            /**
+             * @description A voter cannot become a learner again.
+             * @constant
+             */
+            voter: true;
+        };
+        /** @description What a change sets an entry to. */
+        Proposed: {
+            /** @description Absent: the entry keeps the labels that it has. */
+            labels?: {
+                [key: string]: string;
+            };
+            /** @description Present only in a secret. */
+            secret?: boolean;
+            type: components["schemas"]["ValueType"];
+            /** @description Absent from a secret. */
+            value?: components["schemas"]["Value"];
+        };
+        /** @description The quota of a namespace together with all namespaces below it, and how much of it is used. */
+        Quota: {
+            /** @description The size of all values together. */
+            bytes: number;
+            /** @description The number of entries. */
+            entries: number;
+            /** @description Absent if there is no maximum. */
+            maxBytes?: number;
+            /** @description Absent if there is no maximum. */
+            maxEntries?: number;
+            /** @description The namespace. */
+            path: components["schemas"]["NamespacePath"];
+            /** @description The write that last set the limits. */
+            revision: components["schemas"]["Revision"];
+            updatedAt: components["schemas"]["Time"];
+            updatedBy: components["schemas"]["Principal"];
+        };
+        /** @description The quotas of the namespaces that the request may read. */
+        QuotaList: {
+            /** @description In byte order of the paths. */
+            items: components["schemas"]["Quota"][];
+            /** @description What this node had applied. Absent before the first write. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description The node can be sent requests. */
+        Ready: {
+            /** @description The leader's advertised base URL. */
+            leader: components["schemas"]["Url"];
+            /** @constant */
+            status: "ready";
+        };
+        /** @description The node that takes the place of another one. */
+        ReplaceMemberRequest: {
+            /** @description An id that was never used in this cluster. */
+            id: components["schemas"]["NodeId"];
+            peer: components["schemas"]["PeerAddress"];
+            url: components["schemas"]["Url"];
+        };
+        /**
+         * @description The `X-Request-ID` of the request.
+         * @example 0d6f6f2b0f9a4c3e8b7a6d5c4b3a2910
+         */
+        RequestId: string;
+        /**
+         * Format: version-token
+         * @description The version token of a write. Opaque; it never repeats and never goes back.
+         * @example 5:42
+         */
+        Revision: string;
+        /**
+         * @description What a key may do. Each role includes those before it. `reader`: Reads. `writer`: Also sets and deletes entries and namespaces. `publisher`: Also approves reviewed changes. `admin`: Also manages API keys within the prefix, and without a prefix also the cluster.
+         * @enum {string}
+         */
+        Role: "reader" | "writer" | "publisher" | "admin";
+        /** @description The revision to roll back to. */
+        RollbackRequest: {
+            /** @description A revision from the entry's history. */
+            revision: components["schemas"]["Revision"];
+        };
+        /** @description How to rotate an API key. */
+        RotateApiKeyRequest: {
+            /**
+             * @description How long the old secret stays valid, like `24h`. By default it becomes invalid at once.
+             * @example 24h
+             */
+            keepOld?: string;
+        };
+        /** @description An entry that contains the text. */
+        SearchItem: {
+            /**
+             * @description Where `match` is from: `value`, or `key` if only that contains the text.
+             * @example value
+             * @enum {string}
+             */
+            in: "key" | "value";
+            key: components["schemas"]["Key"];
+            /**
+             * @description The key, or the text in the value with up to 40 characters of its line on each side.
+             * @example postgres://db.example.org/pay
+             */
+            match: string;
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description Present in a secret, which is found only by its key. */
+            secret?: boolean;
+        };
+        /** @description A page of a search, in the order of namespaces and keys. It can be empty although more follow. */
+        SearchList: {
+            items: components["schemas"]["SearchItem"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description The revision that this page was read from. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description Where to send which events. */
+        SetHookRequest: {
+            /**
+             * @description Only these actions, like `change.publish` or `change.*`. By default all.
+             * @example [
+             *       "change.*"
+             *     ]
+             */
+            actions?: string[];
+            /**
+             * @description By default "json".
+             * @example json
+             */
+            format?: components["schemas"]["HookFormat"];
+            /** @description Only events of this namespace and of those below it. By default all. */
+            namespace?: components["schemas"]["NamespacePath"];
+            /**
+             * @description The receiver. The setting `hooks.allow` must name it.
+             * @example https://ci.example.org/confman
+             */
+            url: string;
+            /**
+             * @description Whether messages contain the values of entries. By default false.
+             * @example false
+             */
+            values?: boolean;
+        };
+        /** @description What to set a namespace to. Without `parents`, description and owner are required. */
+        SetNamespaceRequest: {
+            description?: components["schemas"]["Description"];
+            owner?: components["schemas"]["Owner"];
+            /** @description Up to 8 namespaces to inherit from. Earlier ones win. Absent: it keeps the parents that it has. */
+            parents?: string[];
+        };
+        /** @description The rules for a namespace and all namespaces below it. */
+        SetPolicyRequest: {
+            /**
+             * @description How many principals must approve a change. From 1 on, entries cannot be written directly. By default 0.
+             * @example 0
+             */
+            approvals?: number;
+            /**
+             * @description A JSON Schema (2020-12) for each pattern of keys. `*` matches any characters. By default {}.
+             * @example {}
+             */
+            schemas?: {
+                [key: string]: unknown;
+            };
+            /**
+             * @description Whether the approval of an author counts. By default false.
+             * @example false
+             */
+            selfApproval?: boolean;
+        };
+        /** @description The limits to set. At least one is required. */
+        SetQuotaRequest: {
+            /**
+             * @description The maximum size of all values together, in bytes. By default there is none.
+             * @example 10485760
+             */
+            maxBytes?: number;
+            /**
+             * @description The maximum number of entries. By default there is none.
+             * @example 10000
+             */
+            maxEntries?: number;
+        };
+        /** @description What to set an entry to. */
+        SetRequest: {
+            /**
+             * @description Absent: the entry keeps the labels that it has. `{}` removes them.
+             * @example {
+             *       "env": "prod"
+             *     }
+             */
+            labels?: {
+                [key: string]: string;
+            };
+            /** @description True makes the entry a secret. Absent: a secret remains one. False is refused for a secret. */
+            secret?: boolean;
+            /**
+             * @description By default "string".
+             * @example string
+             */
+            type?: components["schemas"]["ValueType"];
+            value: components["schemas"]["Value"];
+        };
+        /** @description How a browser can sign in, besides with an API key. */
+        SignIn: {
+            identityProvider?: components["schemas"]["IdentityProvider"];
+        };
+        /** @description What a split would move. */
+        SplitPreview: {
+            /** @description The number of their entries. */
+            entries: number;
+            /** @description The number of namespaces. */
+            namespaces: number;
+            /** @description The number of transactions in the kept history that changed entries on both sides. Such transactions are refused after the split. */
+            transactionCount: number;
+            /** @description The newest 100 of them. */
+            transactions: components["schemas"]["SplitTransaction"][];
+        };
+        /** @description What a new group takes from group 0: prefixes, hash slots, or both. */
+        SplitRequest: {
+            /**
+             * @description Only report what would move. By default false.
+             * @example true
+             */
+            dryRun?: boolean;
+            /** @description Numbers and ranges from 0 to 255, like `7,128-255`. The slot of a namespace is the first byte of the SHA-256 of its first segment. */
+            slots?: string;
+            /**
+             * @description Namespaces, each with all namespaces below it.
+             * @example [
+             *       "teams/payments"
+             *     ]
+             */
+            take?: string[];
+        };
+        /** @description A transaction that changed entries on both sides of a split. */
+        SplitTransaction: {
+            /**
+             * @description The namespaces that it changed.
+             * @example [
+             *       "shop",
+             *       "teams/payments"
+             *     ]
+             */
+            namespaces: string[];
+            revision: components["schemas"]["Revision"];
+        };
+        /**
+         * @description The identity of the node's data directory.
+         * @example 8f14e45fceea167a5a36dedd4bea2543
+         */
+        StorageId: string;
+        /**
+         * Format: date-time
+         * @description RFC 3339, UTC, milliseconds.
+         * @example 2026-01-02T03:04:05.678Z
+         */
+        Time: string;
+        /** @description The next leader. */
+        TransferRequest: {
+            /** @description The id of a voter. */
+            node: components["schemas"]["NodeId"];
+        };
+        /** @description The result of an applied transaction. */
+        TxnAnswer: {
+            /** @description One result for each operation, in the same order. */
+            results: components["schemas"]["TxnResult"][];
+            /** @description The revision of all its changes. */
+            revision: components["schemas"]["Revision"];
+        };
+        /** @description One operation of a transaction. */
+        TxnOp: components["schemas"]["TxnOpSet"] | components["schemas"]["TxnOpDelete"];
+        /** @description Deletes an entry. */
+        TxnOpDelete: {
+            delete: components["schemas"]["TxnOpDeleteData"];
+        };
+        TxnOpDeleteData: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+        };
+        /** @description Sets an entry. */
+        TxnOpSet: {
+            set: components["schemas"]["TxnOpSetData"];
+        };
+        TxnOpSetData: {
+            key: components["schemas"]["Key"];
+            /**
+             * @description Absent: the entry keeps the labels that it has. `{}` removes them.
+             * @example {
+             *       "env": "prod"
+             *     }
+             */
+            labels?: {
+                [key: string]: string;
+            };
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description True makes the entry a secret. Absent: a secret remains one. False is refused for a secret. */
+            secret?: boolean;
+            /**
+             * @description By default "string".
+             * @example string
+             */
+            type?: components["schemas"]["ValueType"];
+            value: components["schemas"]["Value"];
+        };
+        /**
+         * @description What an operation did. `created`: The entry did not exist, and was created. `set`: The entry existed, and was set. `deleted`: The entry was deleted. `absent`: There was no entry to delete.
+         * @enum {string}
+         */
+        TxnOutcome: "created" | "set" | "deleted" | "absent";
+        /** @description Changes that are applied together, if all comparisons hold. */
+        TxnRequest: {
+            /** @description The conditions. Each entry at most once. */
+            compare?: components["schemas"]["Compare"][];
+            /**
+             * @description The changes, all at one revision. Each entry at most once.
+             * @example [
+             *       {
+             *         "set": {
+             *           "key": "db/url",
+             *           "namespace": "payments",
+             *           "value": "postgres://db.example.org/pay"
+             *         }
+             *       },
+             *       {
+             *         "delete": {
+             *           "key": "db/old-url",
+             *           "namespace": "payments"
+             *         }
+             *       }
+             *     ]
+             */
+            ops: components["schemas"]["TxnOp"][];
+        };
+        /** @description The result of one operation. */
+        TxnResult: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @example set */
+            outcome: components["schemas"]["TxnOutcome"];
+            /** @description Absent if the entry was not set. */
+            version?: components["schemas"]["EntryVersion"];
+        };
+        /**
+         * Format: uri
+         * @description Where clients reach the node: its advertised base URL.
+         * @example http://10.0.0.3:7400
+         */
+        Url: string;
+        /**
+         * @description At most 1048576 bytes of UTF-8.
+         * @example postgres://db.example.org/pay
+         */
+        Value: string;
+        /**
+         * @description The type of a value. A value that does not parse as its type is refused with the position of the error. `string`: Any text. `number`: A JSON number (RFC 8259, section 6), with nothing around it. `boolean`: `true` or `false`. `json`: A JSON text (RFC 8259), nested at most 128 deep. `yaml`: One or more YAML 1.2 documents; lists in brackets may be indented as PyYAML takes them.
+         * @enum {string}
+         */
+        ValueType: "string" | "number" | "boolean" | "json" | "yaml";
+        /** @description A value that a schema refuses. */
+        Violation: {
+            key: components["schemas"]["Key"];
+            /** @example the value is less than the minimum of 1 */
+            message: string;
+            namespace: components["schemas"]["NamespacePath"];
+            /**
+             * @description The place within the value, as a JSON pointer. Empty for the whole value.
+             * @example /perDay
+             */
+            pointer: string;
+            /**
+             * @description The prefix of the policy with the schema.
+             * @example payments
+             */
+            policy: string;
+        };
+        /** @description Like an alarm, but later versions may add kinds. */
+        Warning: {
+            /**
+             * @description What was seen, and what to do.
+             * @example writes are impossible
+             */
+            detail: string;
+            /**
+             * @description `no-majority`: a Raft group has no leader, and too few of its voters respond to elect one.
+             * @example no-majority
+             */
+            kind: string;
+            /** @description The members concerned. */
+            nodes: number[];
+        };
+        /**
+         * @description What a change did to an entry.
+         * @enum {string}
+         */
+        WatchAction: "set" | "delete";
+        /** @description One change of one entry. */
+        WatchEvent: {
+            action: components["schemas"]["WatchAction"];
+            /** @description The entry after the change. Absent if it was deleted. */
+            entry?: components["schemas"]["Entry"];
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description The entry before the change. Absent if there was none, or if one transaction replaced so much that this entry is larger than its share of 16 MiB. */
+            previous?: components["schemas"]["Entry"];
+            /** @description The write or deletion. All changes of a transaction have the same revision. */
+            revision: components["schemas"]["Revision"];
+        };
+        /** @description The `data` of one message of a stream: the changes of one revision that match the watch. */
+        WatchMessage: {
+            events: components["schemas"]["WatchEvent"][];
+            /** @description Also the `id` of the message. */
+            revision: components["schemas"]["Revision"];
+            /** @description The keys of the secrets that are left out, because the key may not read them. Absent if there are none. In a watch of all namespaces, each is `namespace/-/key`. */
+            withheld?: string[];
+        };
+        /** @description The answer to a long poll. */
+        WatchPage: {
+            /** @description In order, and for each revision all or nothing. Empty if nothing changed in time. */
+            events: components["schemas"]["WatchEvent"][];
+            /** @description The `from` of the next poll. */
+            next: components["schemas"]["Revision"];
+            /** @description The keys of the secrets that are left out, because the key may not read them. Absent if there are none. In a watch of all namespaces, each is `namespace/-/key`. */
+            withheld?: string[];
+        };
+        /** @description A ticket for one watch. */
+        WatchTicket: {
+            /**
+             * @description For `ticket` in the query of one watch that begins within 30 seconds.
+             * @example Yw1d3nUa0cFjQ7h2Zz0m4nB8b2yQ6bq0W3pT5kR9sXc
+             */
+            ticket: string;
+        };
+    };
+    responses: never;
+    parameters: never;
+    requestBodies: never;
+    headers: never;
+    pathItems: never;
+}
+export type $defs = Record<string, never>;
+export type operations = Record<string, never>;

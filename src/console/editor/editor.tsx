@@ -1,0 +1,56 @@
+import type { VNode } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Failure, useLoad } from "../ui/load";
+import { loadEditor } from "./load";
+import "./style.css";
+import type { Problem, Settings, TextView } from "./view";
+
+interface Props extends Settings {
+  onInput?: (value: string) => void;
+  /** JSON Schemas for the value. */
+  schemas?: unknown[];
+  /** Further errors to mark. */
+  problems?: Problem[];
+  onProblems?: (messages: string[]) => void;
+  tall?: boolean;
+}
+
+const PROBLEMS_SHOWN = 5;
+
+/** An editor that marks errors in place, and keeps the line ends of the value. */
+export function Editor(props: Props): VNode {
+  const { value, language, schemas = [], problems = [] } = props;
+  const [host, latest] = [useRef<HTMLDivElement>(null), useRef(props)];
+  const chunk = useLoad(loadEditor, []);
+  const [view, setView] = useState<TextView>();
+  const [found, setFound] = useState<Problem[]>([]);
+  latest.current = props;
+  useLayoutEffect(() => {
+    if (!chunk.data || !host.current) return;
+    const view = new chunk.data.TextView(host.current, (value) => latest.current.onInput?.(value));
+    setView(view);
+    return () => view.destroy();
+  }, [chunk.data]);
+  useLayoutEffect(() => view?.show(props));
+  useEffect(() => {
+    if (!view) return;
+    const timer = setTimeout(() => {
+      const found = view.mark(schemas, problems);
+      setFound(found);
+      latest.current.onProblems?.(found.map(({ message }) => message));
+    }, 200);
+    return () => clearTimeout(timer);
+  }, [view, value, language, JSON.stringify([schemas, problems])]);
+  return (
+    <div class="field">
+      <Failure error={chunk.error} retry={chunk.reload} />
+      <div ref={host} class={`editor ${props.tall ? "tall" : ""}`} aria-busy={!view} />
+      <div class="problem" role="status">
+        {found.slice(0, PROBLEMS_SHOWN).map(({ line, message }) => (
+          <div>{`Line ${line}: ${message}`}</div>
+        ))}
+        {found.length > PROBLEMS_SHOWN && "More errors are marked in the text."}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,35 @@
+// Edits that are not saved yet.
+
+import type { Entry, Schemas } from "../api/client";
+
+/** What an entry holds. An {@link Entry} is one too. */
+export interface Content {
+  /** Missing in a masked secret. */
+  value?: string;
+  type: Schemas["ValueType"];
+  labels?: Record<string, string>;
+  secret?: boolean;
+}
+
+export interface Edit {
+  namespace: string;
+  key: string;
+  /** The entry that the namespace itself stores, as the user has seen it. The write fails if it has changed. */
+  before?: Entry;
+  /** Missing for a delete. It needs its `value`, and all labels that the entry is to have. */
+  after?: Content;
+}
+
+export function labelsText(content?: Content): string {
+  const labels = Object.entries(content?.labels ?? {}).map(([name, value]) => `${name}:${value}`);
+  return labels.sort().join(", ");
+}
+
+/** A masked secret equals nothing. */
+export function isSame(one?: Content, other?: Content): boolean {
+  if (!one || !other) return one === other;
+  const [a, b] = [one, other].map((it) =>
+    JSON.stringify([it.type, !it.secret, Object.entries(it.labels ?? {}).sort()]),
+  );
+  return one.value !== undefined && one.value === other.value && a === b;
+}

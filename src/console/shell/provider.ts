@@ -1,0 +1,134 @@
+// Signing in at the identity provider: the authorization code flow with PKCE (RFC 7636).
+
+import { base, get, randomId, type Schemas } from "../api/client";
+import { credential, setCredential } from "../api/credential";
+
+type Provider = Schemas["IdentityProvider"];
+
+/** What the page needs when the provider sends the user back. */
+interface Attempt {
+  provider: Provider;
+  tokenEndpoint: string;
+  state: string;
+  verifier: string;
+  hash: string;
+}
+
+interface Renewal extends Pick<Attempt, "provider" | "tokenEndpoint"> {
+  token: string;
+  /** Milliseconds since 1970. */
+  due: number;
+}
+
+const [ATTEMPT, RENEWAL] = [`confman ${location.pathname} attempt`, `confman ${location.pathname} renewal`];
+const REDIRECT_URI = `${base}ui`;
+
+function stored<T>(name: string): T | null {
+  return JSON.parse(sessionStorage.getItem(name) ?? "null") as T | null;
+}
+
+export async function identityProvider(signal: AbortSignal): Promise<Provider | null> {
+  return (await get<Schemas["SignIn"]>("sign-in", {}, signal)).identityProvider ?? null;
+}
+
+async function ask(url: string, form?: Record<string, string>): Promise<Record<string, string | undefined>> {
+  const response = await fetch(url, form && { method: "POST", body: new URLSearchParams(form) }).catch(() => {
+    throw new Error(`The identity provider does not respond at ${url}, or does not allow ${location.origin}.`);
+  });
+  const body = (await response.json().catch(() => ({}))) as Record<string, string>;
+  if (!response.ok) throw refusal(body.error_description ?? body.error ?? String(response.status));
+  return body;
+}
+
+function refusal(why: string): Error {
+  return new Error(`The identity provider has refused the sign-in: ${why}`);
+}
+
+export async function beginSignIn(provider: Provider): Promise<void> {
+  if (!isSecureContext) throw new Error("Signing in at an identity provider requires HTTPS.");
+  const found = await ask(`${provider.issuer.replace(/\/$/, "")}/.well-known/openid-configuration`);
+  const { issuer, authorization_endpoint: page = "", token_endpoint: tokenEndpoint } = found;
+  if (issuer !== provider.issuer || !/^https?:/.test(page) || !tokenEndpoint) {
+    throw new Error(`The discovery document of ${provider.issuer} has another issuer, or lacks an endpoint.`);
+  }
+  const attempt = {
+    provider,
+    tokenEndpoint,
+    state: randomId(),
+    verifier: randomId() + randomId(),
+    hash: location.hash,
+  };
+  sessionStorage.setItem(ATTEMPT, JSON.stringify(attempt));
+  const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(attempt.verifier)));
+  const url = new URL(page);
+  const parameters = {
+    response_type: "code",
+    client_id: provider.clientId,
+    redirect_uri: REDIRECT_URI,
+    scope: provider.scope,
+    state: attempt.state,
+    code_challenge: btoa(String.fromCharCode(...digest))
+      .replaceAll("+", "-")
+      .replaceAll("/", "_")
+      .replace("=", ""),
+    code_challenge_method: "S256",
+  };
+  for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
+  location.assign(url);
+}
+
+/** If the provider has sent the user back, gets the token. */
+export async function finishSignIn(): Promise<void> {
+  const [params, attempt] = [new URLSearchParams(location.search), stored<Attempt>(ATTEMPT)];
+  if (!params.has("state")) return;
+  sessionStorage.removeItem(ATTEMPT);
+  history.replaceState(null, "", REDIRECT_URI + (attempt?.hash ?? ""));
+  if (attempt?.state !== params.get("state")) throw new Error("This sign-in did not begin in this tab. Try again.");
+  if (params.has("iss") && params.get("iss") !== attempt.provider.issuer) throw refusal("the issuer differs");
+  const code = params.get("code");
+  if (code === null) throw refusal(params.get("error_description") ?? params.get("error") ?? "no code");
+  await getToken(attempt, {
+    grant_type: "authorization_code",
+    code,
+    code_verifier: attempt.verifier,
+    redirect_uri: REDIRECT_URI,
+  });
+}
+
+/** The claims of a JWT, unverified. The cluster verifies them. */
+function claims(token = ""): { aud?: string | string[]; exp?: number; iat?: number } {
+  try {
+    return JSON.parse(atob(token.split(".")[1]?.replaceAll("-", "+").replaceAll("_", "/") ?? "")) as object;
+  } catch {
+    return {};
+  }
+}
+
+async function getToken(from: Attempt | Renewal, form: Record<string, string>): Promise<void> {
+  const [{ provider, tokenEndpoint }, before] = [from, credential.get()];
+  const tokens = await ask(tokenEndpoint, { ...form, client_id: provider.clientId });
+  // The user has signed out in the meantime.
+  if (credential.get() !== before) return;
+  // Some providers issue access tokens only for their own services.
+  const token = [tokens.access_token, tokens.id_token].find((it) =>
+    [claims(it).aud].flat().includes(provider.audience),
+  );
+  if (!token) throw new Error(`The identity provider has issued no token for the audience ${provider.audience}.`);
+  setCredential(token);
+  const { exp = 0, iat = Date.now() / 1000 } = claims(token);
+  const refresh = tokens.refresh_token ?? form.refresh_token;
+  const renewal = refresh && { provider, tokenEndpoint, token: refresh, due: Date.now() + (exp - iat) * 500 };
+  sessionStorage.setItem(RENEWAL, JSON.stringify(renewal ?? null));
+}
+
+/** Gets a new token after half the life of the old one. If that fails until it expires, the user signs in again. */
+export async function renewIfDue(): Promise<void> {
+  const renewal = stored<Renewal>(RENEWAL);
+  if (!renewal || renewal.due > Date.now()) return;
+  sessionStorage.setItem(RENEWAL, JSON.stringify({ ...renewal, due: Date.now() + 20_000 }));
+  await getToken(renewal, { grant_type: "refresh_token", refresh_token: renewal.token }).catch(() => undefined);
+}
+
+export function forgetRenewal(): void {
+  sessionStorage.removeItem(RENEWAL);
+}

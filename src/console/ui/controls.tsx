@@ -1,0 +1,149 @@
+// Buttons and fields.
+
+import type { ComponentChildren, VNode } from "preact";
+import { useId, useState } from "preact/hooks";
+import { namespaces } from "../api/namespaces";
+import { Icon, type IconName } from "./icon";
+import { toast } from "./toast";
+
+interface ButtonProps {
+  children?: ComponentChildren;
+  kind?: "primary" | "danger" | "quiet";
+  icon?: IconName;
+  /** The name of a button without text. */
+  label?: string;
+  /** Why it cannot be used, like the result of `lacks`. It keeps the focus, and a click shows the reason. */
+  whyNot?: string;
+  busy?: boolean;
+  submit?: boolean;
+  onClick?: () => void;
+}
+
+export function Button({ children, kind, icon, label, whyNot, busy, submit, onClick }: ButtonProps): VNode {
+  const click = (event: Event): void => {
+    if (!whyNot && !busy) return onClick?.();
+    event.preventDefault();
+    if (whyNot) toast(whyNot);
+  };
+  return (
+    <button
+      type={submit ? "submit" : "button"}
+      class={`button ${kind ?? ""} ${children === undefined ? "square" : ""}`}
+      aria-label={label}
+      aria-disabled={Boolean(whyNot || busy)}
+      aria-busy={busy}
+      title={whyNot ?? label}
+      onClick={click}
+    >
+      {icon && <Icon name={icon} />}
+      {children}
+    </button>
+  );
+}
+
+export function CopyButton({ text, label = "Copy" }: { text: string; label?: string }): VNode {
+  const copy = async (): Promise<void> => {
+    try {
+      await navigator.clipboard.writeText(text);
+      toast("Copied.");
+    } catch {
+      toast("The browser does not allow copying here. Select the text instead.");
+    }
+  };
+  return <Button kind="quiet" icon="copy" label={label} onClick={() => void copy()} />;
+}
+
+interface FieldProps {
+  label: string;
+  value: string;
+  onInput: (value: string) => void;
+  hint?: string;
+  /** Shown instead of the hint. */
+  problem?: string;
+  type?: "text" | "password" | "number" | "search" | "datetime-local" | "multiline";
+  /** With these, it is a selection. Each has a value and a title. */
+  options?: (readonly [string, string])[];
+  suggestions?: string[];
+  placeholder?: string;
+  required?: boolean;
+  autofocus?: boolean;
+  /** Hides the label, for a toolbar. */
+  compact?: boolean;
+}
+
+export function Field(props: FieldProps): VNode {
+  const { label, value, onInput, hint, problem, type = "text", options, suggestions, compact } = props;
+  const [id, note] = [useId(), problem ?? hint];
+  const shared = {
+    id,
+    value,
+    required: props.required,
+    autofocus: props.autofocus,
+    "aria-invalid": problem !== undefined,
+    "aria-describedby": note && `${id}-note`,
+    onInput: (event: Event) => onInput((event.currentTarget as HTMLInputElement).value),
+  };
+  const typed = { ...shared, placeholder: props.placeholder ?? (compact ? label : undefined), spellcheck: false };
+  return (
+    <div class="field">
+      <label for={id} class={compact ? "hidden" : undefined}>
+        {label}
+      </label>
+      {options ? (
+        <select {...shared}>
+          {options.map(([value, title]) => (
+            <option value={value}>{title}</option>
+          ))}
+        </select>
+      ) : type === "multiline" ? (
+        <textarea {...typed} rows={3} />
+      ) : (
+        <input {...typed} type={type as "text"} autocomplete="off" list={suggestions && `${id}-list`} />
+      )}
+      {suggestions && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((value) => (
+            <option value={value} />
+          ))}
+        </datalist>
+      )}
+      {note && (
+        <small id={`${id}-note`} class={problem ? "problem" : "muted"}>
+          {note}
+        </small>
+      )}
+    </div>
+  );
+}
+
+/** A field that suggests the names of namespaces. */
+export function NamespaceField(props: Omit<FieldProps, "suggestions">): VNode {
+  const matching = (namespaces.use() ?? []).filter(({ path }) => path.includes(props.value));
+  return <Field {...props} suggestions={matching.slice(0, 50).map(({ path }) => path)} />;
+}
+
+export function Checkbox(props: { label: string; checked: boolean; onInput: (checked: boolean) => void }): VNode {
+  return (
+    <label class="checkbox">
+      <input type="checkbox" checked={props.checked} onInput={(event) => props.onInput(event.currentTarget.checked)} />
+      {props.label}
+    </label>
+  );
+}
+
+/** A hook for the fields of a form: `<Field label="Name" {...bind("name")} />`. */
+export function useForm<T extends object>(initial: T): Form<T> {
+  const [values, setValues] = useState(initial);
+  const set = (changes: Partial<T>): void => setValues((old) => ({ ...old, ...changes }));
+  return {
+    values,
+    set,
+    bind: (name) => ({ value: values[name], onInput: (value) => set({ [name]: value } as unknown as Partial<T>) }),
+  };
+}
+
+export interface Form<T> {
+  values: T;
+  set: (changes: Partial<T>) => void;
+  bind: <K extends keyof T>(name: K) => { value: T[K]; onInput: (value: T[K]) => void };
+}

@@ -1,0 +1,107 @@
+// Loading, and its states on the screen.
+
+import type { ComponentChildren, VNode } from "preact";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { ApiError } from "../api/client";
+import { expired } from "../api/credential";
+import { Button } from "./controls";
+
+export interface Load<T> {
+  /** The last result for these inputs. It remains while a reload runs or fails. */
+  data?: T;
+  error?: unknown;
+  reload: () => void;
+}
+
+/** A hook: runs `load` when the inputs change, and again `everyMs` after each end. */
+export function useLoad<T>(load: (signal: AbortSignal) => Promise<T>, inputs: unknown[], everyMs?: number): Load<T> {
+  const identity = useMemo(() => ({}), inputs);
+  const [state, setState] = useState<{ of?: object; data?: T; error?: unknown }>({});
+  const [round, setRound] = useState(0);
+  const reload = (): void => setRound((round) => round + 1);
+  useEffect(() => {
+    const abort = new AbortController();
+    let timer: number | undefined;
+    const end = (result: { data?: T; error?: unknown }): void => {
+      if (abort.signal.aborted) return;
+      setState((old) => ({ data: old.of === identity ? old.data : undefined, of: identity, ...result }));
+      if (everyMs !== undefined) timer = window.setTimeout(reload, everyMs);
+    };
+    load(abort.signal).then(
+      (data) => end({ data }),
+      (error: unknown) => end({ error }),
+    );
+    return () => {
+      abort.abort();
+      clearTimeout(timer);
+    };
+  }, [identity, round, expired.use()]);
+  return state.of === identity ? { data: state.data, error: state.error, reload } : { reload };
+}
+
+export interface Action {
+  /** Does nothing while another one runs. */
+  run: (work: () => Promise<unknown>) => void;
+  busy: boolean;
+  error?: unknown;
+}
+
+/** A hook for what a button starts. */
+export function useAction(): Action {
+  const [state, setState] = useState<{ busy: boolean; error?: unknown }>({ busy: false });
+  const running = useRef(false);
+  const run = (work: () => Promise<unknown>): void => {
+    if (running.current) return;
+    running.current = true;
+    setState({ busy: true });
+    const end = (error?: unknown): void => {
+      running.current = false;
+      setState({ busy: false, error });
+    };
+    work().then(() => end(), end);
+  };
+  return { run, ...state };
+}
+
+/** Shows the loading state, the error, or the data. */
+export function Loaded<T>({ of, children }: { of: Load<T>; children: (data: T) => ComponentChildren }): VNode {
+  return (
+    <>
+      <Failure error={of.error} retry={of.reload} />
+      {of.data !== undefined ? children(of.data) : of.error === undefined && <Loading />}
+    </>
+  );
+}
+
+export function Loading(): VNode {
+  return (
+    <p class="loading" role="status">
+      Loading…
+    </p>
+  );
+}
+
+export function messageOf(error: unknown): string {
+  const text = error instanceof Error ? error.message : String(error);
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
+
+/** Shows nothing without an error. */
+export function Failure({ error, retry }: { error: unknown; retry?: () => void }): VNode | null {
+  if (error === undefined) return null;
+  const problem = error instanceof ApiError ? error.problem : undefined;
+  return (
+    <div class="notice danger" role="alert">
+      <div class="grow">
+        {problem && <strong>{problem.title}. </strong>}
+        {messageOf(error)}
+        {problem?.violations?.map(({ key, pointer, message }) => (
+          <div>
+            <code>{key + pointer}</code> {message}
+          </div>
+        ))}
+      </div>
+      {retry && <Button onClick={retry}>Try again</Button>}
+    </div>
+  );
+}

@@ -1,0 +1,85 @@
+import type { ComponentChildren, RefObject, VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+
+/** The height of a row in pixels, as `--row` in the style sheet. */
+export const ROW = 34;
+/** Rows beyond each edge. Tab reaches the next one, and scrolls to it. */
+const MARGIN = 8;
+
+export interface Window {
+  ref: RefObject<HTMLDivElement | null>;
+  onScroll: () => void;
+  start: number;
+  end: number;
+}
+
+/** A hook for an element that scrolls: the range of its rows that must be rendered. */
+export function useWindow(length: number, height: number, reveal = -1): Window {
+  const ref = useRef<HTMLDivElement>(null);
+  const [first, setFirst] = useState(0);
+  const onScroll = (): void => setFirst(Math.floor((ref.current?.scrollTop ?? 0) / height));
+  useLayoutEffect(() => {
+    const [element, top] = [ref.current, reveal * height];
+    if (!element || reveal < 0) return;
+    const isVisible = top >= element.scrollTop && top + 2 * height <= element.scrollTop + element.clientHeight;
+    if (!isVisible) element.scrollTop = top - element.clientHeight / 3;
+    onScroll();
+  }, [reveal]);
+  const visible = Math.ceil(Math.max(innerHeight, screen.height) / height);
+  const start = Math.max(0, Math.min(first, length - visible) - MARGIN);
+  return { ref, onScroll, start, end: Math.min(length, start + visible + 2 * MARGIN) };
+}
+
+export interface Column<T> {
+  /** Empty for a column of buttons. */
+  title: ComponentChildren;
+  /** A CSS length. The columns without one share the rest. */
+  width?: string;
+  /** One line. More is cut. */
+  cell: (row: T) => ComponentChildren;
+  /** Hidden on a phone. */
+  optional?: boolean;
+}
+
+interface Props<T> {
+  label: string;
+  columns: Column<T>[];
+  rows: T[];
+  keyOf: (row: T) => string;
+  /** Like `added`, `changed`, `removed` or `selected`. */
+  classOf?: (row: T) => string | undefined;
+  /** The index of a row to scroll to. */
+  reveal?: number;
+}
+
+/** A table of any length. It renders only the visible rows. */
+export function Table<T>({ label, columns, rows, keyOf, classOf, reveal }: Props<T>): VNode {
+  const { ref, onScroll, start, end } = useWindow(rows.length, ROW, reveal);
+  const optional = (column: Column<T>): string | undefined => (column.optional ? "optional" : undefined);
+  return (
+    <div class="table" ref={ref} onScroll={onScroll} tabIndex={0} role="region" aria-label={label}>
+      <table aria-rowcount={rows.length + 1}>
+        <thead>
+          <tr>
+            {columns.map((column) => (
+              <th scope="col" class={optional(column)} style={{ width: column.width }}>
+                {column.title || <span class="hidden">Actions</span>}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          <tr key="<" aria-hidden="true" style={{ height: `${start * ROW}px` }} />
+          {rows.slice(start, end).map((row, at) => (
+            <tr key={keyOf(row)} class={classOf?.(row)} aria-rowindex={start + at + 2}>
+              {columns.map((column) => (
+                <td class={optional(column)}>{column.cell(row)}</td>
+              ))}
+            </tr>
+          ))}
+          <tr key=">" aria-hidden="true" style={{ height: `${(rows.length - end) * ROW}px` }} />
+        </tbody>
+      </table>
+    </div>
+  );
+}
