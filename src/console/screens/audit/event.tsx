@@ -1,0 +1,69 @@
+import type { ComponentChildren, VNode } from "preact";
+import { TextDiff } from "../../save/diff";
+import { Dialog } from "../../ui/dialog";
+import { Code, Notice } from "../../ui/layout";
+import { link } from "../../ui/route";
+import { type AuditEvent, timeText } from "./log";
+
+export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: () => void }): VNode {
+  const { namespace: ns, key, revision, change } = event;
+  const isEntry = event.action.startsWith("config.");
+  const code = (text?: string): ComponentChildren => text && <code>{text}</code>;
+  const facts: [string, ComponentChildren][] = [
+    [
+      "Time",
+      <>
+        {timeText(event.timestamp)} <code class="muted">{event.timestamp}</code>
+      </>,
+    ],
+    ["Actor", event.actor],
+    ["Namespace", ns],
+    ["Key", code(key)],
+    ["Revision", isEntry ? <a href={link("history", { ns, at: revision })}>{revision}</a> : revision],
+    ["Change", change && <a href={link("changes", { id: change })}>{change}</a>],
+    ["Detail", event.detail],
+    ["Request ID", code(event.requestId)],
+    ["Old digest", code(event.oldDigest)],
+    ["New digest", code(event.newDigest)],
+    ["Hash", code(event.hash)],
+    ["Previous hash", code(event.previousHash)],
+  ];
+  return (
+    <Dialog wide title={`Event ${event.id}: ${event.action}`} onClose={onClose}>
+      {event.override !== undefined && <Notice tone="warning">Written without approvals: {event.override}</Notice>}
+      {isEntry && <Values event={event} />}
+      <dl class="audit-facts">
+        {facts.map(
+          ([name, value]) =>
+            value && (
+              <>
+                <dt class="muted">{name}</dt>
+                <dd class="text">{value}</dd>
+              </>
+            ),
+        )}
+      </dl>
+    </Dialog>
+  );
+}
+
+function Values({ event: { oldValue, newValue, oldDigest, newDigest } }: { event: AuditEvent }): VNode {
+  const sides = [
+    ["old", oldValue, oldDigest],
+    ["new", newValue, newDigest],
+  ];
+  // A diff would show an absent value as empty.
+  const absent = sides.filter(([, value, digest]) => digest && value === undefined).map(([side]) => side);
+  const known = newValue ?? oldValue;
+  if (absent.length === 0 && oldValue !== newValue) return <TextDiff before={oldValue} after={newValue} />;
+  return (
+    <>
+      <Notice>
+        {absent.length > 0
+          ? `The log omits the ${absent.join(" and the ")} value. It omits secrets, and values that were compacted.`
+          : `The value is unchanged.${oldDigest === newDigest ? "" : " The type or the labels have changed."}`}
+      </Notice>
+      {known && <Code text={known} />}
+    </>
+  );
+}

@@ -1,0 +1,137 @@
+import type { VNode } from "preact";
+import { lacks } from "../../api/me";
+import { namespaceProblem } from "../../api/namespaces";
+import { Field, NamespaceField } from "../../ui/controls";
+import { Badge, count, Empty, Notice, Screen } from "../../ui/layout";
+import { Loaded } from "../../ui/load";
+import { go, link, linkWith, route } from "../../ui/route";
+import { type Column, Table } from "../../ui/table";
+import { Chain } from "./chain";
+import { EventDialog } from "./event";
+import { type AuditEvent, Progress, timeText, useLog } from "./log";
+import "./style.css";
+
+const FILTERS = ["actor", "action", "key", "since", "until"];
+const ACTIONS = "config config.set config.delete change namespace key policy quota hook keyring group override".split(
+  " ",
+);
+
+const COLUMNS: Column<AuditEvent>[] = [
+  {
+    title: "Time",
+    width: "195px",
+    cell: ({ id, timestamp }) => <a href={linkWith({ event: id })}>{timeText(timestamp)}</a>,
+  },
+  { title: "Actor", width: "13%", optional: true, cell: ({ actor }) => actor },
+  {
+    title: "Action",
+    width: "135px",
+    cell: ({ action }) => (
+      <Badge tone={/delete|revoke|failed|reject/.test(action) ? "danger" : undefined}>{action}</Badge>
+    ),
+  },
+  { title: "Namespace", width: "15%", optional: true, cell: ({ namespace }) => namespace },
+  { title: "Key", cell: ({ key }) => <code>{key}</code> },
+  {
+    title: "Detail",
+    optional: true,
+    cell: ({ override, detail, newValue }) =>
+      override !== undefined ? (
+        <>
+          <Badge tone="warning">override</Badge> {override}
+        </>
+      ) : (
+        <span class="muted">{detail?.slice(0, 200) ?? <code>{newValue?.slice(0, 200)}</code>}</span>
+      ),
+  },
+];
+
+/** A time of the URL, as a field of the type `datetime-local` wants it. */
+function localTime(time: string): string {
+  const date = new Date(time);
+  return isNaN(+date) ? "" : new Date(+date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+export function Audit(): VNode {
+  const { params } = route.use();
+  const bind = (name: string) => ({
+    value: params.get(name) ?? "",
+    onInput: (value: string) => go(linkWith({ [name]: value, event: null }), true),
+  });
+  // The URL has UTC, so that it means the same to a reader in another zone.
+  const bindTime = (name: string) => ({
+    type: "datetime-local" as const,
+    value: localTime(bind(name).value),
+    onInput: (value: string) => bind(name).onInput(new Date(value).toJSON() ?? ""),
+  });
+  const [namespace, mayReadAll] = [bind("ns").value, !lacks("admin")];
+  const whyNot = namespace
+    ? (namespaceProblem(namespace) ?? lacks("reader", namespace))
+    : mayReadAll
+      ? undefined
+      : "The log of all namespaces requires the role admin.";
+  const actions = [...new Set(["", ...ACTIONS, bind("action").value])];
+  return (
+    <Screen title="Audit log" subtitle="Every change, newest first. Each event contains the hash of the previous one.">
+      <Chain />
+      <div class="audit-filters" role="search" aria-label="Events">
+        <NamespaceField label="Namespace" placeholder={mayReadAll ? "All" : undefined} {...bind("ns")} />
+        <Field label="Actor" {...bind("actor")} />
+        <Field label="Action" options={actions.map((it) => [it, it || "All"])} {...bind("action")} />
+        <Field label="Key" {...bind("key")} />
+        <Field label="Since" {...bindTime("since")} />
+        <Field label="Until" {...bindTime("until")} />
+      </div>
+      {whyNot ? <Empty title="Choose a namespace">{whyNot}</Empty> : <Events namespace={namespace} params={params} />}
+    </Screen>
+  );
+}
+
+function Events({ namespace, params }: { namespace: string; params: URLSearchParams }): VNode {
+  const filters = FILTERS.map((name) => params.get(name) ?? "");
+  const [actor = "", action = "", key = "", since = "", until = ""] = filters;
+  const [start, end, id] = [Date.parse(since), Date.parse(until), params.get("event")];
+  const has = (text: string, part: string): boolean => text.toLowerCase().includes(part.toLowerCase());
+  const isEarly = (event?: AuditEvent): boolean => Date.parse(event?.timestamp ?? "") < start;
+  const matches = (event: AuditEvent): boolean =>
+    has(event.actor, actor) &&
+    has(event.key ?? "", key) &&
+    (action === "override" ? event.override !== undefined : !action || `${event.action}.`.startsWith(`${action}.`)) &&
+    !isEarly(event) &&
+    !(Date.parse(event.timestamp) > end);
+  const log = useLog(
+    namespace,
+    JSON.stringify([filters, id]),
+    (events, wanted) =>
+      (!id || events.some((event) => event.id === id)) &&
+      (isEarly(events.at(-1)) || events.filter(matches).length >= wanted),
+  );
+  return (
+    <Loaded of={log}>
+      {({ events, cursor }) => {
+        const [rows, opened] = [events.filter(matches), events.find((event) => event.id === id)];
+        const hasMore = Boolean(cursor) && !isEarly(events.at(-1));
+        return (
+          <>
+            {id && !opened && !log.busy && (
+              <Notice tone="warning">Event {id} is not among the events that were read.</Notice>
+            )}
+            {filters.some(Boolean) && (
+              <p class="muted">
+                {count(rows.length, "matching event")}
+                {hasMore && " so far"}. <a href={link("audit", { ns: namespace })}>Clear the filters</a>
+              </p>
+            )}
+            {rows.length > 0 ? (
+              <Table label="Events" columns={COLUMNS} rows={rows} keyOf={(it) => it.id} />
+            ) : (
+              <Empty title={log.busy ? "Searching…" : "No events"}>{hasMore && "Older events may match."}</Empty>
+            )}
+            <Progress log={log} hasMore={hasMore} />
+            {opened && <EventDialog event={opened} onClose={() => go(linkWith({ event: null }))} />}
+          </>
+        );
+      }}
+    </Loaded>
+  );
+}

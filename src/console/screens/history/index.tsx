@@ -1,0 +1,124 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { lacks } from "../../api/me";
+import { Button } from "../../ui/controls";
+import { Empty, NamespaceTabs, Notice, Screen, Tabs } from "../../ui/layout";
+import { Loaded } from "../../ui/load";
+import { go, link, linkWith, route } from "../../ui/route";
+import { Progress, timeText, useLog } from "../audit/log";
+import { EnterField, isRevision, MomentField, momentProblem, momentText, previous } from "./moment";
+import { Restore } from "./restore";
+import { revisionsOf, Timeline } from "./timeline";
+import { Difference, Snapshot, type Target } from "./views";
+import "./style.css";
+
+const VIEWS = [
+  ["changed", "What changed"],
+  ["snapshot", "Snapshot"],
+  ["compare", "Compare"],
+] as const;
+
+export function History(): VNode {
+  const { params } = route.use();
+  const namespace = params.get("ns") ?? "";
+  const whyNot = namespace ? lacks("reader", namespace) : "Each namespace has its own history.";
+  return (
+    <Screen title={namespace || "History"} tabs={namespace && <NamespaceTabs namespace={namespace} />}>
+      {whyNot ? <Empty title="Choose a namespace">{whyNot}</Empty> : <Panes namespace={namespace} params={params} />}
+    </Screen>
+  );
+}
+
+function Panes({ namespace, params }: { namespace: string; params: URLSearchParams }): VNode {
+  const [key = "", chosen = "", to = "", wantedView] = ["key", "at", "to", "view"].map(
+    (name) => params.get(name) ?? "",
+  );
+  const log = useLog(namespace, key, (events, wanted) => revisionsOf(events, key, true).length > wanted);
+  const [restoring, setRestoring] = useState<Target>();
+  const { events = [], cursor } = log.data ?? {};
+  const revisions = revisionsOf(events, key, Boolean(cursor));
+  const shown = revisions.slice(0, log.wanted);
+  const at = chosen || (revisions[0]?.[0].revision ?? "");
+  const event = revisions.find(([{ revision }]) => revision === at)?.[0];
+  const views = VIEWS.slice(isRevision(at) ? 0 : 1);
+  const view = (views.find(([name]) => name === wantedView) ?? views[0])?.[0];
+  const end = view === "compare" ? to : "";
+  const [target, problem] = [{ namespace, key, at }, momentProblem(at) ?? momentProblem(end)];
+  const saved = ({ change }: { change?: string }): void => {
+    setRestoring(undefined);
+    go(change ? link("changes", { id: change }) : link("history", { ns: namespace, key }));
+    log.reload();
+  };
+  return (
+    <div class="history">
+      <div class="history-side stack">
+        <div class="history-fields">
+          <EnterField label="Key" placeholder="All keys" value={key} onEnter={(key) => go(linkWith({ key }))} />
+          <MomentField label="Revision or time" placeholder="2026-01-02 15:04" name="at" value={chosen} />
+        </div>
+        <Loaded of={log}>
+          {() => (
+            <>
+              {shown.length > 0 && <Timeline revisions={shown} at={at} to={end} />}
+              <Progress log={log} hasMore={Boolean(cursor) || shown.length < revisions.length} />
+            </>
+          )}
+        </Loaded>
+      </div>
+      <div class="history-main stack">
+        {problem ? (
+          <Empty title="Invalid revision or time">{problem}</Empty>
+        ) : at ? (
+          <>
+            <div class="row">
+              <div class="grow">
+                <h2>
+                  {key || "All keys"} at {momentText(at)}
+                </h2>
+                {event && (
+                  <p class="muted">
+                    Written by {event.actor} on {timeText(event.timestamp)}
+                  </p>
+                )}
+              </div>
+              <Button icon="undo" whyNot={lacks("writer", namespace)} onClick={() => setRestoring(target)}>
+                {key ? "Restore this key" : "Restore this moment"}
+              </Button>
+            </div>
+            {event?.override !== undefined && (
+              <Notice tone="warning">Written without approvals: {event.override}</Notice>
+            )}
+            <Tabs
+              label="View"
+              tabs={views.map(([name, title]) => ({
+                title,
+                href: linkWith({ view: name, at }),
+                current: name === view,
+              }))}
+            />
+            {view === "changed" && (
+              <Difference target={{ ...target, at: previous(at) }} to={at} onRestore={setRestoring} />
+            )}
+            {view === "snapshot" && <Snapshot target={target} onRestore={setRestoring} />}
+            {view === "compare" && (
+              <>
+                <div class="history-fields">
+                  <MomentField label="From" placeholder="Newest revision" name="at" value={at} />
+                  <MomentField label="To" placeholder="Now" name="to" value={to} />
+                </div>
+                <Difference target={target} to={to} newest={events[0]?.revision} onRestore={setRestoring} />
+              </>
+            )}
+          </>
+        ) : (
+          log.data && (
+            <Empty title={log.busy ? "Searching…" : "No revisions"}>
+              {cursor ? "Load older events to search further." : `${key || "This namespace"} was never written to.`}
+            </Empty>
+          )
+        )}
+      </div>
+      {restoring && <Restore target={restoring} onClose={() => setRestoring(undefined)} onSaved={saved} />}
+    </div>
+  );
+}

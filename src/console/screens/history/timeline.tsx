@@ -1,0 +1,81 @@
+import type { VNode } from "preact";
+import { Button } from "../../ui/controls";
+import { Age, Badge } from "../../ui/layout";
+import { go, link, linkWith } from "../../ui/route";
+import type { AuditEvent } from "../audit/log";
+import { indexOf, isRevision } from "./moment";
+
+/** The events of one revision. They share all but action, key and values. */
+export type Revision = [AuditEvent, ...AuditEvent[]];
+
+const KEYS_SHOWN = 3;
+
+/** Groups the writes of entries. With `hasOlder`, the last revision may continue on the next page and is left out. */
+export function revisionsOf(events: AuditEvent[], key: string, hasOlder: boolean): Revision[] {
+  const revisions = new Map<string, Revision>();
+  for (const event of events) {
+    if (!event.action.startsWith("config.") || (key && event.key !== key)) continue;
+    const others = revisions.get(event.revision);
+    if (others) others.unshift(event);
+    else revisions.set(event.revision, [event]);
+  }
+  if (hasOlder && !key) revisions.delete(events.at(-1)?.revision ?? "");
+  return [...revisions.values()];
+}
+
+export function Timeline({ revisions, at, to }: { revisions: Revision[]; at: string; to: string }): VNode {
+  const compare = ({ revision, timestamp }: AuditEvent): void => {
+    const isOlder = isRevision(at) ? indexOf(revision) < indexOf(at) : Date.parse(timestamp) < Date.parse(at);
+    go(linkWith({ view: "compare", at: isOlder ? revision : at, to: isOlder ? at : revision }));
+  };
+  return (
+    <ol class="history-timeline" aria-label="Revisions">
+      {revisions.map((events) => {
+        const [{ revision, actor, timestamp, change, override }] = events;
+        const isCurrent = revision === at || revision === to;
+        return (
+          <li key={revision} class={isCurrent ? "selected" : undefined}>
+            <div class="grow">
+              <a class="history-select" href={linkWith({ at: revision, to: null })} aria-current={isCurrent}>
+                <strong class="clip">{actor}</strong>{" "}
+                <span class="grow muted">
+                  <Age time={timestamp} />
+                </span>{" "}
+                <code class="clip muted">{revision}</code>
+              </a>
+              <div class="history-keys">
+                <code class="clip">
+                  {events.slice(0, KEYS_SHOWN).map(({ key, action }, index) => (
+                    <>
+                      {index > 0 && ", "}
+                      {action === "config.delete" ? <del title="Deleted">{key}</del> : key}
+                    </>
+                  ))}
+                </code>
+                {events.length > KEYS_SHOWN && <Badge>+{events.length - KEYS_SHOWN}</Badge>}
+              </div>
+              {change && (
+                <a class="history-change" href={link("changes", { id: change })}>
+                  Change {change}
+                </a>
+              )}
+              {override !== undefined && (
+                <div class="clip">
+                  <Badge tone="warning">override</Badge> {override}
+                </div>
+              )}
+            </div>
+            {revision !== at && (
+              <Button
+                kind="quiet"
+                icon="compare"
+                label={`Compare with ${revision}`}
+                onClick={() => compare(events[0])}
+              />
+            )}
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
