@@ -1,0 +1,148 @@
+// What a change waits for, and the buttons of its steps.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { Button } from "../../ui/controls";
+import { Age, Notice } from "../../ui/layout";
+import { Failure, useAction } from "../../ui/load";
+import { Countdown, localTime } from "./clock";
+import { Rebase, Reject, Revert, Schedule, type StepProps } from "./dialogs";
+import {
+  type Change,
+  isMine,
+  lacksFor,
+  missingApprovals,
+  type Policy,
+  takeStep,
+  whyNotApprove,
+  whyNotEdit,
+  whyNotPublish,
+} from "./steps";
+
+interface Props {
+  change: Change;
+  policies: Policy[];
+  onDone: (change: Change) => void;
+}
+
+export function Actions({ change, policies, onDone }: Props): VNode {
+  const { state, stale, digest, publishAt, confirmBy, confirmWithin } = change;
+  const [read, setRead] = useState(digest);
+  const [dialog, setDialog] = useState<{ Step: (props: StepProps) => VNode; change: Change }>();
+  const { run, busy, error } = useAction();
+  const step = (name: string, body?: object) => ({
+    busy,
+    onClick: () => run(async () => onDone(await takeStep(change, name, body))),
+  });
+  const open = (Step: (props: StepProps) => VNode) => () => setDialog({ Step, change });
+  const finish = (result: Change): void => {
+    setDialog(undefined);
+    if (dialog?.Step === Schedule || dialog?.Step === Rebase) setRead(result.digest);
+    onDone(result);
+  };
+  const unread = state === "draft" && read !== digest ? "The change was edited. Read it again first." : undefined;
+  const [notWriter, notEditable, isReady] = [lacksFor("writer", change), whyNotEdit(change), !missingApprovals(change)];
+  const [noApproval, noPublishing] = [whyNotApprove(change, policies), whyNotPublish(change)];
+  const isPending = state === "draft" || state === "scheduled";
+  return (
+    <>
+      {change.notice && <Notice tone="warning">The change was {change.notice}.</Notice>}
+      {unread && (
+        <div class="notice warning" role="alert">
+          <p class="changes-say">This change was edited after you opened it. The new version is below.</p>
+          <Button onClick={() => setRead(digest)}>I have read it</Button>
+        </div>
+      )}
+      {stale && (
+        <Notice tone="danger">
+          <p class="changes-say">
+            An entry has changed since this change was written. It cannot be published until it is rebased.{" "}
+            {notEditable}
+          </p>
+          <Button whyNot={notEditable} onClick={open(Rebase)}>
+            Rebase…
+          </Button>
+        </Notice>
+      )}
+      {state === "scheduled" && publishAt && (
+        <Notice tone="accent">
+          <p>
+            It is published <Countdown to={publishAt} />, on {localTime(publishAt)}.
+          </p>
+        </Notice>
+      )}
+      {state === "unconfirmed" && (
+        <Notice tone="warning">
+          <p class="changes-say">
+            {confirmBy ? (
+              <>
+                It is live, and is reverted <Countdown to={confirmBy} /> unless somebody confirms it.
+              </>
+            ) : (
+              "It is live, and its deadline is suspended. Confirm or revert it."
+            )}
+          </p>
+          <Button kind="primary" icon="check" whyNot={notWriter} {...step("confirm")}>
+            Confirm
+          </Button>
+          <Button kind="danger" icon="undo" whyNot={notWriter} {...step("revert")}>
+            Revert
+          </Button>
+        </Notice>
+      )}
+      {isPending && (
+        <div class="row">
+          {state === "draft" && (
+            <>
+              <Button
+                kind={isReady || noApproval ? undefined : "primary"}
+                icon="check"
+                whyNot={unread ?? noApproval}
+                {...step("approve", { digest: read })}
+              >
+                Approve
+              </Button>
+              <Button
+                kind={noPublishing ? undefined : "primary"}
+                whyNot={unread ?? noPublishing}
+                {...step("publish", { digest: read })}
+              >
+                {publishAt ? "Publish on schedule" : "Publish"}
+              </Button>
+            </>
+          )}
+          <Button
+            icon="history"
+            whyNot={unread ?? notEditable ?? (stale ? "It is stale. Rebase it first." : undefined)}
+            onClick={open(Schedule)}
+          >
+            Schedule…
+          </Button>
+          <Button
+            kind="danger"
+            whyNot={isMine(change) ? notWriter : lacksFor("publisher", change)}
+            onClick={open(Reject)}
+          >
+            Reject…
+          </Button>
+        </div>
+      )}
+      {state === "draft" && publishAt && <p>Once it is published, it goes live on {localTime(publishAt)}.</p>}
+      {isPending && confirmWithin && (
+        <p>It is reverted unless somebody confirms it within {confirmWithin} of going live.</p>
+      )}
+      {state === "published" && (
+        <Notice tone="success">
+          <p class="changes-say">
+            Published {change.publishedAt && <Age time={change.publishedAt} />} at revision {change.publishedRevision}.
+          </p>
+          <Button icon="undo" whyNot={notWriter} onClick={open(Revert)}>
+            Revert…
+          </Button>
+        </Notice>
+      )}
+      <Failure error={error} />
+      {dialog && <dialog.Step change={dialog.change} onClose={() => setDialog(undefined)} onDone={finish} />}
+    </>
+  );
+}

@@ -1,0 +1,63 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { Button, Field } from "../../ui/controls";
+import { Icon } from "../../ui/icon";
+import { Age, count } from "../../ui/layout";
+import { Failure, useAction } from "../../ui/load";
+import { useLeaveGuard } from "../../ui/route";
+import { type Change, lacksFor, takeStep } from "./steps";
+
+/** The approvals and comments of a change. */
+export function Discussion({ change, onDone }: { change: Change; onDone: (change: Change) => void }): VNode {
+  const { approvals, approvalsNeeded, comments } = change;
+  const [text, setText] = useState("");
+  const { run, busy, error } = useAction();
+  useLeaveGuard(text.trim() !== "");
+  const comment = async (): Promise<void> => {
+    onDone(await takeStep(change, "comments", { text }));
+    setText((now) => (now === text ? "" : now));
+  };
+  const forbidden = lacksFor("writer", change);
+  const needed = `${approvals.length} of ${count(approvalsNeeded, "approval")}`;
+  return (
+    <div class="stack">
+      <section class="card stack">
+        <h2>{approvalsNeeded > 0 ? needed : "Needs no approval"}</h2>
+        {approvals.map(({ principal, timestamp }) => (
+          <p>
+            <span class="changes-approved">
+              <Icon name="check" />
+            </span>{" "}
+            <strong>{principal}</strong>{" "}
+            <span class="muted">
+              approved <Age time={timestamp} />
+            </span>
+          </p>
+        ))}
+      </section>
+      <section class="card stack">
+        <h2>{comments.length > 0 ? count(comments.length, "comment") : "No comments"}</h2>
+        {comments.map(({ author, timestamp, text }) => (
+          <article>
+            <strong>{author}</strong>{" "}
+            <span class="muted">
+              <Age time={timestamp} />
+            </span>
+            <p class="text">{text}</p>
+          </article>
+        ))}
+        {!forbidden && <Field compact type="multiline" label="Your comment" value={text} onInput={setText} />}
+        <Failure error={error} />
+        <div>
+          <Button
+            busy={busy}
+            whyNot={forbidden ?? (text.trim() ? undefined : "Write a comment first.")}
+            onClick={() => run(comment)}
+          >
+            Comment
+          </Button>
+        </div>
+      </section>
+    </div>
+  );
+}

@@ -1,0 +1,51 @@
+// The diff of a change.
+
+import type { VNode } from "preact";
+import type { Entry, Schemas } from "../../api/client";
+import { Diffs } from "../../save/diff";
+import type { Content } from "../../save/edit";
+import { Age, count } from "../../ui/layout";
+import type { Change } from "./steps";
+
+/** An operation without labels keeps those of the entry, and a secret remains one. */
+export function contentAfter(proposed?: Schemas["Proposed"], before?: Entry): Content | undefined {
+  return proposed && { labels: before?.labels, secret: before?.secret, ...proposed };
+}
+
+export function Entries({ change }: { change: Change }): VNode {
+  const items = change.diff.map(({ namespace, key, base, live, stale, proposed, reaches = [], reachesOthers }) => {
+    const before = stale ? live : base;
+    const heirs = [...reaches, ...(reachesOthers ? [count(reachesOthers, "other namespace")] : [])];
+    const note = (
+      <>
+        {stale && (
+          <span class="problem">
+            {live ? (
+              <>
+                Overwrites what {live.updatedBy} wrote <Age time={live.updatedAt} />.{" "}
+              </>
+            ) : (
+              "The entry was deleted since, or is too large to show. "
+            )}
+          </span>
+        )}
+        {heirs.length > 0 && <span>Reaches {heirs.join(", ")}.</span>}
+      </>
+    );
+    return { namespace, key, before, after: contentAfter(proposed, before), note };
+  });
+  const since = change.diff.filter(({ stale }) => stale);
+  return (
+    <>
+      <Diffs items={items} />
+      {since.length > 0 && (
+        <>
+          <h2>Written since it was proposed</h2>
+          <Diffs
+            items={since.map(({ namespace, key, base, live }) => ({ namespace, key, before: base, after: live }))}
+          />
+        </>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,19 @@
+import type { VNode } from "preact";
+import { Badge, type Tone } from "../../ui/layout";
+import type { Change } from "./steps";
+
+const TONES: Partial<Record<Change["state"], Tone>> = {
+  draft: "accent",
+  scheduled: "accent",
+  unconfirmed: "warning",
+  published: "success",
+};
+
+export function Status({ change }: { change: Change }): VNode {
+  return (
+    <>
+      <Badge tone={TONES[change.state]}>{change.state}</Badge>
+      {change.stale && <Badge tone="danger">stale</Badge>}
+    </>
+  );
+}

@@ -1,0 +1,77 @@
+// The steps of a change, and who may take them.
+
+import { getAll, randomId, request, type Schemas } from "../../api/client";
+import { isWithin, lacks, me, type Role } from "../../api/me";
+
+export type Change = Schemas["ChangeRequest"];
+export type Policy = Schemas["Policy"];
+
+export function namespacesOf(change: Change): string[] {
+  return [...new Set(change.diff.map(({ namespace }) => namespace))];
+}
+
+export function isMine(change: Change): boolean {
+  return change.author === me.get().principal;
+}
+
+/** Like `lacks`, for all namespaces of a change. */
+export function lacksFor(role: Role, change: Change): string | undefined {
+  return namespacesOf(change)
+    .map((namespace) => lacks(role, namespace))
+    .find(Boolean);
+}
+
+/** The policies matter only where an author could approve an own draft. */
+export async function policiesFor(changes: Change[], signal?: AbortSignal): Promise<Policy[]> {
+  const isNeeded = changes.some((it) => it.state === "draft" && isMine(it) && !lacksFor("publisher", it));
+  return isNeeded ? (await getAll<Policy>("policies", {}, signal)).items : [];
+}
+
+export function missingApprovals(change: Change): number {
+  return Math.max(0, change.approvalsNeeded - change.approvals.length);
+}
+
+export function whyNotApprove(change: Change, policies: Policy[]): string | undefined {
+  if (change.approvals.some(({ principal }) => principal === me.get().principal)) return "You have approved it.";
+  if (isMine(change)) {
+    const above = policies.filter(({ prefix }) => change.diff.some(({ namespace }) => isWithin(namespace, prefix)));
+    if (above.length === 0 || above.some((it) => !it.selfApproval)) return "You cannot approve your own change.";
+  }
+  return lacksFor("publisher", change) ?? (change.stale ? "Rebase it first: that removes all approvals." : undefined);
+}
+
+export function whyNotPublish(change: Change): string | undefined {
+  if (change.stale) return "It is stale. Rebase it first.";
+  const { approvals, approvalsNeeded } = change;
+  const missing = missingApprovals(change) ? `It has ${approvals.length} of ${approvalsNeeded} approvals.` : undefined;
+  return lacksFor("writer", change) ?? missing;
+}
+
+export function whyNotEdit(change: Change): string | undefined {
+  const secret =
+    "An edit must send all values again, and a change never shows its secrets. Reject it and propose a new one.";
+  return lacksFor("writer", change) ?? (change.diff.some((it) => it.proposed?.secret) ? secret : undefined);
+}
+
+/** Takes a step like `approve`. The result is another change if a revert needs approvals. */
+export function takeStep(change: Change, step: string, body?: object): Promise<Change> {
+  return request("POST", `changes/${change.id}/${step}`, { body, idempotencyKey: randomId() });
+}
+
+/** Writes the same operations again. It fails unless the entries have the revisions in `compare`. */
+export async function rewrite(
+  change: Change,
+  compare: Schemas["Compare"][],
+  { publishAt, confirmWithin }: Pick<Change, "publishAt" | "confirmWithin">,
+): Promise<Change> {
+  const path = `changes/${change.id}`;
+  // An edit takes no digest, and would undo the edit of somebody else.
+  const current = await request<Change>("GET", path, { headers: { "X-Confman-Consistency": "linearizable" } });
+  if (current.digest !== change.digest)
+    throw new Error("Somebody has edited the change. Close this and read it again.");
+  const ops = change.diff.map(({ namespace, key, proposed }) =>
+    proposed ? { set: { namespace, key, ...proposed } } : { delete: { namespace, key } },
+  );
+  const body = { reason: change.reason, ops, compare, publishAt, confirmWithin };
+  return request("PUT", path, { body, idempotencyKey: randomId() });
+}

@@ -1,0 +1,52 @@
+// The entries of several namespaces, by key.
+
+import { ApiError, type Entry, getAll, pathOf } from "../../api/client";
+import { type Content, isSame, labelsText } from "../../save/edit";
+
+export interface Row {
+  key: string;
+  /** The effective entry of each namespace. */
+  entries: (Entry | undefined)[];
+  /** The first entry that has a value. The others are compared with it. */
+  reference?: Entry;
+  /** Empty if all entries are the same. */
+  marks: ("missing" | "different" | "unknown")[];
+}
+
+/** Names what differs. The values of secrets are not known. */
+export function difference(one?: Content, other?: Content): string | undefined {
+  if (one?.value === undefined || other?.value === undefined || isSame(one, other)) return undefined;
+  if (one.value !== other.value) return "value";
+  return one.type !== other.type ? "type" : "labels";
+}
+
+async function entriesOf(namespace: string, signal: AbortSignal): Promise<Entry[]> {
+  try {
+    return (await getAll<Entry>(pathOf("config", namespace), { effective: true, reveal: false }, signal)).items;
+  } catch (error) {
+    // A promotion can create the namespace.
+    if (error instanceof ApiError && error.slug === "not-found") return [];
+    throw error;
+  }
+}
+
+export async function loadRows(names: string[], signal: AbortSignal): Promise<Row[]> {
+  const lists = await Promise.all(names.map((name) => entriesOf(name, signal)));
+  const columns = lists.map((list) => new Map(list.map((entry) => [entry.key, entry])));
+  const keys = new Set(lists.flat().map(({ key }) => key));
+  return [...keys].sort().map((key) => {
+    const entries = columns.map((column) => column.get(key));
+    const present = entries.filter((entry) => entry !== undefined);
+    const reference = present.find((entry) => !entry.secret);
+    const marks: Row["marks"] = [];
+    if (present.length < names.length) marks.push("missing");
+    if (present.some((entry) => entry !== reference && difference(reference, entry))) marks.push("different");
+    else if (present.length > 1 && present.some((entry) => entry.secret)) marks.push("unknown");
+    return { key, entries, reference, marks };
+  });
+}
+
+export function matches({ key, entries }: Row, lowerCase: string): boolean {
+  const has = (text?: string): boolean => text?.toLowerCase().includes(lowerCase) ?? false;
+  return has(key) || entries.some((entry) => has(entry?.value) || (entry?.labels && has(labelsText(entry))));
+}

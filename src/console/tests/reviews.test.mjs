@@ -1,0 +1,209 @@
+// Comparing environments, and reviewing changes.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+
+const cluster = await clusterForTests();
+const alice = await cluster.key("alice", ["writer:pay", "writer:prod", "reader:staging"]);
+const bob = await cluster.key("bob", ["publisher:pay"]);
+const PHONE = { width: 375, height: 700 };
+
+const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+const see = (scope, text) => scope.getByText(text).first().waitFor();
+const entry = (namespace, key) => cluster.api(`GET config/${namespace}/-/${key}`);
+const keysOf = async (namespace) => (await cluster.api(`GET config/${namespace}/-`)).items.map(({ key }) => key);
+const changeOf = (id) => cluster.api(`GET changes/${id}`);
+const reaches = (id, state) => eventually(async () => assert.equal((await changeOf(id)).state, state));
+const draft = (reason, namespace, key, value, more) => ({ reason, ops: [{ set: { namespace, key, value, ...more } }] });
+
+async function refuses(page, name, why) {
+  await eventually(async () => assert.match((await button(page, name).getAttribute("title")) ?? "", why));
+  assert.equal(await button(page, name).getAttribute("aria-disabled"), "true");
+}
+
+async function fitsPhone(page) {
+  const wide = await page.evaluate(() =>
+    [...document.querySelectorAll("html, .screen, .content, dialog, dialog .body")]
+      .filter((it) => it.scrollWidth > it.clientWidth || it.getBoundingClientRect().right > innerWidth)
+      .map((it) => `${it.tagName}.${it.className}`),
+  );
+  assert.deepEqual(wide, []);
+}
+
+test("environments are compared, and selected keys are promoted", async () => {
+  const big = `{\r\n"id": 12345678901234567890\r\n}`;
+  await cluster.set("base/shop", { region: "eu" });
+  await cluster.set("staging/shop", {
+    ["__proto__"]: MARKUP,
+    host: "staging",
+    limits: { value: big, type: "json", labels: { note: "new" } },
+    password: { value: "hunter2", secret: true },
+    same: "1",
+    timeout: "60",
+  });
+  await cluster.set("prod/shop", {
+    host: { value: "prod", labels: { promote: "never" } },
+    old: "x",
+    password: { value: "hunter3", secret: true },
+    same: "1",
+    timeout: { value: "30", labels: { owner: "ops" } },
+  });
+  await cluster.api("PUT namespaces/staging%2Fshop", { parents: ["base/shop"] });
+
+  const page = await cluster.open("compare?ns=staging/shop");
+  const row = (key) => page.getByRole("row").filter({ has: page.getByRole("link", { name: key, exact: true }) });
+  const dialog = page.getByRole("dialog");
+  await button(page, "Add prod/shop").click();
+  assert.match(await row("timeout").innerText(), /60\s+≠\s+30\s+different/);
+  assert.match(await row("region").innerText(), /eu\s+inherited\s+missing/);
+  assert.match(await row("password").innerText(), /secret\s+secret\s+unknown/);
+  await inspect(page);
+  await page.getByLabel("Only differences").check();
+  await row("same").waitFor({ state: "detached" });
+  await page.goBack();
+  await row("__proto__").getByRole("link").click();
+  await see(dialog, MARKUP);
+  await page.keyboard.press("Escape");
+
+  await page.getByLabel("Select all shown keys").check();
+  await button(page, "Promote 7 keys…").click();
+  for (const text of [
+    "promote:never: host",
+    "not stored there: region",
+    "Missing in staging/shop: old",
+    "same: same",
+  ]) {
+    await see(dialog, text);
+  }
+  await dialog.getByLabel("Delete the selected").check();
+  await inspect(page);
+  await button(dialog, "Show the diff").click();
+  await button(dialog, "Save").click();
+  await see(row("timeout"), "same");
+  assert.deepEqual(await keysOf("prod/shop"), ["__proto__", "host", "limits", "password", "same", "timeout"]);
+  const values = await Promise.all(["limits", "host", "password"].map((key) => entry("prod/shop", key)));
+  assert.deepEqual(
+    values.map(({ value }) => value),
+    [big, "prod", "hunter3"],
+  );
+
+  const writer = await cluster.open("compare?ns=staging/shop&ns=prod/shop", { key: alice });
+  for (const it of [writer, page]) {
+    await it.getByLabel("Select password").check();
+    await button(it, "Promote 1 key…").click();
+  }
+  await see(writer, "Requires the right to the secrets of staging/shop: password");
+  await refuses(writer, "Show the diff", /skipped/);
+  await button(dialog, "Show the diff").click();
+  await button(dialog, "Save").waitFor();
+  assert.doesNotMatch(await page.content(), /hunter/);
+  await button(dialog, "Save").click();
+  await eventually(async () => assert.equal((await entry("prod/shop", "password")).value, "hunter2"));
+  assert.equal((await entry("prod/shop", "password")).secret, true);
+});
+
+test("10,000 keys are compared, and a promotion under a policy is a change", async () => {
+  await cluster.set("many/a", Object.fromEntries(Array.from({ length: 10_000 }, (_, n) => [`k${n}`, "v"])));
+  await cluster.set("many/b", { k0: "v" });
+  await cluster.api("PUT policies/many%2Fb", { approvals: 1 });
+  const page = await cluster.open("compare?ns=many/a&ns=many/b");
+  await see(page, "10,000 keys · 9,999 missing");
+  assert.ok((await page.getByRole("row").count()) < 100);
+  await page.getByLabel("Filter keys and values").fill("k9999");
+  await page.getByLabel("Select k9999").check();
+  await button(page, "Promote 1 key…").click();
+  await page.getByLabel("Reason").fill("One more");
+  await button(page, "Propose change").click();
+  await see(page, "0 of 1 approval");
+  assert.deepEqual(await keysOf("many/b"), ["k0"]);
+});
+
+test("a change is reviewed on a phone with a wrong clock", async () => {
+  await cluster.set("pay", { limit: "100" });
+  await cluster.api("PUT namespaces/pay%2Feu", { parents: ["pay"] });
+  await cluster.api("PUT policies/pay", { approvals: 1 });
+  const reason = MARKUP + "x".repeat(100);
+  const { id } = await cluster.api("POST changes", draft(reason, "pay", "limit", "500"), alice);
+  const page = await cluster.open("changes", { key: bob, viewport: PHONE });
+  await page.clock.setFixedTime(Date.now() + 86_400_000);
+  await see(page, reason);
+  await fitsPhone(page);
+  await inspect(page);
+  await page.getByRole("link", { name: reason }).click();
+  await see(page, "Reaches pay/eu");
+  await refuses(page, "Publish", /0 of 1 approvals/);
+  await page.getByLabel("Your comment").fill(reason);
+  await button(page, "Comment").click();
+  await see(page.getByRole("article"), reason);
+
+  const value = MARKUP + "9".repeat(300);
+  await cluster.api(`PUT changes/${id}`, { ...draft(reason, "pay", "limit", value), confirmWithin: "10m" }, alice);
+  await refuses(page, "Approve", /was edited/);
+  await fitsPhone(page);
+  await inspect(page);
+  await button(page, "I have read it").click();
+  await button(page, "Approve").click();
+  await see(page, "1 of 1 approval");
+  await button(page, "Publish").click();
+  assert.match(await page.getByRole("timer").innerText(), /^in (10:0|9:\d)\d$/);
+  assert.equal((await entry("pay", "limit")).value, value);
+  await fitsPhone(page);
+  await button(page, "Confirm").click();
+  await button(page, "Revert…").click();
+  await button(page, "Propose revert").waitFor();
+  await fitsPhone(page);
+  await button(page, "Propose revert").click();
+  await see(page, `It reverts ${id}`);
+  await refuses(page, "Approve", /your own/);
+  await button(page, "Reject…").click();
+  await button(page, "Reject").click();
+  await see(page, /^rejected$/);
+  await page.getByRole("link", { name: "Reviews" }).last().click();
+  await see(page, "Nothing waits for you");
+  await page.getByRole("link", { name: "All", exact: true }).click();
+  await see(page, `Revert ${id}`);
+  await page.getByLabel("Filter by namespace").fill("pay/eu");
+  await see(page, "No changes in pay/eu");
+});
+
+test("a stale change is rebased and scheduled, and a lost response repeats no step", async () => {
+  await cluster.set("prod/web", { mode: "first", guard: "1" });
+  const compare = [{ namespace: "prod/web", key: "guard", revision: (await entry("prod/web", "guard")).revision }];
+  const { id } = await cluster.api("POST changes", { ...draft("Tune", "prod/web", "mode", "mine"), compare }, alice);
+  await cluster.set("prod/web", { mode: "theirs", guard: "2" });
+  const page = await cluster.open("changes", { key: alice, timezoneId: "Asia/Tokyo" });
+  await page.getByRole("link", { name: "Tune" }).click();
+  await see(page, "Overwrites what");
+  await see(page, "theirs");
+  await refuses(page, "Publish", /stale/);
+  await button(page, "Rebase…").click();
+  await see(page, "depends on guard");
+  await button(page, "Rebase").click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+
+  await button(page, "Schedule…").click();
+  await page.getByLabel("Publish at").fill("2099-01-02T09:00");
+  await page.getByLabel("Confirm within").fill("1h");
+  await inspect(page);
+  await button(page, "Save schedule").click();
+  await button(page, "Publish on schedule").click();
+  assert.match(await page.getByRole("timer").innerText(), /^in \d+ d /);
+  const scheduled = await changeOf(id);
+  assert.deepEqual([scheduled.state, Date.parse(scheduled.publishAt)], ["scheduled", Date.UTC(2099, 0, 2)]);
+  assert.ok(scheduled.compare.some(({ key }) => key === "guard"));
+
+  await button(page, "Schedule…").click();
+  await page.getByLabel("Publish at").fill("");
+  await button(page, "Save schedule").click();
+  await page.route("**/publish", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await button(page, "Publish").click();
+  await button(page, "Revert").click();
+  await reaches(id, "reverted");
+  assert.equal(await page.getByRole("alert").count(), 0);
+  assert.equal((await entry("prod/web", "mode")).value, "theirs");
+
+  const secret = await cluster.api("POST changes", draft("Rotate", "prod/web", "token", "s", { secret: true }), alice);
+  await page.evaluate((id) => (location.hash = `#/changes?id=${id}`), secret.id);
+  await refuses(page, "Schedule…", /never shows its secrets/);
+});
