@@ -1,0 +1,68 @@
+// The ways to connect an application. A new one is one more row.
+
+import { base, pathOf } from "../../api/client";
+
+export interface Recipe {
+  title: string;
+  text: string;
+  /** The tests run those of the kind `shell`, from top to bottom. */
+  kind: "shell" | "rust";
+  lines: string[];
+}
+
+/** A word for a shell. */
+export function word(text: string): string {
+  return /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+export const address: string = base.slice(0, -1);
+
+/** The lines never contain a key: people paste them into chats and scripts. */
+export function recipesOf(namespace: string): Recipe[] {
+  const name = `${namespace
+    .replace(/[^a-z\d]+/gi, "-")
+    .toLowerCase()
+    .slice(0, 56)}-reader`;
+  const curl = (path: string): string => `curl -fsS -H "X-API-Key: $CONFMAN_KEY" ${word(`${base}api/v1/${path}`)}`;
+  return [
+    {
+      title: "Create a key",
+      text: `Run this as an admin, after confman login. The key can read the namespace. If the application needs its secrets too, add --secrets ${namespace}.`,
+      kind: "shell",
+      lines: [
+        `export CONFMAN_ADDRESS=${word(address)}`,
+        `export CONFMAN_KEY=$(confman key create ${name} --grant reader:${namespace})`,
+      ],
+    },
+    {
+      title: "Environment variables",
+      text: "Replace env with your command. It gets db.url as DB_URL. With --watch, it is restarted after each change.",
+      kind: "shell",
+      lines: [`confman run --namespace ${namespace} -- env`],
+    },
+    {
+      title: "A file",
+      text: "The other formats are json, properties, env and dotenv.",
+      kind: "shell",
+      lines: [`${curl(`${pathOf("config", namespace)}?format=yaml`)} -o config.yaml`],
+    },
+    {
+      title: "Follow changes",
+      text: "Prints each change once and in order, also when a node fails.",
+      kind: "shell",
+      lines: [`confman watch ${namespace}`],
+    },
+    {
+      title: "Rust",
+      text: "The crate confman with the feature client follows the leader, and retries at other nodes.",
+      kind: "rust",
+      lines: [
+        "use confman::client::{Client, ClientConfig};",
+        "",
+        `let config = ClientConfig::new([${JSON.stringify(address)}])?.with_key(std::env::var("CONFMAN_KEY")?);`,
+        "let client = Client::new(config, confman::real::client_host()?);",
+        `let entries = client.list("${namespace}", "")?.all().await?;`,
+      ],
+    },
+  ];
+}

@@ -1,0 +1,127 @@
+// Imports a file into any namespace, also a new one.
+
+import type { VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type Entry, getAll, pathOf } from "../../api/client";
+import { lacks } from "../../api/me";
+import { namespaceProblem } from "../../api/namespaces";
+import { type Rules, rulesOf } from "../../api/policies";
+import { SaveDialog } from "../../save/dialog";
+import type { Content, Edit } from "../../save/edit";
+import { Button, NamespaceField } from "../../ui/controls";
+import { Failure, useAction } from "../../ui/load";
+import { go, link } from "../../ui/route";
+import { TextDialog } from "../entries/text/dialog";
+
+interface Job {
+  namespace: string;
+  file: File;
+  entries: Map<string, Entry>;
+  rules: Rules;
+}
+
+export function Import({ namespace, onNamespace }: { namespace: string; onNamespace: (name: string) => void }): VNode {
+  const picker = useRef<HTMLInputElement>(null);
+  const [file, setFile] = useState<File>();
+  const [job, setJob] = useState<Job>();
+  const [edits, setEdits] = useState<Edit[]>();
+  const [target, setTarget] = useState<string>();
+  const action = useAction();
+  const problem = namespace ? (namespaceProblem(namespace) ?? lacks("writer", namespace)) : undefined;
+
+  const open = (file?: File): void => {
+    if (!file) return;
+    setFile(file);
+    if (!namespace || problem) return;
+    action.run(async () => {
+      const query = { reveal: false };
+      const [{ items }, rules] = await Promise.all([
+        getAll<Entry>(pathOf("config", namespace), query),
+        rulesOf(namespace),
+      ]);
+      const entries = new Map(items.filter(({ from }) => !from).map((entry) => [entry.key, entry]));
+      setJob({ namespace, file, entries, rules });
+    });
+  };
+  useLayoutEffect(() => {
+    // The browser would replace the page by the file.
+    const receive = (event: DragEvent): void => {
+      if (!event.dataTransfer?.types.includes("Files")) return;
+      event.preventDefault();
+      if (event.type === "drop" && !job && !lacks("writer")) open(event.dataTransfer.files[0]);
+    };
+    const types = ["dragover", "drop"] as const;
+    types.forEach((type) => addEventListener(type, receive));
+    return () => types.forEach((type) => removeEventListener(type, receive));
+  });
+  // Leaves after the dialogs have closed: an open one would ask about its edits.
+  useLayoutEffect(() => void (target && go(target)), [target]);
+
+  const review = ({ namespace, entries }: Job, changes: Map<string, Content | undefined>): void =>
+    setEdits([...changes].map(([key, after]) => ({ namespace, key, before: entries.get(key), after })));
+  const finish = ({ namespace }: Job, change?: string): void => {
+    setJob(undefined);
+    setEdits(undefined);
+    setTarget(change ? link("changes", { id: change }) : link("entries", { ns: namespace }));
+  };
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    if (file) open(file);
+    else picker.current?.click();
+  };
+  return (
+    <>
+      <form class="card stack start-import" onSubmit={submit}>
+        <div>
+          <h2>Import a file</h2>
+          <p class="muted">Choose or drop a YAML, JSON, .env or .properties file. You review it before it is saved.</p>
+        </div>
+        <NamespaceField
+          label="Namespace"
+          placeholder="shop/prod"
+          value={namespace}
+          onInput={onNamespace}
+          problem={problem ?? (file && !namespace ? `Name the namespace for ${file.name}.` : undefined)}
+          hint="A namespace is created with its first entry."
+        />
+        <div class="row">
+          {file && (
+            <Button submit kind="primary" busy={action.busy} whyNot={namespace ? problem : "Name a namespace first."}>
+              Import {file.name}
+            </Button>
+          )}
+          <Button kind={file ? undefined : "primary"} whyNot={lacks("writer")} onClick={() => picker.current?.click()}>
+            Choose file
+          </Button>
+        </div>
+        <Failure error={action.error} />
+      </form>
+      <input
+        ref={picker}
+        type="file"
+        hidden
+        onChange={({ currentTarget }) => {
+          open(currentTarget.files?.[0]);
+          // The same file can be chosen again.
+          currentTarget.value = "";
+        }}
+      />
+      {job && (
+        <TextDialog
+          {...job}
+          schemasOf={job.rules.schemasOf}
+          onApply={(changes) => review(job, changes)}
+          onClose={() => setJob(undefined)}
+        />
+      )}
+      {job && edits && (
+        <SaveDialog
+          title={`Save to ${job.namespace}`}
+          edits={edits}
+          onClose={() => setEdits(undefined)}
+          onSaved={({ change }) => finish(job, change)}
+        />
+      )}
+    </>
+  );
+}

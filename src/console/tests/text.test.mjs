@@ -1,0 +1,175 @@
+// Editing as text, importing files, the first screen, and the lines that connect an application.
+
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+
+const cluster = await clusterForTests();
+
+const cwd = join(cluster.folder, "terminal");
+mkdirSync(cwd);
+symlinkSync(resolve(cluster.dev.spawnfile), join(cwd, "confman"));
+const terminal = { cwd, env: { PATH: `${cwd}:${process.env.PATH}`, HOME: cwd, CONFMAN_KEY: cluster.adminKey } };
+const shell = async (lines) => (await promisify(execFile)("sh", ["-ec", lines], terminal)).stdout;
+
+const list = async (namespace) => (await cluster.api(`GET config/${namespace}/-?limit=1000`)).items;
+const stored = async (namespace) => (await list(namespace)).map(({ key, type, value }) => [key, type, value]);
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const choose = (page, name, content) =>
+  page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(content) });
+
+const FILES = {
+  "application.yaml": `\ufeffbase: &base {pool: 1.10, tls: True}\r
+db:\r
+  <<: *base\r
+  pool: 12345678901234567890\r
+  hosts: [a, {b: .5, c: 0x10}, ~]\r
+  mode: 0644\r
+  password:\r
+  empty: {}\r
+__proto__: '${MARKUP}'\r
+motd: |\r
+  one\r
+  two\r
+`,
+  "appsettings.json": '{ // c\n\t"a": {"b": [1.10, 2], "c": "\\u00e9//", "d": null, "e": {}},\n"n": 1E3,}',
+  ".env": Buffer.from(`\ufeffexport A="x\\n\\"y" # c\r\nB= b c # d\r\nC='1\r\n2'\\''3'\r\nD=\r\nE=a#b\r\n`, "utf16le"),
+  "a.properties": Buffer.from("! c\na.b : caf\xe9 \nc\\:d=1,\\\n   2\\u20ac\\t\ne\nf g\\\\\n", "latin1"),
+};
+
+test("an empty cluster shows how to import, and a file is read as confman import reads it", async () => {
+  const page = await cluster.open("");
+  await page.getByRole("heading", { name: "Get started" }).waitFor();
+  await inspect(page);
+  await page.getByLabel("Namespace", { exact: true }).fill("first/cli");
+  await page.getByText("--namespace first/cli").waitFor();
+  const commands = await page.locator(".start pre").allTextContents();
+
+  await choose(page, "logo.png", [0x89, 0x50, 0, 0]);
+  await page.getByText("The file logo.png is binary").waitFor();
+  await button(page, "Close").click();
+
+  for (const [at, [name, content]] of Object.entries(FILES).entries()) {
+    await page.getByLabel("Namespace", { exact: true }).fill(`web/${at}`);
+    await choose(page, name, content);
+    if (at === 0) {
+      await page.getByText("Line 6: db.mode: read as a string").waitFor();
+      await inspect(page);
+    }
+    await button(page, "Apply").click();
+    await button(page, "Save").click();
+    await page.waitForURL(new RegExp(`entries\\?ns=web/${at}`));
+    await page.goBack();
+    writeFileSync(join(cwd, name), content);
+    await shell(`confman import ${name} --namespace cli/${at} --address ${cluster.nodes[0].url}`);
+    assert.deepEqual(await stored(`web/${at}`), await stored(`cli/${at}`));
+  }
+
+  await shell(commands.join("\n"));
+  const first = await stored("first/cli");
+  assert.deepEqual(
+    first.filter(([key]) => key !== "greeting"),
+    await stored("web/0"),
+  );
+  assert.ok(first.some(([, , value]) => value === "hello"));
+});
+
+test("the overview leads to namespaces and changes, and imports a dropped file as secrets", async () => {
+  await cluster.api("PUT namespaces/about", { description: MARKUP, owner: "alice" });
+  await cluster.api("POST changes", { reason: "r", ops: [{ set: { namespace: "about", key: "a", value: "1" } }] });
+  const page = await cluster.open("");
+  await page.getByRole("link", { name: "1 change waits for review" }).waitFor();
+  assert.match(await page.locator(".start").getByRole("link", { name: MARKUP }).getAttribute("href"), /ns=about$/);
+  await inspect(page);
+  const dataTransfer = await page.evaluateHandle(() => {
+    const data = new DataTransfer();
+    data.items.add(new File(["TOKEN=abc"], "keys.txt"));
+    return data;
+  });
+  await page.dispatchEvent(".start", "drop", { dataTransfer });
+  await page.getByText("Name the namespace for keys.txt").waitFor();
+  await page.getByLabel("Namespace", { exact: true }).fill("dropped");
+  await page.keyboard.press("Enter");
+  await page.getByLabel("Store all as secrets").check();
+  await page.getByRole("textbox", { name: "Text" }).fill("TOKEN=abd");
+  await button(page, "Apply").click();
+  await button(page, "Save").click();
+  await page.waitForURL(/entries\?ns=dropped/);
+  assert.deepEqual(
+    (await list("dropped")).map(({ value, secret }) => [value, secret]),
+    [["abd", true]],
+  );
+});
+
+test("an edit as text changes only what was typed", async () => {
+  await cluster.set("text", {
+    crlf: "a \r\nb\r\n",
+    gone: "1",
+    limits: { type: "json", value: '{\r\n\t"n": 12345678901234567890\r\n}\r\n' },
+    markup: MARKUP,
+    port: { type: "number", value: "80", labels: { team: "shop" } },
+    token: { value: "hunter2", secret: true },
+  });
+  await cluster.api("PUT policies/text", { schemas: { port: { type: "integer", maximum: 9999 } } });
+  const before = await list("text");
+  const page = await cluster.open("entries?ns=text");
+  await page.getByText("markup", { exact: true }).waitFor();
+  await button(page, "Edit as text").click();
+  await page.getByText("remain unchanged: token").waitFor();
+  await page.getByText("5 unchanged").waitFor();
+  const editor = page.getByRole("textbox", { name: "Text" });
+  const text = (await editor.locator(".cm-line").allTextContents()).join("\n");
+  assert.doesNotMatch(text, /hunter2/);
+
+  await editor.fill(`${text.replace("port: 80", "port: 80000")}gone: 2\n`);
+  await page.getByText("Line 7: port: 80000 is greater than 9999").waitFor();
+  await page.getByText("Line 8: gone: duplicate key").waitFor();
+  await page.locator(".cm-lintRange-error").first().waitFor();
+  await button(page, "Apply").click();
+  await page.getByText("Correct line 8 first.").waitFor();
+  await inspect(page);
+
+  await cluster.set("text", { meanwhile: "1" });
+  await page.getByText("meanwhile", { exact: true }).waitFor();
+  await editor.fill(text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
+  await button(page, "Apply").click();
+  await page.getByRole("button", { name: /^Review/ }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }).click();
+  await page.getByText("Saved 2 edits.").waitFor();
+  const after = await list("text");
+  const others = (items) => items.filter(({ key }) => !["gone", "port", "meanwhile"].includes(key));
+  assert.deepEqual(others(after), others(before));
+  assert.equal(after.map(({ key }) => key).join(), "crlf,limits,markup,meanwhile,port,token");
+  const { value, type, labels } = after.find(({ key }) => key === "port");
+  assert.deepEqual([value, type, labels], ["81", "number", { team: "shop" }]);
+});
+
+test("the lines of Connect work in a shell", async (t) => {
+  await cluster.set("shop/prod", { "db.url": "postgres://db" });
+  const page = await cluster.open("connect?ns=shop/prod");
+  await page.getByRole("heading", { name: "Create a key" }).waitFor();
+  await inspect(page);
+  assert.ok(!(await page.content()).includes(cluster.adminKey));
+  const lines = await page.locator("[data-kind=shell] pre").allTextContents();
+  // The last one is a watch, which runs until it is stopped.
+  const script = [...lines.slice(0, -1), `exec ${lines.at(-1)}`].join("\n");
+  const child = spawn("sh", ["-ec", script], terminal);
+  t.after(() => child.kill());
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (output += data));
+  await eventually(async () => {
+    await cluster.set("shop/prod", { news: "fresh" });
+    assert.ok(/\tnews\tfresh/.test(output) || child.exitCode !== null, output);
+  });
+  assert.match(output, /^DB_URL=postgres:..db$[^]*\tnews\tfresh/m);
+  assert.ok(!output.includes(cluster.adminKey));
+  assert.match(readFileSync(join(cwd, "config.yaml"), "utf8"), /db.url: "postgres:..db"/);
+
+  await page.evaluate(() => (location.hash = "#/connect?ns=a%20b"));
+  await page.getByText("Choose a namespace").waitFor();
+  assert.equal(await page.locator("pre").count(), 0);
+});
