@@ -1,0 +1,64 @@
+// Both versions of an entry that somebody else has changed during an edit.
+
+import type { VNode } from "preact";
+import type { Entry } from "../../api/client";
+import { Diffs } from "../../save/diff";
+import type { Content, Edit } from "../../save/edit";
+import { Button } from "../../ui/controls";
+import { count, Notice } from "../../ui/layout";
+import { type Drafts, own } from "./drafts";
+import type { EntryMap } from "./live";
+
+interface Props {
+  name: string;
+  theirs?: Entry;
+  mine?: Content;
+  onKeep: () => void;
+  onTake: () => void;
+}
+
+export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
+  // A plain edit of an entry that has become a secret is saved as one.
+  const after = mine && { ...mine, secret: mine.secret || theirs?.secret };
+  return (
+    <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
+      <Notice tone="warning">
+        <span class="grow" role="alert">
+          {theirs ? `${theirs.updatedBy} has changed` : "Somebody has deleted"} <code>{name}</code> during your edit.
+          The diff goes from their version to yours.
+        </span>
+        <Button onClick={onTake}>Take theirs</Button>
+        <Button onClick={onKeep}>Keep mine</Button>
+      </Notice>
+      <Diffs items={[{ key: name, before: theirs, after }]} />
+    </div>
+  );
+}
+
+/** Further conflicts appear as these are resolved. */
+const SHOWN_MAX = 10;
+
+export function Conflicts({ edits, entries, drafts }: { edits: Edit[]; entries: EntryMap; drafts: Drafts }): VNode {
+  const keep = (mine: Edit[]): void => drafts.put(mine.map((it) => ({ ...it, before: own(entries.get(it.key)) })));
+  return (
+    <div class="entries-conflicts stack">
+      {edits.length > 1 && (
+        <div class="row">
+          <h2 class="grow">{count(edits.length, "conflict")}</h2>
+          <Button onClick={() => drafts.drop(edits.map(({ key }) => key))}>Take all of theirs</Button>
+          <Button onClick={() => keep(edits)}>Keep all of mine</Button>
+        </div>
+      )}
+      {edits.slice(0, SHOWN_MAX).map((edit) => (
+        <Conflict
+          key={edit.key}
+          name={edit.key}
+          theirs={own(entries.get(edit.key))}
+          mine={edit.after}
+          onKeep={() => keep([edit])}
+          onTake={() => drafts.drop([edit.key])}
+        />
+      ))}
+    </div>
+  );
+}

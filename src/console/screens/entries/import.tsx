@@ -1,0 +1,85 @@
+// Files and text that arrive by the picker, a drop or the clipboard.
+
+import type { VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { Content } from "../../save/edit";
+import { Button } from "../../ui/controls";
+import { toast } from "../../ui/toast";
+import { baseOf, type Drafts, own, type Row } from "./drafts";
+import { TextDialog } from "./text/dialog";
+
+export interface Source {
+  file?: File;
+  pasted?: string;
+}
+
+/** It also takes what is dropped or pasted anywhere on the screen, except in fields and dialogs. */
+export function ImportButton({ whyNot, onImport }: { whyNot?: string; onImport: (source: Source) => void }): VNode {
+  const picker = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    const receive = (event: Event, data: DataTransfer | null): void => {
+      const file = data?.files[0];
+      const hasDialog = document.querySelector("dialog[open]");
+      // The browser would replace the page by the file.
+      if (file && event.type === "drop") event.preventDefault();
+      const isInField = event.target instanceof Element && event.target.closest("input, textarea");
+      const pasted = file || isInField || event.type === "drop" ? undefined : data?.getData("text/plain");
+      if (hasDialog || !(file || pasted)) return;
+      event.preventDefault();
+      if (whyNot) toast(whyNot);
+      else onImport({ file, pasted });
+    };
+    const allow = (event: DragEvent): void => {
+      if (event.dataTransfer?.types.includes("Files")) event.preventDefault();
+    };
+    const abort = new AbortController();
+    const { signal } = abort;
+    addEventListener("dragover", allow, { signal });
+    addEventListener("drop", (event) => receive(event, event.dataTransfer), { signal });
+    addEventListener("paste", (event) => receive(event, event.clipboardData), { signal });
+    return () => abort.abort();
+  });
+  const pick = (input: HTMLInputElement): void => {
+    const file = input.files?.[0];
+    if (file) onImport({ file });
+    // The same file can be picked again.
+    input.value = "";
+  };
+  return (
+    <>
+      <Button whyNot={whyNot} onClick={() => picker.current?.click()}>
+        Import file
+      </Button>
+      <input ref={picker} type="file" hidden onChange={(event) => pick(event.currentTarget)} />
+    </>
+  );
+}
+
+interface Props extends Source {
+  namespace: string;
+  rows: Row[];
+  drafts: Drafts;
+  schemasOf: (key: string) => unknown[];
+  onClose: () => void;
+}
+
+/** Its drafts are based on the rows of the moment when it opened, so that later changes by others are conflicts. */
+export function TextEdit({ rows, drafts, ...props }: Props): VNode {
+  const [{ opened, entries }] = useState(() => {
+    const stored = rows.filter(({ entry, draft }) => (draft ? draft.after : own(entry)));
+    return {
+      opened: new Map(rows.map((row) => [row.key, row])),
+      entries: new Map(stored.map(({ key, content }) => [key, content])),
+    };
+  });
+  const apply = (changes: Map<string, Content | undefined>): void => {
+    const edits = [...changes].map(([key, after]) => {
+      const row = opened.get(key);
+      // An override of an inherited secret is a secret too.
+      return { key, before: baseOf(row), after: after && { ...after, secret: after.secret || row?.content.secret } };
+    });
+    drafts.put(edits);
+    props.onClose();
+  };
+  return <TextDialog {...props} entries={entries} onApply={apply} />;
+}

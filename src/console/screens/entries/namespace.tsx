@@ -1,0 +1,143 @@
+// The description, owner and parents of a namespace.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { ApiError, get, pathOf, type Query, randomId, request, type Schemas } from "../../api/client";
+import { lacks, me } from "../../api/me";
+import { namespaceProblem } from "../../api/namespaces";
+import { TextDiff } from "../../save/diff";
+import { Button, Field, useForm } from "../../ui/controls";
+import { Dialog } from "../../ui/dialog";
+import { Notice } from "../../ui/layout";
+import { Failure, useAction } from "../../ui/load";
+import { link } from "../../ui/route";
+import { toast } from "../../ui/toast";
+
+/** `null` if the namespace does not exist. */
+type Details = Schemas["Namespace"] | null;
+type Values = Record<"description" | "owner" | "parents", string>;
+
+export async function readDetails(namespace: string, query?: Query, signal?: AbortSignal): Promise<Details> {
+  try {
+    return await get<Details>(pathOf("namespaces", namespace), query, signal);
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 404) return null;
+    throw error;
+  }
+}
+
+export function Summary({ details }: { details?: Details }): VNode {
+  if (!details) return <>{details === null ? "The first entry creates this namespace." : "\u00a0"}</>;
+  return (
+    <>
+      {details.description && `${details.description} · `}Owner: {details.owner}
+      {details.parents?.map((ns, at) => (
+        <>
+          {at === 0 ? " · Inherits from " : ", "}
+          {lacks("reader", ns) ? ns : <a href={link("entries", { ns })}>{ns}</a>}
+        </>
+      ))}
+    </>
+  );
+}
+
+function valuesOf(details: Details): Values {
+  const { description = "", owner = me.get().principal, parents = [] } = details ?? {};
+  return { description, owner, parents: parents.join(", ") };
+}
+
+function textOf({ description, owner, parents }: Values): string {
+  return `Description: ${description}\nOwner: ${owner}\nParents: ${parents}\n`;
+}
+
+interface Props {
+  namespace: string;
+  details: Details;
+  needsApprovals: boolean;
+  onClose: () => void;
+}
+
+export function NamespaceDialog({ namespace, details, needsApprovals, onClose }: Props): VNode {
+  const [base, setBase] = useState({ details, isNewer: false });
+  // Only the fields that were typed in replace those of somebody who was faster.
+  const [typed, setTyped] = useState<Partial<Values>>({});
+  const reason = useForm({ override: "" });
+  const { run, busy, error } = useAction();
+  const stored = valuesOf(base.details);
+  const values = { ...stored, ...typed };
+  const bind = (name: keyof Values) => ({
+    value: values[name],
+    onInput: (value: string) => setTyped((old) => ({ ...old, [name]: value })),
+  });
+
+  const parents = values.parents.split(/[\s,]+/).filter(Boolean);
+  const hasNewParents = parents.join(", ") !== stored.parents;
+  const problem = hasNewParents ? parents.map(namespaceProblem).find(Boolean) : undefined;
+  const [wasRefused, setRefused] = useState(false);
+  const needsOverride = hasNewParents && (needsApprovals || wasRefused);
+  const whyNotParents = lacks("admin", namespace);
+  const save = async (): Promise<void> => {
+    try {
+      await request("PUT", pathOf("namespaces", namespace), {
+        query: needsOverride ? reason.values : {},
+        body: { ...values, parents: hasNewParents ? parents : undefined },
+        headers: base.details ? { "If-Match": `"${base.details.revision}"` } : { "If-None-Match": "*" },
+        idempotencyKey: randomId(),
+      });
+    } catch (error) {
+      if (error instanceof ApiError && error.slug === "change-required") setRefused(true);
+      if (!(error instanceof ApiError) || error.status !== 412) throw error;
+      return setBase({ details: await readDetails(namespace, { consistency: "linearizable" }), isNewer: true });
+    }
+    toast(`Saved ${namespace}.`);
+    onClose();
+  };
+  return (
+    <Dialog
+      title={`Settings of ${namespace}`}
+      hasEdits={textOf(values) !== textOf(stored)}
+      onClose={onClose}
+      onSubmit={() => run(save)}
+      actions={
+        <>
+          {base.isNewer && <Button onClick={onClose}>Take theirs</Button>}
+          <Button kind="primary" submit busy={busy} whyNot={problem}>
+            {base.isNewer ? "Keep mine" : "Save"}
+          </Button>
+        </>
+      }
+    >
+      {base.isNewer && (
+        <>
+          <Notice tone="warning">
+            <span role="alert">Somebody has changed the settings. The diff goes from their version to yours.</span>
+          </Notice>
+          <TextDiff before={textOf(stored)} after={textOf(values)} />
+        </>
+      )}
+      <Field label="Description" type="multiline" autofocus {...bind("description")} />
+      <Field label="Owner" required {...bind("owner")} />
+      {whyNotParents ? (
+        <p class="muted">
+          Parents: {stored.parents || "none"}. {whyNotParents}
+        </p>
+      ) : (
+        <Field
+          label="Parents"
+          {...bind("parents")}
+          hint="The namespaces to inherit from, separated by commas. The first one wins."
+          problem={problem}
+        />
+      )}
+      {needsOverride && (
+        <Field
+          label="Reason for the override"
+          required
+          {...reason.bind("override")}
+          hint="A policy requires approvals here. New parents take effect without them, and the audit log records why."
+        />
+      )}
+      <Failure error={error} />
+    </Dialog>
+  );
+}
