@@ -127,6 +127,7 @@ test("a change is reviewed on a phone with a wrong clock", async () => {
   const { id } = await cluster.api("POST changes", draft(reason, "pay", "limit", "500"), alice);
   const page = await cluster.open("changes", { key: bob, viewport: PHONE });
   await page.clock.setFixedTime(Date.now() + 86_400_000);
+  await page.reload();
   await see(page, reason);
   await fitsPhone(page);
   await inspect(page);
@@ -206,4 +207,10 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
   const secret = await cluster.api("POST changes", draft("Rotate", "prod/web", "token", "s", { secret: true }), alice);
   await page.evaluate((id) => (location.hash = `#/changes?id=${id}`), secret.id);
   await refuses(page, "Schedule…", /never shows its secrets/);
+
+  const filler = draft("Filler", "prod/web", "filler", "1");
+  await Promise.all(Array.from({ length: 50 }, () => cluster.api("POST changes", filler)));
+  await page.evaluate(() => (location.hash = "#/changes?tab=all&namespace=prod"));
+  await page.getByRole("link", { name: "Older" }).click();
+  await page.getByRole("link", { name: "Tune" }).waitFor();
 });
