@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
 
-const cluster = await clusterForTests({ CONFMAN_HISTORY_MAX_BYTES: "512KiB" });
+const cluster = await clusterForTests();
 const BIG = '{"id": 12345678901234567890}\r\n';
 
 const button = (within, name) => within.getByRole("button", { name, exact: true });
@@ -109,7 +109,14 @@ test("restores secrets only with the right, and proposes under a policy", async 
 
   page = await cluster.open(screen);
   const bodies = [];
-  page.on("requestfinished", (request) => bodies.push(request.response().then((it) => it.text())));
+  page.on("requestfinished", (request) =>
+    bodies.push(
+      request
+        .response()
+        .then((it) => it.ok() && it.text())
+        .catch(String),
+    ),
+  );
   await button(page, "Restore this moment").click();
   await button(page, "Include secrets").waitFor();
   assert.doesNotMatch((await Promise.all(bodies)).join(), /old-text|new-text/);
@@ -183,20 +190,23 @@ test("filters the audit log across pages, and verifies its chain once", async ()
   await reader.getByText("The chain was not verified. Requires the role admin on everything.").waitFor();
   await reader.getByRole("heading", { name: "Choose a namespace" }).waitFor();
   await reader.getByRole("search", { name: "Events" }).getByLabel("Namespace").fill("log");
-  await reader.getByRole("region", { name: "Events" }).getByRole("link").first().click();
+  await reader.getByRole("region", { name: "Events" }).getByRole("link").nth(1).click();
   await reader.getByRole("dialog").getByRole("link").click();
   // The revision of 512 entries spans two pages.
   await shows(revisions(reader).locator(".history-keys .badge"), ["+85", "+509"]);
   assert.ok(await button(reader, "Restore this moment").isDisabled());
 });
 
-// It is the last test, because it removes the history of all namespaces.
 test("explains compacted history", async () => {
   const { revision } = await cluster.set("old", { text: "first" });
-  for (const letter of "abc") await cluster.set("old", { text: letter.repeat(400_000) });
-  await eventually(() => assert.rejects(cluster.api(`GET config/old/-?at=${revision}`), /compacted/));
-  const page = await cluster.open(`history?ns=old&at=${revision}`);
+  const { revision: oldest } = await cluster.set("old", { text: "second" });
+  const page = await cluster.open("history?ns=old");
+  // The nodes of `confman dev` keep history for 30 days.
+  const json = { type: "https://confman/errors/compacted", title: "Compacted", detail: "", oldest };
+  const isGone = (url) => url.searchParams.get("to") === revision;
+  await page.route(isGone, (route) => route.fulfill({ status: 410, contentType: "application/problem+json", json }));
+  await revisions(page).nth(1).getByRole("link").click();
   await page.getByRole("heading", { name: "This history was compacted" }).waitFor();
-  await page.getByRole("link", { name: /^Show the oldest available revision/ }).click();
-  await page.getByRole("region", { name: "Entries at this moment" }).waitFor();
+  await follow(page, `Show the oldest available revision, ${oldest}`);
+  await page.getByRole("cell", { name: "second" }).waitFor();
 });

@@ -19,10 +19,10 @@ const ACTIONS = "config config.set config.delete change namespace key policy quo
 const COLUMNS: Column<AuditEvent>[] = [
   {
     title: "Time",
-    width: "195px",
+    width: "168px",
     cell: ({ id, timestamp }) => <a href={linkWith({ event: id })}>{timeText(timestamp)}</a>,
   },
-  { title: "Actor", width: "13%", optional: true, cell: ({ actor }) => actor },
+  { title: "Actor", width: "11%", optional: true, cell: ({ actor }) => actor },
   {
     title: "Action",
     width: "135px",
@@ -30,8 +30,8 @@ const COLUMNS: Column<AuditEvent>[] = [
       <Badge tone={/delete|revoke|failed|reject/.test(action) ? "danger" : undefined}>{action}</Badge>
     ),
   },
-  { title: "Namespace", width: "15%", optional: true, cell: ({ namespace }) => namespace },
-  { title: "Key", cell: ({ key }) => <code>{key}</code> },
+  { title: "Namespace", width: "13%", optional: true, cell: ({ namespace }) => namespace },
+  { title: "Key", width: "17%", cell: ({ key }) => <code>{key}</code> },
   {
     title: "Detail",
     optional: true,
@@ -46,12 +46,6 @@ const COLUMNS: Column<AuditEvent>[] = [
   },
 ];
 
-/** A time of the URL, as a field of the type `datetime-local` wants it. */
-function localTime(time: string): string {
-  const date = new Date(time);
-  return isNaN(+date) ? "" : new Date(+date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-}
-
 export function Audit(): VNode {
   const { params } = route.use();
   const bind = (name: string) => ({
@@ -61,7 +55,7 @@ export function Audit(): VNode {
   // The URL has UTC, so that it means the same to a reader in another zone.
   const bindTime = (name: string) => ({
     type: "datetime-local" as const,
-    value: localTime(bind(name).value),
+    value: bind(name).value && timeText(bind(name).value).slice(0, 16).replace(" ", "T"),
     onInput: (value: string) => bind(name).onInput(new Date(value).toJSON() ?? ""),
   });
   const [namespace, mayReadAll] = [bind("ns").value, !lacks("admin")];

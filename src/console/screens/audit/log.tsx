@@ -84,8 +84,9 @@ async function withNewer(
   }
 }
 
+/** Local time, like `2026-01-02 15:04:05`. That is the Swedish form, and the fields accept it. */
 export function timeText(time: string): string {
-  return new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "medium" });
+  return new Date(time).toLocaleString("sv");
 }
 
 /** Says how far the log was read. With `hasMore`, it offers to go on. */

@@ -54,7 +54,7 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
       <div class="history-side stack">
         <div class="history-fields">
           <EnterField label="Key" placeholder="All keys" value={key} onEnter={(key) => go(linkWith({ key }))} />
-          <MomentField label="Revision or time" placeholder="2026-01-02 15:04" name="at" value={chosen} />
+          <MomentField label="Revision or time" placeholder="YYYY-MM-DD hh:mm" name="at" value={chosen} />
         </div>
         <Loaded of={log}>
           {() => (
@@ -73,7 +73,7 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
             <div class="row">
               <div class="grow">
                 <h2>
-                  {key || "All keys"} at {momentText(at)}
+                  {key || namespace} at {momentText(at)}
                 </h2>
                 {event && (
                   <p class="muted">
