@@ -4,6 +4,8 @@ import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
+const WATCH = /\/watch\?.*effective/;
+
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (scope, name) => scope.getByRole("textbox", { name, exact: true });
 const row = (page, key) => page.locator(`tr:has(code[title="${key}"])`);
@@ -56,7 +58,7 @@ test("the table shows effective entries, and follows the watch through errors", 
   await row(page, "banner").waitFor({ state: "detached" });
 
   for (const status of [503, 410]) {
-    await page.route("**/api/v1/watch?*effective*", (route) => route.fulfill({ status }));
+    await page.route(WATCH, (route) => route.fulfill({ status }));
     await cluster.set("see/base", { timeout: "ends the poll" });
     await shows(page, "Not live");
     await cluster.set("see/base", { timeout: `after ${status}` });
@@ -145,7 +147,7 @@ test("if somebody else was faster, the user sees both versions and chooses", asy
   await button(page, "Apply").click();
 
   await type(page, "c", "my c");
-  await page.route("**/api/v1/watch?*effective*", (route) => route.abort());
+  await page.route(WATCH, (route) => route.abort());
   await cluster.set("race", { d: "ends the poll" });
   await shows(page, "Not live");
   await cluster.set("race", { c: "their c" });

@@ -32,7 +32,7 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   const [initial] = useState({
     key: row?.key ?? "",
     value: row?.content.value ?? "",
-    type: (row?.content.type ?? "string") as string,
+    type: row?.content.type ?? "string",
     labels: labelLines(row?.content).join("\n"),
     /** Missing until the user chooses. */
     secret: undefined as boolean | undefined,
@@ -42,8 +42,7 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   const [atOpen] = useState(entries);
   const reveal = useAction();
 
-  const { key, value } = values;
-  const type = values.type as Content["type"];
+  const { key, value, type } = values;
   const current = entries.get(key);
   const inherited = current?.from === undefined ? undefined : current;
   const secret = before?.secret || (values.secret ?? (row?.content ?? inherited)?.secret ?? false);
@@ -106,7 +105,13 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
       )}
       <div class="entries-fields">
         {!row && <Field label="Key" {...bind("key")} autofocus problem={key === "" ? undefined : nameProblem} />}
-        <Field label="Type" {...bind("type")} options={TYPES} autofocus={row !== undefined} />
+        <Field
+          label="Type"
+          value={type}
+          onInput={(type) => set({ type: type as Content["type"] })}
+          options={TYPES}
+          autofocus={row !== undefined}
+        />
       </div>
       {inherited && <Notice tone="accent">This overrides the entry of {inherited.from}.</Notice>}
       {isMasked && current?.secret && (
@@ -123,7 +128,10 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
         </div>
       )}
       <Failure error={reveal.error} />
-      {editor}
+      <div class="field">
+        <h3>Value</h3>
+        {editor}
+      </div>
       <Field
         label="Labels"
         type="multiline"

@@ -42,6 +42,8 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
   const index = marked === null ? -1 : rows.findIndex(({ key }) => key === marked);
   const reveal = useMemo(() => index, [marked, index < 0, isComplete]);
   const whyNot = lacks("writer", namespace);
+  const hasLabels = all.some(({ content }) => content.labels && labelsText(content));
+  const hasInherited = all.some(({ entry }) => entry?.from);
 
   const value = (row: Row): VNode => {
     const { key, entry, draft, content } = row;
@@ -98,11 +100,11 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
     );
   };
   const columns: Column<Row>[] = [
-    { title: "Key", width: "23%", cell: ({ key }) => <code title={key}>{key}</code> },
+    { title: "Key", width: "21%", cell: ({ key }) => <code title={key}>{key}</code> },
     { title: "Value", cell: value },
-    { title: "Type", width: "68px", optional: true, cell: ({ content }) => <span class="muted">{content.type}</span> },
-    { title: "Labels", width: "12%", optional: true, cell: labels },
-    { title: "From", width: "10%", optional: true, cell: origin },
+    { title: "Type", width: "76px", optional: true, cell: ({ content }) => <span class="muted">{content.type}</span> },
+    ...(hasLabels ? [{ title: "Labels", width: "13%", optional: true, cell: labels }] : []),
+    ...(hasInherited ? [{ title: "From", width: "10%", optional: true, cell: origin }] : []),
     { title: "Author", width: "9%", optional: true, cell: author },
     { title: "Changed", width: "92px", optional: true, cell: age },
     { title: "", width: "96px", cell: actions },
@@ -114,10 +116,8 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
 
 function labels({ content }: Row): VNode {
   return (
-    <span class="entries-labels" title={labelsText(content)}>
-      {labelLines(content).map((label) => (
-        <Badge>{label}</Badge>
-      ))}
+    <span class="muted" title={labelsText(content)}>
+      {labelsText(content)}
     </span>
   );
 }
