@@ -177,6 +177,9 @@ test("filters the audit log across pages, and verifies its chain once", async ()
     await page.getByLabel(label).fill("");
     await hasCount(rows, 2);
   }
+  await page.getByLabel("Since").fill("2999-01-02T12:00");
+  for (const key of ["Tab", "Tab", ..."2020"]) await page.keyboard.press(key);
+  await page.waitForURL(/since=2020-01-02T/);
   await follow(page, "Clear the filters");
   await page.getByLabel("Action").selectOption("namespace");
   await hasCount(rows, 1);
@@ -190,6 +193,8 @@ test("filters the audit log across pages, and verifies its chain once", async ()
   await reader.getByText("The chain was not verified. Requires the role admin on everything.").waitFor();
   await reader.getByRole("heading", { name: "Choose a namespace" }).waitFor();
   await reader.getByRole("search", { name: "Events" }).getByLabel("Namespace").fill("log");
+  await button(reader, "Load older").click();
+  await reader.getByText("Read the whole log").waitFor();
   await reader.getByRole("region", { name: "Events" }).getByRole("link").nth(1).click();
   await reader.getByRole("dialog").getByRole("link").click();
   // The revision of 512 entries spans two pages.

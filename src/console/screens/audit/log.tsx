@@ -39,7 +39,7 @@ export function useLog(
   filter: string,
   isEnough: (events: AuditEvent[], wanted: number) => boolean,
 ): Log {
-  const kept = useMemo<Events>(() => ({ events: [] }), [namespace]);
+  const kept = useMemo<Events & { min: number }>(() => ({ events: [], min: 0 }), [namespace]);
   const [clicks, setClicks] = useState(0);
   const wanted = STEP * (clicks + 1);
   const goal = useMemo(() => ({ max: kept.events.length + SEARCH_MAX }), [kept, filter, clicks]);
@@ -53,18 +53,24 @@ export function useLog(
       };
       if (kept.events.length === 0) Object.assign(kept, await read(PAGE));
       else Object.assign(kept, await withNewer(kept, read));
-      while (kept.cursor && kept.events.length < goal.max && !isEnough(kept.events, wanted)) {
+      const wantsMore = (): boolean => kept.events.length < kept.min || !isEnough(kept.events, wanted);
+      while (kept.cursor && kept.events.length < goal.max && wantsMore()) {
         const { events, cursor } = await read(PAGE, kept.cursor);
         Object.assign(kept, { events: kept.events.concat(events), cursor });
       }
-      return { ...kept, goal };
+      return { events: kept.events, cursor: kept.cursor, goal };
     },
     [kept],
     POLL_MS,
   );
   useEffect(() => void (kept.events.length > 0 && load.reload()), [goal]);
   const busy = load.data?.goal !== goal && load.error === undefined;
-  return { ...load, busy, wanted, more: () => setClicks(clicks + 1) };
+  const more = (): void => {
+    // Each click reads at least one page.
+    kept.min = kept.events.length + 1;
+    setClicks(clicks + 1);
+  };
+  return { ...load, busy, wanted, more };
 }
 
 async function withNewer(
@@ -78,7 +84,7 @@ async function withNewer(
   for (let newer: Events = { events: [] }; ;) {
     const { events, cursor } = await read(PAGE, newer.cursor);
     const end = events.findIndex(isOld);
-    if (end >= 0) return { ...old, events: newer.events.concat(events.slice(0, end), old.events) };
+    if (end >= 0) return { cursor: old.cursor, events: newer.events.concat(events.slice(0, end), old.events) };
     newer = { events: newer.events.concat(events), cursor };
     if (!cursor || newer.events.length >= SEARCH_MAX) return newer;
   }
@@ -86,7 +92,8 @@ async function withNewer(
 
 /** Local time, like `2026-01-02 15:04:05`. That is the Swedish form, and the fields accept it. */
 export function timeText(time: string): string {
-  return new Date(time).toLocaleString("sv");
+  // A year that is being typed has fewer digits.
+  return new Date(time).toLocaleString("sv").padStart(19, "0");
 }
 
 /** Says how far the log was read. With `hasMore`, it offers to go on. */
