@@ -1,0 +1,102 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { get, request, type Schemas } from "../../api/client";
+import { Button } from "../../ui/controls";
+import { Age, Badge, count, Notice, Screen } from "../../ui/layout";
+import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
+import { go, link } from "../../ui/route";
+import { type Column, Table } from "../../ui/table";
+import { DeleteHook, SetHook } from "./form";
+import { eventsOf, type Hook, hookPath, hostOf, resultOf, State } from "./state";
+
+type Delivery = Schemas["HookResponse"];
+
+const COLUMNS: Column<Delivery>[] = [
+  {
+    title: "Result",
+    width: "110px",
+    cell: ({ delivered }) => (
+      <Badge tone={delivered ? "success" : "danger"}>{delivered ? "delivered" : "failed"}</Badge>
+    ),
+  },
+  { title: "Response", cell: (it) => <span title={resultOf(it)}>{resultOf(it)}</span> },
+  { title: "Revision", width: "20%", optional: true, cell: ({ revision }) => <code>{revision}</code> },
+  { title: "Time", width: "120px", cell: ({ timestamp }) => <Age time={timestamp} /> },
+];
+
+function Deliveries({ of }: { of: Hook }): VNode {
+  const rows = of.responses;
+  return (
+    <>
+      <p>
+        <State of={of} /> {eventsOf(of)} go to <code>{hostOf(of)}</code>, {of.values ? "with" : "without"} values.
+        {of.lag !== undefined && ` Lag: ${count(of.lag, "revision")}.`}
+      </p>
+      {of.paused ? (
+        <Notice tone="warning">
+          A backup was restored, which pauses all hooks. Edit and save this one to resume it.
+        </Notice>
+      ) : (
+        rows[0]?.delivered === false && (
+          <Notice tone="danger">
+            Check the receiver, and hooks.allow on each node. The leader repeats the message, so no event is lost.
+          </Notice>
+        )
+      )}
+      <h2>Last deliveries</h2>
+      {rows.length > 0 ? (
+        <Table label="Last deliveries" columns={COLUMNS} rows={rows} keyOf={(row) => `${rows.indexOf(row)}`} />
+      ) : (
+        <p class="muted">No event was sent yet. Test messages are not listed.</p>
+      )}
+    </>
+  );
+}
+
+export function HookDetail({ name }: { name: string }): VNode {
+  const hook = useLoad((signal) => get<Hook>(hookPath(name), {}, signal), [name], 2000);
+  const [dialog, setDialog] = useState<VNode>();
+  const [tested, setTested] = useState<Delivery>();
+  const { run, busy, error } = useAction();
+  const close = (): void => {
+    setDialog(undefined);
+    setTested(undefined);
+    hook.reload();
+  };
+  const test = async (): Promise<void> => {
+    setTested(undefined);
+    setTested(await request<Delivery>("POST", `${hookPath(name)}/test`));
+  };
+  const { data } = hook;
+  const remove = (): void =>
+    setDialog(<DeleteHook name={name} onClose={close} onDeleted={() => go(link("hooks"), true)} />);
+  const actions = data && [
+    <Button kind="danger" onClick={remove}>
+      Delete
+    </Button>,
+    <Button icon="hook" busy={busy} onClick={() => run(test)}>
+      Send test
+    </Button>,
+    <Button kind="primary" onClick={() => setDialog(<SetHook of={data} onClose={close} onSaved={close} />)}>
+      Edit
+    </Button>,
+  ];
+  const subtitle = [
+    <a href={link("hooks")}>All hooks</a>,
+    data && [" · Changed ", <Age time={data.updatedAt} />, ` by ${data.updatedBy}`],
+  ];
+  return (
+    <Screen title={`Hook ${name}`} subtitle={subtitle} actions={actions}>
+      <Failure error={error} />
+      {tested && (
+        <div role="status">
+          <Notice tone={tested.delivered ? "success" : "danger"}>
+            The test message {tested.delivered ? "was delivered" : "has failed"}: {resultOf(tested)}
+          </Notice>
+        </div>
+      )}
+      <Loaded of={hook}>{(hook) => <Deliveries of={hook} />}</Loaded>
+      {dialog}
+    </Screen>
+  );
+}

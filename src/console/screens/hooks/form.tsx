@@ -1,0 +1,91 @@
+import type { VNode } from "preact";
+import { request, type Schemas } from "../../api/client";
+import { lacks, me } from "../../api/me";
+import { namespaceProblem } from "../../api/namespaces";
+import { Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
+import { Prompt } from "../../ui/prompt";
+import { toast } from "../../ui/toast";
+import { type Hook, hookPath } from "./state";
+
+const FORMATS: [Schemas["HookFormat"], string][] = [
+  ["json", "JSON"],
+  ["slack", "Text for Slack"],
+];
+
+interface Props {
+  of?: Hook;
+  /** A new hook with one of these names would replace that hook. */
+  taken?: string[];
+  onClose: () => void;
+  onSaved: (hook: Hook) => void;
+}
+
+export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
+  const administered = lacks("admin", "") && me.get().grants.find(({ role }) => role === "admin")?.prefix;
+  const initial = {
+    name: of?.name ?? "",
+    url: of?.url ?? "",
+    namespace: (of ? of.namespace : administered) ?? "",
+    actions: of?.actions.join(", ") ?? "",
+    format: (of?.format ?? "json") as string,
+    values: of?.values ?? false,
+  };
+  const { values: form, set, bind } = useForm(initial);
+  const { name, namespace, values } = form;
+  const nameProblem = taken?.includes(name) ? "A hook with this name exists already." : undefined;
+  const scopeProblem = (namespace ? namespaceProblem(namespace) : undefined) ?? lacks("admin", namespace);
+  const save = async (): Promise<void> => {
+    const actions = form.actions.split(/[\s,]+/).filter(Boolean);
+    const body = { url: form.url.trim(), namespace: namespace || undefined, actions, format: form.format, values };
+    const hook = await request<Hook>("PUT", hookPath(name), { body });
+    if (!hook.secret) toast(`Saved ${name}.`);
+    onSaved(hook);
+  };
+  return (
+    <Prompt
+      title={of ? `Edit ${name}` : "New hook"}
+      action="Save hook"
+      work={save}
+      onClose={onClose}
+      whyNot={nameProblem ?? scopeProblem}
+      hasEdits={JSON.stringify(form) !== JSON.stringify(initial)}
+    >
+      {!of && <Field label="Name" required autofocus problem={nameProblem} {...bind("name")} />}
+      <Field
+        label="URL"
+        required
+        autofocus={!!of}
+        placeholder="https://ci.example.org/confman"
+        hint="The setting hooks.allow of the nodes must name this receiver."
+        {...bind("url")}
+      />
+      <NamespaceField label="Namespace" placeholder="All namespaces" problem={scopeProblem} {...bind("namespace")} />
+      <Field
+        label="Actions"
+        placeholder="All actions"
+        hint="Actions of the audit log, like change.*, policy.set"
+        {...bind("actions")}
+      />
+      <Field label="Format" options={FORMATS} {...bind("format")} />
+      <Checkbox
+        label="Send the values of entries, except secrets"
+        checked={values}
+        onInput={(values) => set({ values })}
+      />
+    </Prompt>
+  );
+}
+
+export function DeleteHook(props: { name: string; onClose: () => void; onDeleted: () => void }): VNode {
+  const { name, onClose, onDeleted } = props;
+  const remove = async (): Promise<void> => {
+    await request("DELETE", hookPath(name));
+    toast(`Deleted ${name}.`);
+    onDeleted();
+  };
+  return (
+    <Prompt danger title={`Delete ${name}?`} action="Delete hook" work={remove} onClose={onClose}>
+      <p>Events that wait for delivery are not sent.</p>
+    </Prompt>
+  );
+}

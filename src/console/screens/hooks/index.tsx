@@ -1,0 +1,81 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { get, getAll } from "../../api/client";
+import { lacks } from "../../api/me";
+import { Button } from "../../ui/controls";
+import { Age, count, Empty, Screen } from "../../ui/layout";
+import { Loaded, useLoad } from "../../ui/load";
+import { SecretOnce } from "../../ui/prompt";
+import { link, route } from "../../ui/route";
+import { type Column, Table } from "../../ui/table";
+import { HookDetail } from "./detail";
+import { SetHook } from "./form";
+import { eventsOf, type Hook, hookPath, hostOf, State } from "./state";
+
+/** The list has no lags, so each visible row asks for its own. */
+function Lag({ name }: { name: string }): VNode {
+  const lag = useLoad((signal) => get<Hook>(hookPath(name), {}, signal), [name], 10_000).data?.lag;
+  return <span class={lag ? undefined : "muted"}>{lag === undefined ? "–" : count(lag, "revision")}</span>;
+}
+
+const COLUMNS: Column<Hook>[] = [
+  { title: "Name", cell: ({ name }) => <a href={link("hooks", { name })}>{name}</a> },
+  { title: "State", width: "84px", cell: (hook) => <State of={hook} /> },
+  { title: "Receiver", optional: true, cell: (hook) => <code>{hostOf(hook)}</code> },
+  { title: "Events", width: "30%", optional: true, cell: eventsOf },
+  { title: "Lag", width: "120px", cell: ({ name }) => <Lag name={name} /> },
+  {
+    title: "Last attempt",
+    width: "110px",
+    optional: true,
+    cell: ({ responses: [last] }) => <span class="muted">{last ? <Age time={last.timestamp} /> : "never"}</span>,
+  },
+];
+
+function HookList(): VNode {
+  const hooks = useLoad((signal) => getAll<Hook>("hooks", {}, signal), [], 5000);
+  const [dialog, setDialog] = useState<VNode>();
+  const close = (): void => {
+    setDialog(undefined);
+    hooks.reload();
+  };
+  const show = ({ name, secret }: Hook): void => {
+    if (!secret) return close();
+    const hint = "The receiver verifies the signature of each message with it, as Standard Webhooks describes.";
+    setDialog(<SecretOnce title={`Signing secret of ${name}`} secret={secret} hint={hint} onClose={close} />);
+  };
+  const taken = hooks.data?.items.map(({ name }) => name);
+  const create = (
+    <Button
+      kind="primary"
+      icon="add"
+      onClick={() => setDialog(<SetHook taken={taken} onClose={close} onSaved={show} />)}
+    >
+      New hook
+    </Button>
+  );
+  return (
+    <Screen title="Hooks" subtitle="A hook sends the events of the audit log to a receiver." actions={taken && create}>
+      <Loaded of={hooks}>
+        {({ items }) =>
+          items.length > 0 ? (
+            <Table label="Hooks" columns={COLUMNS} rows={items} keyOf={(hook) => hook.name} />
+          ) : (
+            <Empty title="No hooks yet">Tell a chat channel about changes, or start a pipeline.</Empty>
+          )
+        }
+      </Loaded>
+      {dialog}
+    </Screen>
+  );
+}
+
+export function Hooks(): VNode {
+  const [name, whyNot] = [route.use().params.get("name"), lacks("admin")];
+  if (!whyNot) return name ? <HookDetail key={name} name={name} /> : <HookList />;
+  return (
+    <Screen title="Hooks">
+      <Empty title="You cannot manage hooks">{whyNot}</Empty>
+    </Screen>
+  );
+}

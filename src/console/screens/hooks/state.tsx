@@ -1,0 +1,33 @@
+import type { VNode } from "preact";
+import type { Schemas } from "../../api/client";
+import { Badge } from "../../ui/layout";
+
+export type Hook = Schemas["Hook"];
+
+export function hookPath(name: string): string {
+  return `hooks/${encodeURIComponent(name)}`;
+}
+
+/** The rest of the URL can be a credential. */
+export function hostOf({ url }: Hook): string {
+  return url.split(/[/?#]/)[2] ?? "";
+}
+
+export function eventsOf({ actions, namespace }: Hook): string {
+  return `${actions.join(", ") || "All events"} in ${namespace ?? "all namespaces"}`;
+}
+
+export function resultOf({ status, error }: Schemas["HookResponse"]): string {
+  return error ?? `HTTP ${status}`;
+}
+
+export function State({ of }: { of: Hook }): VNode {
+  const [last] = of.responses;
+  if (of.paused) return <Badge tone="warning">paused</Badge>;
+  if (!last) return <Badge>idle</Badge>;
+  return (
+    <Badge tone={last.delivered ? "success" : "danger"} title={resultOf(last)}>
+      {last.delivered ? "active" : "failing"}
+    </Badge>
+  );
+}

@@ -1,0 +1,73 @@
+// The two ways to end a secret.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { request, type Schemas } from "../../api/client";
+import { setCredential } from "../../api/credential";
+import { me } from "../../api/me";
+import { Field } from "../../ui/controls";
+import { Notice } from "../../ui/layout";
+import { Prompt } from "../../ui/prompt";
+import { toast } from "../../ui/toast";
+
+type ApiKey = Schemas["ApiKey"];
+
+const GRACE: [string, string][] = [
+  ["24h", "For 24 hours"],
+  ["1h", "For 1 hour"],
+  ["7d", "For 7 days"],
+  ["", "Not at all: it has leaked"],
+];
+
+/** A key in a configuration file can have the same name. */
+export function isOwn({ name, principal, grants }: ApiKey): boolean {
+  const own = me.get();
+  return JSON.stringify([own.key, own.principal, own.grants]) === JSON.stringify([name, principal, grants]);
+}
+
+interface RotateProps {
+  of: ApiKey;
+  onClose: () => void;
+  onRotated: (rotated: Schemas["ApiKeySecret"]) => void;
+}
+
+export function RotateKey({ of, onClose, onRotated }: RotateProps): VNode {
+  const [keepOld, setKeepOld] = useState("24h");
+  const rotate = async (): Promise<void> => {
+    const body = { keepOld: keepOld || undefined };
+    const rotated = await request<Schemas["ApiKeySecret"]>("POST", `keys/${of.name}/rotate`, { body });
+    if (isOwn(of)) setCredential(rotated.secret);
+    onRotated(rotated);
+  };
+  return (
+    <Prompt title={`Rotate ${of.name}`} action="Rotate key" work={rotate} onClose={onClose}>
+      <p>The key gets a new secret, and keeps its grants.{isOwn(of) && " This tab continues with the new secret."}</p>
+      <Field label="Accept the old secret" autofocus options={GRACE} value={keepOld} onInput={setKeepOld} />
+    </Prompt>
+  );
+}
+
+export function RevokeKey({ of, all, onClose }: { of: ApiKey; all: ApiKey[]; onClose: () => void }): VNode {
+  // The loop also visits the keys that it adds.
+  const family = new Set([of]);
+  for (const { principal, createdAt } of family) {
+    for (const key of all) if (key.createdBy === principal && key.createdAt >= createdAt) family.add(key);
+  }
+  const created = [...family].slice(1).map(({ name }) => name);
+  const revoke = async (): Promise<void> => {
+    await request("DELETE", `keys/${of.name}`);
+    toast(`Revoked ${of.name}.`);
+    onClose();
+  };
+  return (
+    <Prompt danger title={`Revoke ${of.name}?`} action="Revoke key" work={revoke} onClose={onClose}>
+      <p>All nodes refuse this key at once. This cannot be undone.</p>
+      {isOwn(of) && <Notice tone="danger">You have signed in with this key.</Notice>}
+      {created.length > 0 && (
+        <Notice tone="warning">
+          Its principal has created further keys, directly or through them. They remain valid: {created.join(", ")}
+        </Notice>
+      )}
+    </Prompt>
+  );
+}

@@ -1,0 +1,99 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { get, type Schemas } from "../../api/client";
+import { lacks } from "../../api/me";
+import { Button } from "../../ui/controls";
+import { Age, count, Empty, Notice, Screen } from "../../ui/layout";
+import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
+import { go, link } from "../../ui/route";
+import { DeletePolicy, SetPolicy } from "./form";
+import { type Policy, policyPath, readPolicy } from "./policy";
+import { Violations } from "./violations";
+
+export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approvals" | "selfApproval">): string {
+  return approvals === 0
+    ? "None required"
+    : `${approvals} required, ${selfApproval ? "authors count" : "not from authors"}`;
+}
+
+function Check({ prefix }: { prefix: string }): VNode {
+  const { run, busy, error } = useAction();
+  const [result, setResult] = useState<Schemas["PolicyCheck"]>();
+  const found = result?.violations ?? [];
+  return (
+    <>
+      <div class="row">
+        <h2 class="grow">Schemas</h2>
+        <Button
+          icon="check"
+          busy={busy}
+          onClick={() => run(() => get<typeof result>(`${policyPath(prefix)}/check`).then(setResult))}
+        >
+          Check current values
+        </Button>
+      </div>
+      <Failure error={error} />
+      {result && (
+        <div role="status">
+          <Notice tone={found.length > 0 ? "danger" : "success"}>
+            {found.length > 0 ? `${count(found.length, "violation")} found.` : "All current values are valid."}
+            {result.hasMore && " The check has ended early: there may be more."}
+          </Notice>
+        </div>
+      )}
+      {found.length > 0 && <Violations rows={found} />}
+    </>
+  );
+}
+
+export function PolicyDetail({ prefix }: { prefix: string }): VNode {
+  const hidden = lacks("reader", prefix);
+  const policy = useLoad(async (signal) => (hidden ? null : readPolicy(prefix, { signal })), [hidden], 10_000);
+  const [dialog, setDialog] = useState<VNode>();
+  const close = (): void => {
+    setDialog(undefined);
+    policy.reload();
+  };
+  const [{ data }, whyNot] = [policy, lacks("admin", prefix)];
+  const remove = (): void =>
+    setDialog(<DeletePolicy prefix={prefix} onClose={close} onDeleted={() => go(link("policies"), true)} />);
+  const actions = data && [
+    <Button kind="danger" whyNot={whyNot} onClick={remove}>
+      Delete
+    </Button>,
+    <Button
+      kind="primary"
+      whyNot={whyNot}
+      onClick={() => setDialog(<SetPolicy of={data} onClose={close} onSaved={close} />)}
+    >
+      Edit
+    </Button>,
+  ];
+  const subtitle = [
+    <a href={link("policies")}>All policies</a>,
+    data && [" · Changed ", <Age time={data.updatedAt} />, ` by ${data.updatedBy}`],
+  ];
+  const show = (policy: Policy): VNode => (
+    <>
+      <h2>Approvals</h2>
+      <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
+      {policy.schemas.length > 0 && <Check key={policy.revision} prefix={prefix} />}
+      {policy.schemas.map(({ pattern, text }) => (
+        <section class="card stack">
+          <h3>
+            Keys that match <code>{pattern}</code>
+          </h3>
+          <pre class="policies-schema">{text}</pre>
+        </section>
+      ))}
+    </>
+  );
+  return (
+    <Screen title={`Policy of ${prefix}`} subtitle={subtitle} actions={actions}>
+      <Loaded of={policy}>
+        {(it) => (it ? show(it) : <Empty title={hidden ?? "This namespace has no policy of its own"} />)}
+      </Loaded>
+      {dialog}
+    </Screen>
+  );
+}

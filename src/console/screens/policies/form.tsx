@@ -1,0 +1,154 @@
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { ApiError, randomId, request, type Schemas } from "../../api/client";
+import { lacks } from "../../api/me";
+import { namespaceProblem } from "../../api/namespaces";
+import { Editor } from "../../editor/editor";
+import { TextDiff } from "../../save/diff";
+import { Button, Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
+import { Notice } from "../../ui/layout";
+import { Prompt, reveal } from "../../ui/prompt";
+import { toast } from "../../ui/toast";
+import { type Policy, policyPath, readPolicy } from "./policy";
+import { policyText, type Schema, schemasProblem } from "./source";
+import { Violations } from "./violations";
+
+const LINEARIZABLE = { headers: { "X-Confman-Consistency": "linearizable" } };
+
+function summary(policy: Pick<Policy, "approvals" | "selfApproval" | "schemas"> | null): string {
+  if (!policy) return "";
+  const schemas = policy.schemas.map(({ pattern, text }) => `${pattern}: ${text}\n`);
+  return `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n${schemas.join("")}`;
+}
+
+interface Props {
+  of?: Policy;
+  onClose: () => void;
+  onSaved: (prefix: string) => void;
+}
+
+export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
+  const initial = {
+    prefix: of?.prefix ?? "",
+    approvals: `${of?.approvals ?? 0}`,
+    selfApproval: of?.selfApproval ?? false,
+    schemas: (of?.schemas ?? []).map((schema) => ({ ...schema, id: schema.pattern })),
+  };
+  const { values, set, bind } = useForm(initial);
+  const { prefix, selfApproval, schemas } = values;
+  const approvals = Number(values.approvals);
+  const body = policyText(approvals, selfApproval, schemas);
+  // The consent to overwrite or to force holds only for what the user was shown.
+  const [conflict, setConflict] = useState<{ prefix: string; stored: Policy | null }>();
+  const [refusal, setRefusal] = useState<{ of: string; violations: Schemas["Violation"][] }>();
+  const [forced, setForced] = useState<typeof refusal>();
+  const newer = conflict?.prefix === prefix ? conflict.stored : undefined;
+  const violations = refusal?.of === prefix + body ? refusal.violations : undefined;
+  const force = violations !== undefined && forced === refusal;
+  const save = async (): Promise<void> => {
+    // The API cannot write a policy conditionally. This read leaves only a short gap.
+    const stored = await readPolicy(prefix, LINEARIZABLE);
+    if (stored?.revision !== (newer === undefined ? of : newer)?.revision) return setConflict({ prefix, stored });
+    try {
+      await request("PUT", policyPath(prefix), { body, query: { force: force || undefined } });
+    } catch (error) {
+      if (!(error instanceof ApiError && error.problem?.violations)) throw error;
+      return setRefusal({ of: prefix + body, violations: error.problem.violations });
+    }
+    toast(`Saved the policy of ${prefix}.`);
+    onSaved(prefix);
+  };
+  const change = (at: number, changes: Partial<Schema>): void =>
+    set({ schemas: schemas.map((schema, index) => (index === at ? { ...schema, ...changes } : schema)) });
+  const add = (): void =>
+    set({ schemas: [...schemas, { id: randomId(), pattern: "", text: '{\n  "type": "integer"\n}' }] });
+  const prefixProblem = prefix ? (namespaceProblem(prefix) ?? lacks("admin", prefix)) : undefined;
+  const approvalsProblem = /^(\d\d?|100)$/.test(values.approvals) ? undefined : "Enter a number from 0 to 100.";
+  return (
+    <Prompt
+      wide
+      title={of ? `Edit the policy of ${prefix}` : "New policy"}
+      action={newer === undefined ? "Save policy" : "Overwrite policy"}
+      work={save}
+      onClose={onClose}
+      whyNot={prefixProblem ?? approvalsProblem ?? schemasProblem(schemas)}
+      hasEdits={JSON.stringify(values) !== JSON.stringify(initial)}
+    >
+      {!of && <NamespaceField label="Namespace" required autofocus problem={prefixProblem} {...bind("prefix")} />}
+      <Field
+        label="Approvals"
+        autofocus={!!of}
+        hint="How many principals must approve a change. With 0, entries can be written directly."
+        problem={approvalsProblem}
+        {...bind("approvals")}
+      />
+      <Checkbox
+        label="The approval of an author counts"
+        checked={selfApproval}
+        onInput={(selfApproval) => set({ selfApproval })}
+      />
+      {schemas.map(({ id, pattern, text }, at) => (
+        <div key={id} class="card stack">
+          <div class="row policies-pattern">
+            <div class="grow">
+              <Field
+                required
+                label={`Key pattern ${at + 1}`}
+                placeholder="*.port"
+                value={pattern}
+                onInput={(pattern) => change(at, { pattern })}
+              />
+            </div>
+            <Button
+              kind="quiet"
+              icon="delete"
+              label={`Remove schema ${at + 1}`}
+              onClick={() => set({ schemas: schemas.toSpliced(at, 1) })}
+            />
+          </div>
+          <Editor label={`Schema ${at + 1}`} language="json" value={text} onInput={(text) => change(at, { text })} />
+        </div>
+      ))}
+      <div class="row">
+        <Button icon="add" onClick={add}>
+          Add schema
+        </Button>
+        <small class="muted">A JSON Schema (2020-12) checks the keys of its pattern. * matches any characters.</small>
+      </div>
+      {newer !== undefined && (
+        <div key={newer?.revision} class="stack" role="alert" ref={reveal}>
+          <Notice tone="warning">
+            Not saved: {newer ? `${newer.updatedBy} has set this policy` : "this policy was deleted"}
+            {of ? " since you opened it" : " already"}. Overwriting it makes these changes:
+          </Notice>
+          <TextDiff before={summary(newer)} after={summary({ approvals, selfApproval, schemas })} />
+        </div>
+      )}
+      {violations && (
+        <div class="stack" role="alert" ref={reveal}>
+          <Notice tone="danger">Not saved: the new schemas refuse current values. Correct these entries first.</Notice>
+          <Violations rows={violations} />
+          <Checkbox
+            label="Save anyway, and keep these values"
+            checked={force}
+            onInput={(checked) => setForced(checked ? refusal : undefined)}
+          />
+        </div>
+      )}
+    </Prompt>
+  );
+}
+
+export function DeletePolicy(props: { prefix: string; onClose: () => void; onDeleted: () => void }): VNode {
+  const { prefix, onClose, onDeleted } = props;
+  const remove = async (): Promise<void> => {
+    await request("DELETE", policyPath(prefix));
+    toast(`Deleted the policy of ${prefix}.`);
+    onDeleted();
+  };
+  return (
+    <Prompt danger title={`Delete the policy of ${prefix}?`} action="Delete policy" work={remove} onClose={onClose}>
+      <p>Writes then skip its approvals and schemas. Entries, changes and other policies remain.</p>
+    </Prompt>
+  );
+}

@@ -1,0 +1,268 @@
+// API keys, policies, quotas, hooks and the picture of the cluster.
+
+import assert from "node:assert/strict";
+import { createHmac } from "node:crypto";
+import { once } from "node:events";
+import http from "node:http";
+import { text } from "node:stream/consumers";
+import { test } from "node:test";
+import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+
+const cluster = await clusterForTests();
+
+const button = (page, name) => page.getByRole("main").getByRole("button", { name, exact: true });
+const field = (page, name) => page.getByRole("dialog").getByLabel(name, { exact: true });
+const sees = (scope, text) => scope.getByText(text).first().waitFor();
+const closed = (page) => page.getByRole("dialog").waitFor({ state: "detached" });
+const visit = (page, screen) => page.evaluate((screen) => (location.hash = `#/${screen}`), screen);
+
+async function submit(page, name) {
+  await button(page, name).click();
+  await closed(page);
+}
+
+async function takeSecret(page) {
+  const secret = await page.getByRole("dialog").locator("pre").textContent();
+  await submit(page, "Done");
+  assert.ok(!(await page.content()).includes(secret));
+  return secret;
+}
+
+function read(path, key = cluster.adminKey) {
+  const headers = { authorization: `Bearer ${key}`, "x-confman-consistency": "linearizable" };
+  return fetch(`${cluster.url}/api/v1/${path}`, { headers });
+}
+
+const isRefused = (key) => eventually(async () => assert.equal((await read("me", key)).status, 401));
+
+test("an API key is created, rotated and revoked", async () => {
+  const page = await cluster.open("keys");
+  await sees(page, "No API keys yet");
+  await button(page, "New key").click();
+  await field(page, "Name").fill(MARKUP);
+  await field(page, "Principal").fill("<b/id=injected>");
+  await field(page, "Role 1").selectOption("writer");
+  await field(page, "Namespace 1").fill("shop/prod");
+  await button(page, "Add grant").click();
+  await field(page, "May read the secrets of").fill("shop/prod, shared");
+  await field(page, "Expires").selectOption("30");
+  await button(page, "Create key").click();
+  await page.getByRole("dialog").getByRole("alert").waitFor();
+  await inspect(page);
+  await field(page, "Name").fill("ci");
+  await page.keyboard.press("Enter");
+  const first = await takeSecret(page);
+  const { grants, secrets, expiresAt } = await cluster.api("GET keys/ci");
+  assert.deepEqual(new Set(grants), new Set([{ role: "writer", prefix: "shop/prod" }, { role: "reader" }]));
+  assert.deepEqual(secrets.sort(), ["shared", "shop/prod"]);
+  assert.equal(Math.round((Date.parse(expiresAt) - Date.now()) / 86_400_000), 30);
+  await sees(page, "<b/id=injected>");
+  await inspect(page);
+
+  await page.getByRole("link", { name: "ci", exact: true }).click();
+  await sees(page.getByRole("dialog"), "secrets of shop/prod");
+  await page.goBack();
+  await button(page, "Rotate ci").click();
+  await button(page, "Rotate key").click();
+  const second = await takeSecret(page);
+  for (const key of [first, second]) await cluster.api("GET namespaces", undefined, key);
+  await button(page, "Revoke ci").click();
+  await submit(page, "Revoke key");
+  await isRefused(second);
+  await sees(page, "No API keys yet");
+});
+
+test("the admin of a team gets reasons, and rotates the key in use", async () => {
+  const key = await cluster.key("alice", ["admin:team"]);
+  await cluster.api("PUT quotas/team", { maxEntries: 5 });
+  const page = await cluster.open("keys", { key });
+  await button(page, "New key").click();
+  await field(page, "Namespace 1").fill("shop");
+  await sees(page.getByRole("dialog"), "Requires the role admin on shop.");
+  await page.keyboard.press("Escape");
+  await button(page, "Rotate alice").click();
+  await field(page, "Accept the old secret").selectOption("");
+  await button(page, "Rotate key").click();
+  await page.getByRole("dialog").locator("pre").waitFor();
+  await isRefused(key);
+  await takeSecret(page);
+  await visit(page, "quotas");
+  assert.equal(await button(page, "Edit team").getAttribute("title"), "Requires the role admin on everything.");
+  await cluster.api("DELETE quotas/team");
+
+  const reader = await cluster.open("keys", { key: await cluster.key("bob", ["reader:team"]) });
+  const refused = [];
+  reader.on("response", (response) => response.status() === 403 && refused.push(response.url()));
+  await sees(reader, "You cannot manage API keys");
+  await visit(reader, "hooks");
+  await sees(reader, "You cannot manage hooks");
+  await visit(reader, "policies");
+  assert.equal(await button(reader, "New policy").getAttribute("title"), "Requires the role admin.");
+  await visit(reader, "cluster");
+  await sees(reader, "Node 3");
+  assert.deepEqual(refused, []);
+});
+
+test("a policy is forced, checked, edited against another admin, and deleted", async () => {
+  await cluster.set("shop/prod", { "db.port": { value: "0", type: "number" } });
+  const schema = `{"minimum":1,"maximum":9007199254740993,"title":${JSON.stringify(`${MARKUP}},\\`)},"allOf":[{}]}`;
+  const page = await cluster.open("policies");
+  await button(page, "New policy").click();
+  await field(page, "Namespace").fill("shop/prod");
+  for (const [at, pattern] of ["*.port", "__proto__"].entries()) {
+    await button(page, "Add schema").click();
+    await field(page, `Key pattern ${at + 1}`).fill(pattern);
+  }
+  const editor = page.getByRole("textbox", { name: "Schema 1" });
+  await editor.fill("{");
+  await page.getByTitle("Schema 1 is invalid JSON.").waitFor();
+  await editor.fill(schema);
+  await button(page, "Save policy").click();
+  await sees(page.getByRole("region", { name: "Violations" }), "db.port");
+  assert.equal((await read("policies/shop%2Fprod")).status, 404);
+  await inspect(page);
+  await field(page, "Save anyway, and keep these values").check();
+  await submit(page, "Save policy");
+  await button(page, "Check current values").click();
+  await sees(page, "1 violation found.");
+  await sees(page, '"maximum": 9007199254740993');
+  await inspect(page);
+
+  await button(page, "Edit").click();
+  await field(page, "Approvals").fill("2");
+  await field(page, "The approval of an author counts").check();
+  await cluster.set("shop/prod", { "db.port": { value: "5432", type: "number" } });
+  await cluster.api("PUT policies/shop%2Fprod", { approvals: 1 });
+  await button(page, "Save policy").click();
+  await sees(page, "since you opened it");
+  assert.equal((await cluster.api("GET policies/shop%2Fprod")).approvals, 1);
+  await submit(page, "Overwrite policy");
+  const stored = await (await read("policies/shop%2Fprod")).text();
+  assert.match(stored, /"maximum":9007199254740993\b/);
+  const { approvals, selfApproval, schemas } = JSON.parse(stored);
+  assert.deepEqual([approvals, selfApproval, Object.keys(schemas)], [2, true, ["*.port", "__proto__"]]);
+  assert.deepEqual(schemas["*.port"], JSON.parse(schema));
+  await sees(page, "2 required, authors count");
+  await button(page, "Check current values").click();
+  await sees(page, "All current values are valid.");
+
+  await page.goBack();
+  await page.getByRole("region", { name: "Policies" }).getByRole("link", { name: "shop/prod" }).click();
+  await button(page, "Delete").click();
+  await submit(page, "Delete policy");
+  await sees(page, "No policies yet");
+});
+
+test("a quota shows its use", async () => {
+  await cluster.set("teams/search", { a: "1", b: "2", c: "3", d: "4" });
+  const page = await cluster.open("quotas");
+  await button(page, "New quota").click();
+  await field(page, "Namespace").fill("teams/search");
+  await field(page, "Maximum entries").fill("5");
+  await field(page, "Maximum size").fill(MARKUP);
+  await sees(page, "Enter a size like");
+  await field(page, "Maximum size").fill("1.5 MiB");
+  await submit(page, "Save quota");
+  assert.equal(await page.getByRole("meter", { name: "Entries of teams/search" }).getAttribute("aria-valuenow"), "80");
+  await sees(page, "4 B of 1.5 MiB");
+  await inspect(page);
+  await button(page, "Edit teams/search").click();
+  await field(page, "Maximum entries").fill("");
+  await submit(page, "Save quota");
+  const { maxEntries, maxBytes } = await cluster.api("GET quotas/teams%2Fsearch");
+  assert.deepEqual([maxEntries, maxBytes], [undefined, 1536 * 1024]);
+  await button(page, "Delete teams/search").click();
+  await submit(page, "Delete quota");
+  await sees(page, "No quotas yet");
+});
+
+test("a hook is created, tested, seen to fail, repaired and deleted", async (t) => {
+  const messages = [];
+  const receiver = http.createServer(async (request, response) => {
+    messages.push({ headers: request.headers, body: await text(request) });
+    response.writeHead(request.url === "/working" ? 204 : 500).end();
+  });
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  t.after(() => receiver.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${receiver.address().port}`;
+
+  const page = await cluster.open("hooks");
+  await button(page, "New hook").click();
+  await field(page, "Name").fill("deploy");
+  await field(page, "URL").fill(`${origin}/credential`);
+  await field(page, "Namespace").fill("web");
+  await field(page, "Actions").fill(MARKUP);
+  await button(page, "Save hook").click();
+  await sees(page.getByRole("alert"), "<img");
+  await inspect(page);
+  await field(page, "Actions").fill("");
+  await button(page, "Save hook").click();
+  const secret = await takeSecret(page);
+  await cluster.set("web", { colour: "green" });
+  await page.getByRole("link", { name: "deploy" }).click();
+  await sees(page.getByRole("region", { name: "Last deliveries" }), "HTTP 500");
+  await sees(page, "failing");
+  await sees(page, /Lag: [1-9]/);
+  assert.ok(!(await page.content()).includes("/credential"));
+  await inspect(page);
+
+  await button(page, "Edit").click();
+  await field(page, "URL").fill(`${origin}/working`);
+  await submit(page, "Save hook");
+  await button(page, "Send test").click();
+  await sees(page, "The test message was delivered: HTTP 204");
+  const { headers, body } = messages.find(({ body }) => JSON.parse(body).type === "hook.test");
+  const signature = createHmac("sha256", Buffer.from(secret.replace("whsec_", ""), "base64"));
+  signature.update(`${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`);
+  assert.equal(headers["webhook-signature"], `v1,${signature.digest("base64")}`);
+  assert.equal((await cluster.api("GET hooks/deploy")).namespace, "web");
+  await button(page, "Delete").click();
+  await submit(page, "Delete hook");
+  await sees(page, "No hooks yet");
+});
+
+test("alarms, a learner and an unfinished upgrade come with what to do", async () => {
+  const status = await cluster.api("GET cluster");
+  status.alarms = [{ kind: "state-damaged", nodes: [2], detail: MARKUP }];
+  status.warnings = [{ kind: "constructor", nodes: [], detail: "of a later version" }];
+  status.formats = { level: 2, next: 3, waitsFor: ["node 4 runs 0.2.0"] };
+  const replica = { ...status.nodes[0].groups[0], role: "learner", lag: 12_000 };
+  status.nodes.push({ ...status.nodes[0], node: 4, voter: false, version: "0.2.0", groups: [replica] });
+  const page = await cluster.open("quotas");
+  await page.route("**/api/v1/cluster", (route) => route.fulfill({ json: status }));
+  await visit(page, "cluster");
+  const expected = [MARKUP, "It repairs itself", "Of a later version", "Node 4 lags", "Upgrade the remaining nodes"];
+  for (const text of expected) await sees(page, text);
+  await page.getByRole("cell", { name: "learner lag 12,000" }).waitFor();
+  await inspect(page);
+});
+
+test("the picture follows a split and the loss of the leader", async () => {
+  const page = await cluster.open("cluster");
+  await sees(page, "All nodes respond");
+  const roles = (group) =>
+    page
+      .getByRole("row", { name: `Group ${group}` })
+      .locator("td b")
+      .allTextContents();
+  const showsLeaders = async () => {
+    for (const { group, leader, state } of (await cluster.api("GET groups")).items) {
+      assert.ok(leader && state === "active");
+      assert.deepEqual(
+        await roles(group),
+        [1, 2, 3].map((node) => (node === leader ? "leader" : "voter")),
+      );
+    }
+  };
+  await eventually(showsLeaders);
+  await cluster.api("POST groups", { take: ["teams/search"] });
+  await page.getByRole("rowheader", { name: "Group 1 teams/search" }).waitFor();
+  await eventually(showsLeaders);
+
+  const killed = await cluster.killLeader();
+  await sees(page, `Node ${killed} is unreachable`);
+  await sees(page, "Groups 0, 1 cannot lose another voter");
+  await eventually(showsLeaders);
+  assert.equal(await page.getByRole("cell", { name: "voter down" }).count(), 2);
+  await inspect(page);
+});
