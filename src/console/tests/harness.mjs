@@ -131,7 +131,7 @@ export class Cluster {
 
   /** Kills the leader with SIGKILL, and returns its id. */
   async killLeader() {
-    const { leader } = await this.api("GET cluster");
+    const { leader } = await this.api("GET groups/0");
     process.kill(this.nodes.find(({ id }) => id === leader).pid, "SIGKILL");
     this.nodes = this.nodes.filter(({ id }) => id !== leader);
     return leader;
