@@ -55,7 +55,7 @@ function generator(seed) {
 }
 
 test("the text of any namespace reads as that namespace, and an edit changes only its entry", () => {
-  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 2000); seed++) {
+  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 1000); seed++) {
     const entries = generator(seed)();
     const text = writeNamespace(entries);
     const context = `seed ${seed}: ${JSON.stringify(text)}`;

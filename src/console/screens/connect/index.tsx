@@ -4,12 +4,15 @@ import type { VNode } from "preact";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Code, Empty, NamespaceTabs, Notice, Screen } from "../../ui/layout";
+import { Loaded } from "../../ui/load";
 import { route } from "../../ui/route";
+import { useAddresses } from "./address";
 import { recipesOf } from "./recipes";
 import "./style.css";
 
 export function Connect(): VNode {
   const namespace = route.use().params.get("ns") ?? "";
+  const addresses = useAddresses();
   // The name comes from a link, and goes into lines for a shell.
   const problem = namespaceProblem(namespace);
   if (problem) {
@@ -23,15 +26,19 @@ export function Connect(): VNode {
   return (
     <Screen title={namespace} tabs={<NamespaceTabs namespace={namespace} />}>
       {whyNot && <Notice>Ask an admin to create the key. {whyNot}</Notice>}
-      {recipesOf(namespace).map(({ title, text, kind, lines }) => (
-        <section class="connect-recipe" data-kind={kind}>
-          <div>
-            <h2>{title}</h2>
-            <p class="muted">{text}</p>
-          </div>
-          <Code text={lines.join("\n")} />
-        </section>
-      ))}
+      <Loaded of={addresses}>
+        {(addresses) =>
+          recipesOf(namespace, addresses).map(({ title, text, kind, lines }) => (
+            <section class="connect-recipe" data-kind={kind}>
+              <div>
+                <h2>{title}</h2>
+                <p class="muted">{text}</p>
+              </div>
+              <Code text={lines.join("\n")} />
+            </section>
+          ))
+        }
+      </Loaded>
     </Screen>
   );
 }

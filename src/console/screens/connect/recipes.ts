@@ -12,26 +12,26 @@ export interface Recipe {
 
 /** A word for a shell. */
 export function word(text: string): string {
-  return /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+  return /^[\w.:/,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-export const address: string = base.slice(0, -1);
-
 /** The lines never contain a key: people paste them into chats and scripts. */
-export function recipesOf(namespace: string): Recipe[] {
+export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
   const name = `${namespace
     .replace(/[^a-z\d]+/gi, "-")
     .toLowerCase()
     .slice(0, 56)}-reader`;
-  const curl = (path: string): string => `curl -fsS -H "X-API-Key: $CONFMAN_KEY" ${word(`${base}api/v1/${path}`)}`;
+  const curl = (path: string): string =>
+    `curl -fsS -H "X-API-Key: $CONFMAN_KEY" -o config.yaml \\\n  ${word(`${base}api/v1/${path}`)}`;
   return [
     {
       title: "Create a key",
-      text: `Run this as an admin, after confman login. The key can read the namespace. If the application needs its secrets too, add --secrets ${namespace}.`,
+      text: `Run this with the key of an admin in CONFMAN_KEY. The new key replaces it, and can only read. If the namespace has secrets, add --secrets ${namespace}.`,
       kind: "shell",
       lines: [
-        `export CONFMAN_ADDRESS=${word(address)}`,
-        `export CONFMAN_KEY=$(confman key create ${name} --grant reader:${namespace})`,
+        `export CONFMAN_ADDRESS=${word(addresses.join())}`,
+        `NEW_KEY=$(confman key create ${name} --grant reader:${namespace}) &&`,
+        `  export CONFMAN_KEY="$NEW_KEY"`,
       ],
     },
     {
@@ -44,7 +44,7 @@ export function recipesOf(namespace: string): Recipe[] {
       title: "A file",
       text: "The other formats are json, properties, env and dotenv.",
       kind: "shell",
-      lines: [`${curl(`${pathOf("config", namespace)}?format=yaml`)} -o config.yaml`],
+      lines: [curl(`${pathOf("config", namespace)}?format=yaml`)],
     },
     {
       title: "Follow changes",
@@ -59,7 +59,8 @@ export function recipesOf(namespace: string): Recipe[] {
       lines: [
         "use confman::client::{Client, ClientConfig};",
         "",
-        `let config = ClientConfig::new([${JSON.stringify(address)}])?.with_key(std::env::var("CONFMAN_KEY")?);`,
+        `let config = ClientConfig::new([${addresses.map((it) => JSON.stringify(it)).join(", ")}])?`,
+        `    .with_key(std::env::var("CONFMAN_KEY")?);`,
         "let client = Client::new(config, confman::real::client_host()?);",
         `let entries = client.list("${namespace}", "")?.all().await?;`,
       ],

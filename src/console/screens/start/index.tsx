@@ -6,9 +6,10 @@ import { base, get, type Page, pathOf, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem, namespaces } from "../../api/namespaces";
 import { Code, Notice, Screen, count } from "../../ui/layout";
-import { Failure, Loading, useLoad } from "../../ui/load";
+import { Failure, Loaded, Loading, useLoad } from "../../ui/load";
 import { link } from "../../ui/route";
-import { address, word } from "../connect/recipes";
+import { useAddresses } from "../connect/address";
+import { word } from "../connect/recipes";
 import { Import } from "./import";
 import "./style.css";
 
@@ -84,6 +85,7 @@ function TopLevel({ all }: { all: Schemas["Namespace"][] }): VNode {
 }
 
 function Commands({ namespace }: { namespace: string }): VNode {
+  const addresses = useAddresses();
   const url = word(`${base}api/v1/${pathOf("config", namespace, "greeting")}`);
   const headers = `-H "X-API-Key: $CONFMAN_KEY" -H 'Content-Type: text/plain'`;
   return (
@@ -95,7 +97,13 @@ function Commands({ namespace }: { namespace: string }): VNode {
           Consul and etcd.
         </p>
       </div>
-      <Code text={`confman import application.yaml --namespace ${namespace} \\\n  --address ${word(address)}`} />
+      <Loaded of={addresses}>
+        {(addresses) => (
+          <Code
+            text={`confman import application.yaml --namespace ${namespace} \\\n  --address ${word(addresses.join())}`}
+          />
+        )}
+      </Loaded>
       <p class="muted">Or set one entry with curl:</p>
       <Code text={`curl -fsS -L -X PUT ${url} \\\n  ${headers} --data-binary hello`} />
     </section>

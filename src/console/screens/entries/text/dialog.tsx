@@ -103,6 +103,7 @@ function Editing({
         <>
           <span class="grow muted" role="status">
             {problems.length > 0 ? count(problems.length, "error") : summary(changes, entries, lines.size)}
+            {warnings.length > 0 && ` · ${count(warnings.length, "warning")}`}
           </span>
           <Button submit kind="primary">
             Apply
