@@ -108,7 +108,10 @@ test("many edits survive a reload, and are saved at one revision", async () => {
   await field(page, "Value").fill(`{"min":1}`);
   await shows(page.getByRole("dialog"), /Line 1: .*max/);
   await inspect(page);
-  await field(page, "Value").fill(`{"max":1}`);
+  // `fill` over coloured text makes Chromium add an inline style. Keys do not.
+  await field(page, "Value").press("ControlOrMeta+a");
+  await page.keyboard.press("Delete");
+  await page.keyboard.type(`{"max":1}`);
   await button(page, "Apply").click();
   await shows(page, "5 unsaved edits");
 
