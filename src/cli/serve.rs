@@ -195,6 +195,7 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     let master_keys =
         master_keys.inspect_err(|why| tracing::warn!(why, "starting without master keys, and so without secrets"));
     let startup = startup.with_master_keys(master_keys.unwrap_or_default());
+    let startup = startup.with_interfaces(reloader.loaded.interfaces.clone());
     let mut outcome = Ok(None);
     real::serve_http(http, startup.service(), &http_config, client_tls, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to

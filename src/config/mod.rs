@@ -19,6 +19,7 @@
 
 mod auth;
 mod hooks;
+mod interfaces;
 mod oidc;
 mod parse;
 mod reference;
@@ -39,7 +40,8 @@ use crate::base::{Level, NodeId};
 
 pub use auth::certificate_digest;
 pub use hooks::HookTargets;
-pub use oidc::{ClaimGrant, OidcConfig, SignInConfig, is_safe_url};
+pub use interfaces::{Interfaces, SignInConfig};
+pub use oidc::{ClaimGrant, OidcConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
 pub use reference::reference;
 pub use settings::{LOG_DEFAULT, SETTINGS, Setting};

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::SignInConfig;
 use super::auth::{read_rights, shown_rights};
 use super::parse::resolve_path;
 use super::section::Section;
@@ -21,15 +22,6 @@ pub struct OidcConfig {
     /// The claim that names the principal.
     pub principal_claim: String,
     pub grants: Vec<ClaimGrant>,
-    /// `None` if the console offers only API keys.
-    pub sign_in: Option<SignInConfig>,
-}
-
-/// The console as a client of the provider.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SignInConfig {
-    pub client_id: String,
-    pub scope: String,
 }
 
 /// A grant for all tokens with this value in this claim.
@@ -43,6 +35,27 @@ pub struct ClaimGrant {
 const ISSUER_RULE: &str = "it must be the URL that the provider calls `issuer`, like \"https://login.example.com\", with \
                            https:// except on loopback addresses";
 
+const TEXT_RULE: &str = "it must have 1 to 256 characters";
+
+fn is_text(text: &str) -> bool {
+    (1..=256).contains(&text.len()) && !text.contains(char::is_control)
+}
+
+fn text_or_default(section: &Section<'_, '_>, key: &str) -> Option<String> {
+    if section.has(key) {
+        return section.checked_string(key, TEXT_RULE, is_text);
+    }
+    let fallback = section.fallback(key).expect("it has a default");
+    section.record_with_origin(key, format!("{fallback:?}"), Origin::Default);
+    Some(fallback.to_owned())
+}
+
+pub(super) fn read_sign_in(top: &Section<'_, '_>) -> Option<SignInConfig> {
+    let section = top.section("auth").section("oidc");
+    let client_id = section.checked_string("clientId", TEXT_RULE, is_text)?;
+    Some(SignInConfig { client_id, scope: text_or_default(&section, "scope")? })
+}
+
 /// Reads `[auth.oidc]`. `None` if nothing in it is set.
 pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> {
     let section = auth.section("oidc");
@@ -50,22 +63,10 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
     if !settings.iter().any(|key| section.has(key)) {
         return None;
     }
-    let is_text = |text: &str| (1..=256).contains(&text.len()) && !text.contains(char::is_control);
-    let text_rule = "it must have 1 to 256 characters";
     let issuer = section.required_string("issuer", ISSUER_RULE, |url| is_safe_url(url) && !url.contains(['?', '#']));
-    let audience = section.required_string("audience", text_rule, is_text);
+    let audience = section.required_string("audience", TEXT_RULE, is_text);
     let authority = section.checked_string("authority", "it must be a file in PEM format", |text| !text.is_empty());
-    let with_default = |key: &str| {
-        if section.has(key) {
-            return section.checked_string(key, text_rule, is_text);
-        }
-        let fallback = section.fallback(key).expect("it has a default");
-        section.record_with_origin(key, format!("{fallback:?}"), Origin::Default);
-        Some(fallback.to_owned())
-    };
-    let principal_claim = with_default("principalClaim");
-    let client_id = section.checked_string("clientId", text_rule, is_text);
-    let scope = (client_id.is_some() || section.has("scope")).then(|| with_default("scope")).flatten();
+    let principal_claim = text_or_default(&section, "principalClaim");
     if !section.has("grants") {
         section.reject("grants", "is missing: without [[auth.oidc.grants]], no token may do anything");
     }
@@ -76,14 +77,12 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Option<OidcConfig> 
         authority: authority.map(|path| resolve_path(folder, &section, "authority", &path)),
         principal_claim: principal_claim?,
         grants,
-        sign_in: client_id.zip(scope).map(|(client_id, scope)| SignInConfig { client_id, scope }),
     })
 }
 
 /// The grant of a role, and those of its rights to secrets.
 fn read_grant(section: &Section<'_, '_>) -> Option<Vec<ClaimGrant>> {
     let rights = read_rights(section);
-    let is_text = |text: &str| (1..=256).contains(&text.len()) && !text.contains(char::is_control);
     let claim = section.required_string("claim", "it must be the name of a claim, like \"groups\"", is_text);
     let value = section.required_string("value", "it must be the value that the claim must contain", is_text);
     let role = section.choice("role", &Role::ALL.map(|role| (role.as_str(), role)));

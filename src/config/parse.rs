@@ -31,6 +31,7 @@ pub struct ConfigError(pub Vec<String>);
 pub struct Loaded {
     pub node: NodeConfig,
     pub hooks: super::HookTargets,
+    pub interfaces: super::Interfaces,
     pub master_key_file: Option<PathBuf>,
     /// The log level, or levels by module.
     pub log: String,
@@ -82,12 +83,13 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         Some(fallback.to_owned())
     });
     let hooks = super::hooks::read(&top);
+    let interfaces = super::interfaces::read(&top);
     let master_key_file = read_key_file(&top, file.parent().unwrap_or(Path::new("")), node.as_ref());
     let errors = context.errors();
     match (node, log) {
         (Some(node), Some(log)) if errors.is_empty() => {
             let (effective, ignored) = context.into_effective();
-            Ok(Loaded { node, hooks, master_key_file, log, effective, ignored })
+            Ok(Loaded { node, hooks, interfaces, master_key_file, log, effective, ignored })
         }
         _ => Err(ConfigError(errors)),
     }

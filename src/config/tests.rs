@@ -508,7 +508,7 @@ fn effective_settings_have_their_source_and_no_secrets() {
 #[test]
 fn every_setting_outside_lists_has_a_variable() {
     // The settings of an identity provider need each other.
-    let text = format!("{GOOD}{}", oidc::PROVIDER);
+    let text = format!("{GOOD}{}", oidc::PROVIDER.replace("[auth.oidc]\n", "[auth.oidc]\nclientId = \"console\"\n"));
     let loaded = load_with(&text, &[], &[]).expect("good");
     for setting in SETTINGS.iter().filter(|setting| setting.variable().is_some()) {
         let is_file_for_tls = setting.name.contains(".tls.") && matches!(setting.form, Form::Path);

@@ -87,7 +87,7 @@ async fn redirect(location: &'static str) -> Result<Response, Problem> {
 }
 
 async fn page(state: HttpState) -> Result<Response, Problem> {
-    let provider = state.identity_provider().filter(|provider| provider.sign_in().is_some());
+    let provider = state.identity_provider().filter(|_| state.interfaces().sign_in.is_some());
     let urls = provider.map_or(Vec::new(), |provider| provider.urls_for_browsers());
     let mut response = file("text/html; charset=utf-8", include_str!("../console/index.html").into());
     response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy(&urls));

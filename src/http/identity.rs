@@ -42,7 +42,7 @@ async fn me(call: Call) -> Result<Response, Problem> {
 
 async fn sign_in(state: HttpState) -> Result<Response, Problem> {
     let identity_provider = state.identity_provider().and_then(|provider| {
-        let (config, sign_in) = (provider.config(), provider.sign_in()?);
+        let (config, sign_in) = (provider.config(), state.interfaces().sign_in.as_ref()?);
         Some(wire::IdentityProvider {
             issuer: config.issuer.clone(),
             audience: config.audience.clone(),

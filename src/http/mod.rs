@@ -65,7 +65,7 @@ mod watch;
 mod write;
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ use tower::Service;
 use self::rate::Rates;
 use crate::api::{ApiHandle, Groups};
 use crate::base::RequestId;
-use crate::config::{ApiKey, FollowerWrites, MonitoringConfig, OidcConfig};
+use crate::config::{ApiKey, FollowerWrites, Interfaces, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
@@ -124,6 +124,7 @@ struct Inner {
     host: Host,
     keys: KeyRing,
     options: Options,
+    interfaces: OnceLock<Interfaces>,
     rates: Rates,
     metrics: Metrics,
     requests: Arc<metrics::Requests>,
@@ -161,6 +162,7 @@ impl HttpState {
                 keys,
                 rates: Rates::new(options.per_second_max),
                 options,
+                interfaces: OnceLock::new(),
                 metrics,
                 requests,
                 request_ids,
@@ -171,6 +173,15 @@ impl HttpState {
         );
         state.publish_key_set();
         state
+    }
+
+    /// Has an effect only before the first request.
+    pub fn set_interfaces(&self, interfaces: Interfaces) {
+        self.0.interfaces.get_or_init(|| interfaces);
+    }
+
+    fn interfaces(&self) -> &Interfaces {
+        self.0.interfaces.get_or_init(Interfaces::default)
     }
 
     /// Replaces the API keys of the configuration file.

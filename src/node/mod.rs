@@ -230,6 +230,7 @@ impl Node {
                 .map(|(to, config)| IdentityProvider::new(&host, to, config)),
         };
         let http = HttpState::with_options(&host, api.clone(), config.api_keys, options, metrics.clone());
+        http.set_interfaces(startup.interfaces.clone());
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());
         Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas })

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use crate::apply::ApplyHandle;
 use crate::base::LogIndex;
+use crate::config::Interfaces;
 use crate::config::NodeConfig;
 use crate::host::{Host, Receivers, Traces, Transport};
 use crate::http::{Entrance, RestApi};
@@ -21,6 +22,7 @@ pub struct Startup {
     to_identity_provider: Option<Arc<dyn Transport>>,
     pub(super) receivers: Option<Arc<dyn Receivers>>,
     pub(super) master_keys: MasterKeys,
+    pub(super) interfaces: Interfaces,
 }
 
 /// The stages of a start.
@@ -77,6 +79,7 @@ impl Startup {
             to_identity_provider: None,
             receivers: None,
             master_keys: MasterKeys::default(),
+            interfaces: Interfaces::default(),
         }
     }
 
@@ -97,6 +100,10 @@ impl Startup {
     /// The node connects to its identity provider with this, if its configuration names one.
     pub fn with_identity_provider(self, transport: Arc<dyn Transport>) -> Startup {
         Startup { to_identity_provider: Some(transport), ..self }
+    }
+
+    pub fn with_interfaces(self, interfaces: Interfaces) -> Startup {
+        Startup { interfaces, ..self }
     }
 
     pub(super) fn to_identity_provider(&self) -> Option<Arc<dyn Transport>> {

@@ -43,7 +43,6 @@ pub fn config() -> OidcConfig {
         issuer: ISSUER.to_owned(),
         audience: "confman".to_owned(),
         authority: None,
-        sign_in: None,
         principal_claim: "sub".to_owned(),
         grants: vec![grant("payments", Role::Writer, Some("teams/payments")), grant("ops", Role::Admin, None)],
     }

@@ -32,7 +32,7 @@ use serde_json::Value;
 use self::claims::Claims;
 use self::keys::SigningKeys;
 use crate::base::{WallTime, sha256};
-use crate::config::{ClaimGrant, OidcConfig, SignInConfig};
+use crate::config::{ClaimGrant, OidcConfig};
 use crate::host::{Host, Transport};
 use crate::model::Grants;
 
@@ -126,10 +126,6 @@ impl IdentityProvider {
 
     pub fn config(&self) -> &OidcConfig {
         &self.config
-    }
-
-    pub fn sign_in(&self) -> Option<&SignInConfig> {
-        self.config.sign_in.as_ref()
     }
 
     /// The issuer, and its token endpoint once that is known.

@@ -33,9 +33,13 @@ pub struct SignIn {
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct IdentityProvider {
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["https://login.example.com"])))]
     pub issuer: String,
     /// What tokens must have in their claim `aud`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["confman"])))]
     pub audience: String,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["confman-console"])))]
     pub client_id: String,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["openid profile email"])))]
     pub scope: String,
 }

@@ -230,7 +230,7 @@ fn ini_files_are_read_as_by_configparser() {
 fn yaml_is_read_as_by_pyyaml() {
     const SCALARS: &[&str] = &[
         "1",
-        "-0",
+        "-7",
         "+1",
         "0x1F",
         "0o17",

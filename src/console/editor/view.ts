@@ -38,6 +38,25 @@ const COLOURS = HighlightStyle.define([
   { tag: tags.comment, color: "var(--muted)" },
 ]);
 
+/** Chromium would give the new text the colour of the old one in a `style` attribute, which the policy forbids. */
+function replaceSelection(event: InputEvent, view: EditorView): boolean {
+  // Only Chromium has this method.
+  const selection = (view.root as { getSelection?: () => Selection | null }).getSelection?.();
+  const range = selection?.rangeCount ? selection.getRangeAt(0) : undefined;
+  if (event.inputType !== "insertText" || !range || range.collapsed || view.state.readOnly) return false;
+  // The editor learns of a selection a moment after the browser. The browser has only the lines that are rendered.
+  const own = view.state.selection.main;
+  const from = own.empty ? view.posAtDOM(range.startContainer, range.startOffset) : own.from;
+  const to = own.empty ? view.posAtDOM(range.endContainer, range.endOffset) : own.to;
+  const insert = (event.data ?? "").replaceAll("\r\n", "\n");
+  view.dispatch({
+    changes: { from, to, insert },
+    selection: { anchor: from + insert.length },
+    userEvent: "input.type",
+  });
+  return true;
+}
+
 const FROM_PAGE = Annotation.define<true>();
 const FINDINGS_MAX = 200;
 
@@ -61,6 +80,7 @@ export class TextView {
         this.value = state.doc.sliceString(0, undefined, this.isCrlf ? "\r\n" : "\n");
         onInput(this.value);
       }),
+      EditorView.domEventHandlers({ beforeinput: replaceSelection }),
       this.changing.of([]),
     ];
     this.view = new EditorView({ parent: root, root, extensions });

@@ -22,13 +22,6 @@ const button = (page, name) => page.getByRole("button", { name, exact: true });
 const choose = (page, name, content) =>
   page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(content) });
 
-/** Replaces the text of an editor. */
-async function retype(editor, text) {
-  await editor.press("ControlOrMeta+a");
-  await editor.press("Backspace");
-  await editor.page().keyboard.insertText(text);
-}
-
 const FILES = {
   "application.yaml": `\ufeffbase: &base {pool: 1.10, tls: True}\r
 db:\r
@@ -132,7 +125,7 @@ test("an edit as text changes only what was typed", async () => {
   const text = (await editor.locator(".cm-line").allTextContents()).join("\n");
   assert.doesNotMatch(text, /hunter2/);
 
-  await retype(editor, `${text.replace("port: 80", "port: 80000")}gone: 2\n`);
+  await editor.fill(`${text.replace("port: 80", "port: 80000")}gone: 2\n`);
   await page.getByText("Line 7: port: 80000 is greater than 9999").waitFor();
   await page.getByText("Line 8: gone: duplicate key").waitFor();
   await page.locator(".cm-lintRange-error").first().waitFor();
@@ -142,7 +135,7 @@ test("an edit as text changes only what was typed", async () => {
 
   await cluster.set("text", { meanwhile: "1" });
   await page.getByText("meanwhile", { exact: true }).waitFor();
-  await retype(editor, text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
+  await editor.fill(text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
   await button(page, "Apply").click();
   await page.getByRole("button", { name: /^Review/ }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }).click();

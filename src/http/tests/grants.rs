@@ -172,6 +172,8 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/keys/{name}: 403 403 200 403 200
         DELETE /api/v1/keys/{name}: 403 403 204 403 204
         POST /api/v1/keys/{name}/rotate: 403 403 200 403 200
+        GET /api/v1/me: 200 200 200 200 200
+        GET /api/v1/sign-in: 200 200 200 200 200
         GET /api/v1/keyring: 403 403 403 403 409
         POST /api/v1/keyring/rotate: 403 403 403 403 409
         GET /api/v1/audit: 403 403 200 403 200
@@ -197,6 +199,9 @@ fn every_endpoint_stays_within_the_grants() {
         GET /health/ready: 200 200 200 200 200
         GET /openapi.json: 200 200 200 200 200
         GET /: 302 302 302 302 302
+        GET /ui: 200 200 200 200 200
+        GET /ui/: 302 302 302 302 302
+        GET /ui/{asset}: 200 200 200 200 200
         GET /swagger: 200 200 200 200 200
         GET /swagger/{asset}: 200 200 200 200 200
     "#]]

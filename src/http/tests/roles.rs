@@ -91,6 +91,8 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/keys/ci [401, 401, 403, 404]
         DELETE /api/v1/keys/ci [401, 401, 403, 404]
         POST /api/v1/keys/ci/rotate [401, 401, 403, 404]
+        GET /api/v1/me [401, 401, 200, 200]
+        GET /api/v1/sign-in [200, 200, 200, 200]
         GET /api/v1/keyring [401, 401, 403, 409]
         POST /api/v1/keyring/rotate [401, 401, 403, 409]
         GET /api/v1/audit [401, 401, 403, 200]
@@ -116,6 +118,9 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /health/ready [200, 200, 200, 200]
         GET /openapi.json [200, 200, 200, 200]
         GET / [302, 302, 302, 302]
+        GET /ui [200, 200, 200, 200]
+        GET /ui/ [302, 302, 302, 302]
+        GET /ui/icon.svg [200, 200, 200, 200]
         GET /swagger [200, 200, 200, 200]
         GET /swagger/start.js [200, 200, 200, 200]
     "#]]
@@ -165,6 +170,8 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/keys GET, HEAD, POST
         /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/rotate POST
+        /api/v1/me GET, HEAD
+        /api/v1/sign-in GET, HEAD
         /api/v1/keyring GET, HEAD
         /api/v1/keyring/rotate POST
         /api/v1/audit GET, HEAD
@@ -185,6 +192,9 @@ fn another_method_is_told_the_ones_there_are() {
         /health/ready GET, HEAD
         /openapi.json GET, HEAD
         / GET, HEAD
+        /ui GET, HEAD
+        /ui/ GET, HEAD
+        /ui/{asset} GET, HEAD
         /swagger GET, HEAD
         /swagger/{asset} GET, HEAD
     "#]]

@@ -73,6 +73,8 @@
 < GET /api/v1/keys/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/keys/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < POST /api/v1/keys/{name}/rotate (admin): 200 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
+< GET /api/v1/me (reader): 200 400 401 403 406 408 429 431 500 503
+< HEAD /api/v1/me (reader): 200 400 401 403 406 408 429 431 500 503
 < GET /api/v1/namespaces (reader): 200 304 307 400 401 403 406 408 409 410 412 429 431 500 503
 < HEAD /api/v1/namespaces (reader): 200 304 307 400 401 403 406 408 409 410 412 429 431 500 503
 < DELETE /api/v1/namespaces/{namespace} (admin): 204 307 400 401 403 404 408 409 412 422 429 431 500 503 504 507
@@ -95,6 +97,8 @@
 < PUT /api/v1/quotas/{namespace} (admin): 200 307 400 401 403 406 408 409 413 415 422 429 431 500 501 503 504 507
 < GET /api/v1/search (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/search (reader): 200 307 400 401 403 406 408 409 429 431 500 503
+< GET /api/v1/sign-in (none): 200 400 408 431 500 503
+< HEAD /api/v1/sign-in (none): 200 400 408 431 500 503
 < POST /api/v1/txn (admin): 200 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < GET /api/v1/watch (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
 < HEAD /api/v1/watch (reader): 200 307 400 401 403 406 408 409 410 429 431 500 503
@@ -111,6 +115,12 @@
 < HEAD /swagger (none): 200 400 408 431 500 503
 < GET /swagger/{asset} (none): 200 400 404 408 431 500 503
 < HEAD /swagger/{asset} (none): 200 400 404 408 431 500 503
+< GET /ui (none): 200 400 408 431 500 503
+< HEAD /ui (none): 200 400 408 431 500 503
+< GET /ui/ (none): 302 400 408 431 500 503
+< HEAD /ui/ (none): 302 400 408 431 500 503
+< GET /ui/{asset} (none): 200 400 404 408 412 431 500 503
+< HEAD /ui/{asset} (none): 200 400 404 408 412 431 500 503
 
 > leader nobody HEAD /openapi.json
 < 200 OK
@@ -118,11 +128,41 @@
 
 > leader nobody GET /
 < 302 Found
-< location: swagger
+< location: ui
 
 > leader nobody HEAD /
 < 302 Found
-< location: swagger
+< location: ui
+
+> leader nobody GET /ui
+< 200 OK
+
+> leader nobody HEAD /ui
+< 200 OK
+
+> leader nobody GET /ui/
+< 200 OK
+
+> leader nobody HEAD /ui/
+< 200 OK
+
+> leader nobody GET /ui/icon.svg
+< 200 OK
+
+> leader nobody HEAD /ui/icon.svg
+< 200 OK
+
+> leader nobody GET /api/v1/sign-in
+< 200 OK
+
+> leader nobody HEAD /api/v1/sign-in
+< 200 OK
+
+> leader reader GET /api/v1/me
+< 200 OK
+
+> leader reader HEAD /api/v1/me
+< 200 OK
 
 > leader nobody GET /swagger
 < 200 OK

@@ -7,7 +7,7 @@ import { Age, count, Empty, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
 import { go, link } from "../../ui/route";
 import { DeletePolicy, SetPolicy } from "./form";
-import { type Policy, policyPath, readPolicy } from "./policy";
+import { type Policy, readPolicy } from "./policy";
 import { Violations } from "./violations";
 
 export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approvals" | "selfApproval">): string {
@@ -27,7 +27,7 @@ function Check({ prefix }: { prefix: string }): VNode {
         <Button
           icon="check"
           busy={busy}
-          onClick={() => run(() => get<typeof result>(`${policyPath(prefix)}/check`).then(setResult))}
+          onClick={() => run(() => get<typeof result>(`policies/${encodeURIComponent(prefix)}/check`).then(setResult))}
         >
           Check current values
         </Button>

@@ -1,10 +1,10 @@
-import { ApiError, type Options, type Schemas, send } from "../../api/client";
+import { pathOf, ApiError, type Options, type Schemas, send } from "../../api/client";
 import { type Schema, schemasIn } from "./source";
 
 export type Policy = Omit<Schemas["Policy"], "schemas"> & { schemas: Schema[] };
 
 export function policyPath(prefix: string): string {
-  return `policies/${encodeURIComponent(prefix)}`;
+  return pathOf("policies", prefix);
 }
 
 /** Returns null if the namespace has no policy of its own. */

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { request, type Schemas } from "../../api/client";
+import { pathOf, request, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Field, NamespaceField, useForm } from "../../ui/controls";
@@ -28,7 +28,7 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
   const sizeProblem = size && isNaN(parseSize(size)) ? "Enter a size like 500 KiB, 50 MiB or 1 GiB." : undefined;
   const save = async (): Promise<void> => {
     const body = { maxEntries: entries ? Number(entries) : undefined, maxBytes: size ? parseSize(size) : undefined };
-    await request("PUT", `quotas/${encodeURIComponent(path)}`, { body });
+    await request("PUT", pathOf("quotas", path), { body });
     toast(`Saved the quota of ${path}.`);
     onClose();
   };
@@ -62,7 +62,7 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
 
 export function DeleteQuota({ path, onClose }: { path: string; onClose: () => void }): VNode {
   const remove = async (): Promise<void> => {
-    await request("DELETE", `quotas/${encodeURIComponent(path)}`);
+    await request("DELETE", pathOf("quotas", path));
     toast(`Deleted the quota of ${path}.`);
     onClose();
   };
