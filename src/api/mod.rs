@@ -10,7 +10,8 @@
 //!
 //! Each replica of a Raft group has such an actor. `groups` finds the group for a request, and combines several.
 //! A protocol needs only [`Groups`]: [`submit`](Groups::submit), [`entry`](Groups::entry),
-//! [`entries`](Groups::entries), [`namespaces`](Groups::namespaces) and [`feed`](Groups::feed).
+//! [`entries`](Groups::entries), [`tree`](Groups::tree), [`namespaces`](Groups::namespaces) and
+//! [`feed`](Groups::feed).
 //!
 //! `backend` defines the layers below. Their types are used directly, and re-exported here if users of this module
 //! need them.
@@ -55,7 +56,7 @@ pub use disclosure::{Audience, Disclosure, Hidden};
 pub use fresh::Freshness;
 pub use groups::{
     EntryPage, EntryQuery, Feed, Found, GroupView, GroupWatcher, Groups, KeyStatus, Message, OpenState, Pending,
-    Readied, ResourcePage, ResourceQuery, SentState, Submission, SubmitError, Wanted,
+    Readied, ResourcePage, ResourceQuery, SentState, Submission, SubmitError, Tree, Wanted,
 };
 pub use list::{ListAnswer, ListRequest, UnreadEntries};
 pub use past::{DiffAnswer, HistoryAnswer, Moment};
@@ -65,7 +66,7 @@ pub use vault::{Keys, Vault};
 pub use write::{LeaderRequest, OnFollower, WriteError};
 
 pub use crate::audit::{AuditRecord, Verification};
-pub use crate::keys::{Difference, Match, Selection};
+pub use crate::keys::{Detail, Difference, Match, Scope, Selection, TREE_BYTES_MAX};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
     ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError, Standing,

@@ -2,10 +2,12 @@
 
 use super::section::Section;
 
-/// The settings of `[auth.oidc]` for the console.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// The settings of `[protocols]`, and those of `[auth.oidc]` for the console.
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Interfaces {
+    pub consul: bool,
+    pub spring: bool,
     /// `None` if the console offers only API keys.
     pub sign_in: Option<SignInConfig>,
 }
@@ -18,6 +20,14 @@ pub struct SignInConfig {
     pub scope: String,
 }
 
+impl Default for Interfaces {
+    fn default() -> Interfaces {
+        Interfaces { consul: true, spring: true, sign_in: None }
+    }
+}
+
 pub(super) fn read(top: &Section<'_, '_>) -> Interfaces {
-    Interfaces { sign_in: super::oidc::read_sign_in(top) }
+    let protocols = top.section("protocols");
+    let is_on = |key| protocols.choice(key, &[("on", true), ("off", false)]).unwrap_or(true);
+    Interfaces { consul: is_on("consul"), spring: is_on("spring"), sign_in: super::oidc::read_sign_in(top) }
 }

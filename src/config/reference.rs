@@ -38,6 +38,7 @@ const TABLES: &[(&str, &str)] = &[
     ("upgrade", "`[upgrade]`: new versions of Confman"),
     ("requests", "`[requests]`"),
     ("monitoring", "`[monitoring]`"),
+    ("protocols", "`[protocols]`: clients of other products"),
     ("hooks", "`[hooks]`: webhooks"),
     ("secrets", "`[secrets]`: encryption"),
     ("tracing", "`[tracing]`"),

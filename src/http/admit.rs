@@ -130,12 +130,7 @@ async fn pass(
         _ if relayed.is_some() && read::is_routed(endpoint) => None,
         _ if ticket.is_some() || is_opened => None,
         access => {
-            let caller = match certified(&state, &parts) {
-                Some(caller) => state.must_know(&caller).map(|()| caller)?,
-                None => state.authenticate(&parts.headers).await?,
-            };
-            // Only authenticated requests count. Otherwise anybody could use up the rate of a principal.
-            state.rates().admit(&caller, state.host().clock.now())?;
+            let caller = self::caller(&state, &parts).await?;
             authorize(access, &caller, &params)?;
             Some(caller)
         }
@@ -190,6 +185,17 @@ async fn pass(
         state.must_know(&caller)?;
     }
     outcome
+}
+
+/// Authenticates a request, and counts it against the rate of its principal.
+pub(super) async fn caller(state: &HttpState, parts: &Parts) -> Result<Arc<Caller>, Problem> {
+    let caller = match certified(state, parts) {
+        Some(caller) => state.must_know(&caller).map(|()| caller)?,
+        None => state.authenticate(&parts.headers).await?,
+    };
+    // Only authenticated requests count. Otherwise anybody could use up the rate of a principal.
+    state.rates().admit(&caller, state.host().clock.now())?;
+    Ok(caller)
 }
 
 /// The media type that the client prefers among those of the endpoint.

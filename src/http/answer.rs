@@ -77,7 +77,7 @@ pub(super) struct Context {
 pub(super) struct Matched {
     /// The path template.
     pub path: &'static str,
-    /// The position of the endpoint in [`endpoints`](super::routes::endpoints). `None` if the path does not support the
+    /// The position of the endpoint in [`names`](super::routes::names). `None` if the path does not support the
     /// method.
     pub endpoint: Option<usize>,
 }
@@ -155,6 +155,10 @@ pub(super) fn given_id(headers: &HeaderMap) -> Option<RequestId> {
     RequestId::parse(headers.get(X_REQUEST_ID)?.to_str().ok()?)
 }
 
+/// Marks an error response whose status and body are those of another protocol.
+#[derive(Clone, Copy)]
+pub(super) struct OwnBody;
+
 /// The problem in an error response.
 pub(super) struct Refusal {
     pub slug: Slug,
@@ -196,6 +200,9 @@ fn give_problem_its_body(response: &mut Response, context: &Context, method: &Me
     let status = response.status();
     let is_error = status.is_client_error() || status.is_server_error();
     let problem = match response.extensions_mut().remove::<Problem>() {
+        problem if is_error && response.extensions().get::<OwnBody>().is_some() => {
+            return problem.map(|Problem { slug, reason, .. }| Refusal { slug, reason });
+        }
         Some(problem) => problem,
         None if is_error => Problem::of_status(status),
         None => return None,

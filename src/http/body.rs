@@ -94,7 +94,7 @@ fn of_other_type(headers: &HeaderMap) -> Problem {
     Problem::new(Slug::UnsupportedMediaType, detail)
 }
 
-async fn read(headers: &HeaderMap, body: Body) -> Result<Bytes, Problem> {
+pub(super) async fn read(headers: &HeaderMap, body: Body) -> Result<Bytes, Problem> {
     // The only transfer coding that hyper decodes is `chunked` (RFC 9112, section 6.1).
     let is_unknown = |coding: &&HeaderValue| !coding.as_bytes().eq_ignore_ascii_case(b"chunked");
     if let Some(coding) = headers.get(header::TRANSFER_ENCODING).filter(is_unknown) {

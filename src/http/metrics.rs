@@ -14,7 +14,7 @@ use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, answer, local, text};
 use super::problem::Problem;
-use super::routes::endpoints;
+use super::routes::names;
 use super::shape;
 use crate::host::Work;
 use crate::metrics::{CONTENT_TYPE, Durations, Report};
@@ -49,7 +49,7 @@ const STATUSES_MAX: usize = 24;
 
 /// Durations and problems of all requests. Recording takes no lock.
 pub(super) struct Requests {
-    /// In the order of [`endpoints`]. The last one is for requests that match no endpoint.
+    /// In the order of [`names`]. The last one is for requests that match no endpoint.
     routes: Vec<Route>,
     refused: [AtomicU64; Slug::ALL.len()],
 }
@@ -74,16 +74,15 @@ impl Route {
 
 impl Requests {
     pub fn new() -> Requests {
-        let names = endpoints().map(|endpoint| (endpoint.method, endpoint.path));
         // The method of an unknown request can be any text, so it must not become a label.
-        let routes = names.chain([("_OTHER", "-")]).map(|(method, path)| {
+        let routes = names().chain([("_OTHER", "-")]).map(|(method, path)| {
             let by_status = array::from_fn(|_| OnceLock::new());
             Route { method, path, by_status }
         });
         Requests { routes: routes.collect(), refused: array::from_fn(|_| AtomicU64::new(0)) }
     }
 
-    /// Records a response. `endpoint` is the position in [`endpoints`] of the one that the request matched, and `refused`
+    /// Records a response. `endpoint` is the position in [`names`] of the one that the request matched, and `refused`
     /// is the problem in the response.
     pub fn record(&self, endpoint: Option<usize>, status: u16, refused: Option<Slug>, time: Duration) {
         let route = &self.routes[endpoint.unwrap_or(self.routes.len() - 1)];

@@ -9,6 +9,8 @@
 //! 4. For a read, `read` finds the Raft group and waits until that is new enough. `relay` sends it to another node if
 //!    this one has no replica.
 //! 5. The handler converts between wire types and domain types, and leaves the rest to `api/`.
+//!
+//! For the protocols of other products, `protocol` takes the place of steps 3 and 4.
 
 mod accept;
 mod admit;
@@ -24,6 +26,7 @@ mod conditional;
 mod config;
 mod consistency;
 mod console;
+mod consul;
 mod denial;
 mod diff;
 mod endpoint;
@@ -43,6 +46,7 @@ mod patch;
 mod path;
 mod policies;
 mod problem;
+mod protocol;
 mod query;
 mod quotas;
 mod rate;
@@ -55,6 +59,7 @@ mod secrets;
 mod session;
 mod shape;
 mod slow;
+mod spring;
 mod starting;
 mod swagger;
 #[cfg(test)]

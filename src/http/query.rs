@@ -108,7 +108,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// Decodes a query in the encoding of HTML forms, which all clients use.
-fn form_decode(text: &str) -> Result<String, Problem> {
+pub(super) fn form_decode(text: &str) -> Result<String, Problem> {
     let spaced = text.replace('+', " ");
     decode(&spaced).map(|decoded| decoded.into_owned()).map_err(Problem::invalid)
 }

@@ -1,5 +1,6 @@
 //! The table of all endpoints, and their router. Any other path is refused.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::{RawPathParams, Request, State};
@@ -13,8 +14,8 @@ use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
     HttpState, admit, api_keys, audit, backup, changes, cluster, config, console, diff, groups, health, hooks,
-    identity, list, members, metrics, namespaces, openapi, past, path, policies, quotas, search, secrets, swagger,
-    tickets, txn, watch,
+    identity, list, members, metrics, namespaces, openapi, past, path, policies, protocol, quotas, search, secrets,
+    swagger, tickets, txn, watch,
 };
 use crate::wire::Slug;
 
@@ -74,38 +75,43 @@ pub(super) fn endpoints() -> impl Iterator<Item = &'static Endpoint> {
     GROUPS.iter().flat_map(|group| group.endpoints).copied().flatten()
 }
 
-/// The router of all endpoints.
+/// The method and the path of each endpoint, and then of each route of the other protocols.
+pub(super) fn names() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let others = protocol::routes().map(|(_, route)| (route.method, route.path));
+    endpoints().map(|endpoint| (endpoint.method, endpoint.path)).chain(others)
+}
+
+/// The router of all of them.
 pub(super) fn table(state: HttpState) -> Router {
-    let mut paths: Vec<&'static str> = Vec::new();
-    for endpoint in endpoints() {
-        if !paths.contains(&endpoint.path) {
-            paths.push(endpoint.path);
-        }
-    }
-    let mut router = Router::new();
-    for path in paths {
-        let mut methods = MethodRouter::new();
-        for (position, endpoint) in endpoints().enumerate().filter(|(_, endpoint)| endpoint.path == path) {
-            let matched = Matched { path, endpoint: Some(position) };
-            let method = Method::from_bytes(endpoint.method.as_bytes()).expect("endpoints have methods of HTTP");
-            let filter = MethodFilter::try_from(method).expect("endpoints have standard methods");
-            let serve = move |State(state): State<HttpState>, params: RawPathParams, request: Request| {
+    let mut paths = BTreeMap::<&str, MethodRouter<HttpState>>::new();
+    let (mut endpoints, mut others) = (endpoints(), protocol::routes());
+    for (position, (method, path)) in names().enumerate() {
+        let (matched, methods) = (Matched { path, endpoint: Some(position) }, paths.remove(path).unwrap_or_default());
+        let method = Method::from_bytes(method.as_bytes()).expect("endpoints have methods of HTTP");
+        let filter = MethodFilter::try_from(method).expect("endpoints have standard methods");
+        let methods = if let Some(endpoint) = endpoints.next() {
+            methods.on(filter, move |State(state): State<HttpState>, params: RawPathParams, request: Request| {
                 admit::serve((endpoint, matched), state, params, request)
-            };
-            methods = methods.on(filter, serve);
-        }
-        router = router.route(
-            path,
-            methods.fallback(move |context: Extension<Arc<Context>>| async move { method_not_allowed(path, &context) }),
-        );
+            })
+        } else {
+            let (protocol, route) = others.next().expect("it has a name");
+            methods.on(filter, move |State(state): State<HttpState>, request: Request| {
+                protocol::serve((protocol, route, matched), state, request)
+            })
+        };
+        paths.insert(path, methods);
     }
+    let router = paths.into_iter().fold(Router::new(), |router, (path, methods)| {
+        let refuse = move |context: Extension<Arc<Context>>| async move { method_not_allowed(path, &context) };
+        router.route(path, methods.fallback(refuse))
+    });
     router.fallback(not_found).with_state(state)
 }
 
 /// The response to an unsupported method, with the header `Allow` (RFC 9110, section 10.2.1).
 fn method_not_allowed(path: &'static str, Extension(context): &Extension<Arc<Context>>) -> Response {
     context.matches(Matched { path, endpoint: None });
-    let methods = endpoints().filter(|endpoint| endpoint.path == path).map(|endpoint| endpoint.method);
+    let methods = names().filter(|(_, own)| *own == path).map(|(method, _)| method);
     let allowed =
         methods.map(|method| if method == "GET" { "GET, HEAD" } else { method }).collect::<Vec<_>>().join(", ");
     let value = HeaderValue::from_str(&allowed).expect("method names are ASCII");

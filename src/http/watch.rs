@@ -26,6 +26,7 @@ use crate::base::VersionVector;
 use crate::base::limits::limits;
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::config::parse_duration;
+use crate::host::AnyVisitor;
 use crate::model::{Namespace, Role};
 use crate::wire::{self, Slug};
 
@@ -146,10 +147,7 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         call.caller().require(Role::Reader, Some(namespace))?;
     }
     asked.filter.grants = Some(call.caller().grants.clone());
-    if call.visitor.as_ref().is_some_and(|visitor| !visitor.0.stay()) {
-        let detail = "as many watch at this node as may, so that others can ask it too: watch at another one";
-        return Err(Problem::new(Slug::Overloaded, detail).retry_later());
-    }
+    stay(call.visitor.as_ref())?;
     let audience = call.audience()?;
     let watch =
         state.groups().feed(asked.from, (asked.filter, asked.is_effective), audience.clone(), &call.wanted).await?;
@@ -164,6 +162,15 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     state.api().may_watch()?;
     state.must_know(call.caller())?;
     Ok(secrets::private(page?, audience.has_seen_secrets()))
+}
+
+/// Announces a long wait to the connection. Fails if too many wait already.
+pub(super) fn stay(visitor: Option<&AnyVisitor>) -> Result<(), Problem> {
+    if visitor.is_some_and(|visitor| !visitor.0.stay()) {
+        let detail = "as many watch at this node as may, so that others can ask it too: watch at another one";
+        return Err(Problem::new(Slug::Overloaded, detail).retry_later());
+    }
+    Ok(())
 }
 
 /// Responds to a long poll as soon as there are changes, or when the time is up.

@@ -97,7 +97,6 @@ pub(super) async fn write_values(
     hop: usize,
     (op, secrecy): (Op, Secrecy),
 ) -> Result<Applied, Problem> {
-    let (request_id, on_follower) = (context.request_id.clone(), on_follower(state, headers));
     let caller = caller.expect("a write is on no open route");
     let submission = Submission::new(op, &caller.grants, caller.credential());
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
@@ -105,7 +104,18 @@ pub(super) async fn write_values(
     submission.secrecy = secrecy;
     clearance(&context, &mut submission)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
-    let (is_once, actor) = (submission.is_once(), caller.principal.clone());
+    execute(state, &context, (&caller, headers, hop), submission, on_follower(state, headers)).await
+}
+
+/// Submits a write. The outcomes that refuse any kind of write become problems.
+pub(super) async fn execute(
+    state: &HttpState,
+    context: &Context,
+    (caller, headers, hop): (&Caller, &HeaderMap, usize),
+    submission: Submission,
+    on_follower: OnFollower,
+) -> Result<Applied, Problem> {
+    let (is_once, actor, request_id) = (submission.is_once(), caller.principal.clone(), context.request_id.clone());
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
     let applied = state.groups().submit(request).await.map_err(|error| match error {
@@ -114,7 +124,7 @@ pub(super) async fn write_values(
             "the outcome of the write is unknown: repeat the same request with the same Idempotency-Key, to any node. \
              It is applied once, and the response has its result",
         ),
-        error => refused(error, &caller, headers, &context, hop),
+        error => refused(error, caller, headers, context, hop),
     })?;
     context.progress.written(applied.revision);
     match applied.outcome {
@@ -135,7 +145,7 @@ pub(super) async fn write_values(
                 format!("nothing was written: the namespaces are in groups {names}. Send one request for each group");
             Err(Problem::new(Slug::DifferentGroups, detail).member("groups", numbers).version(Some(applied.revision)))
         }
-        Outcome::Denied(denied) => Err(denial::problem(*denied, &caller).version(Some(applied.revision))),
+        Outcome::Denied(denied) => Err(denial::problem(*denied, caller).version(Some(applied.revision))),
         Outcome::GroupRefused(why) => Err(Problem::new(Slug::GroupConflict, why)),
         Outcome::Refused => Err(auth::challenged(
             "this request had no effect: its API key was revoked, or has expired, before it was applied",

@@ -59,6 +59,7 @@ mod space;
 pub mod split;
 mod superseded;
 pub mod terms;
+mod tree;
 mod view;
 
 pub use api_keys::ApiKeys;
@@ -71,4 +72,5 @@ pub use search::{Match, MatchPage};
 pub use since::{Changed, ChangedPage, KeyChange};
 pub use space::{Space, everything, space_of};
 pub use superseded::Superseded;
+pub use tree::{Branch, Detail, Scope, TREE_BYTES_MAX};
 pub use view::{ListPage, NamespacePage, Selection, StateView, Views, namespace_bytes};

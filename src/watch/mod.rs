@@ -46,7 +46,7 @@ pub struct Filter {
     /// The watcher gets changes only in namespaces that these allow to read. `None` for all.
     pub grants: Option<Arc<Grants>>,
     /// `namespace` and its ancestors. The watcher then gets their changes, and those of their parents. Other nodes are
-    /// asked for all changes instead.
+    /// asked for all changes instead. Without a namespace it is empty, and the watcher gets all changes of parents.
     #[serde(skip)]
     pub lineage: Option<Arc<[Namespace]>>,
 }
@@ -101,6 +101,12 @@ impl Revision {
         })
     }
 
+    /// What it has changed. A namespace without a key has other parents.
+    pub fn names(&self) -> impl Iterator<Item = (&Namespace, Option<&Key>)> {
+        let entries = self.events.iter().map(|event| (&event.namespace, Some(&event.key)));
+        entries.chain(self.reparented.iter().map(|namespace| (namespace, None)))
+    }
+
     pub fn has_secrets(&self) -> bool {
         self.events.iter().any(|event| event.secret.is_some())
     }
@@ -141,7 +147,11 @@ impl Revision {
 
     fn matches(&self, filter: &Filter) -> bool {
         self.events.iter().any(|event| filter.matches(&event.namespace, &event.key))
-            || self.reparented.as_ref().zip(filter.lineage.as_ref()).is_some_and(|(it, lineage)| lineage.contains(it))
+            || self
+                .reparented
+                .as_ref()
+                .zip(filter.lineage.as_ref())
+                .is_some_and(|(it, lineage)| lineage.is_empty() || lineage.contains(it))
     }
 }
 

@@ -11,6 +11,7 @@
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
 //! | `lists`, `audit`, `search`, `compare` | reads over several groups |
+//! | `tree` | the entries of many namespaces with one index, and the wait for its change |
 //! | `secrets` | the keyring: its creation, its rotation, and who can open it |
 //! | `violations` | checks of current entries against schemas |
 //! | `resources`, `hooks` | reads of policies, change requests and hooks |
@@ -36,6 +37,7 @@ mod state;
 mod status;
 mod streams;
 mod submit;
+mod tree;
 mod violations;
 mod watcher;
 mod write;
@@ -67,6 +69,7 @@ pub use secrets::KeyStatus;
 pub use state::{OpenState, SentState};
 pub use status::GroupView;
 pub use submit::{Submission, SubmitError};
+pub use tree::Tree;
 pub use watcher::GroupWatcher;
 
 /// The groups of a cluster. Cheap to clone.

@@ -21,6 +21,7 @@ use crate::base::limits::WATCH_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
+use crate::keys::{Detail, Scope};
 use crate::model::{AuditEvent, EventFilter, Grants, Namespace, Write};
 use crate::watch::Source;
 
@@ -103,6 +104,8 @@ pub(super) enum Question {
     Inherited(InheritedQuery),
     /// The last applied entry, and a [`MatchPage`](crate::keys::MatchPage).
     Search(SearchQuery),
+    /// The last applied entry, and a [`Branch`](crate::keys::Branch).
+    Branch(Arc<Scope>, Detail),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -215,6 +218,10 @@ impl Groups {
             Question::Lineage(namespace, at) => forward::encode(&api.lineage_at(namespace, at, deadline).await?),
             Question::Inherited(query) => forward::encode(&api.inherited(query, deadline).await?),
             Question::Search(query) => forward::encode(&self.search_replica(api, query).await?),
+            Question::Branch(scope, detail) => {
+                let found = api.branch(scope, detail).await?;
+                host.compute(found.1.bytes, move || forward::encode(&found)).await
+            }
             Question::Lag(filter, position) => forward::encode(&api.lag(filter, position).await?),
             Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),

@@ -291,6 +291,13 @@ pub static SETTINGS: &[Setting] = &[
         Value("1s"),
         "A request that takes at least this long is logged, with where its time went.",
     ),
+    setting("protocols.consul", Form::OneOf(&["on", "off"]), Value("on"), "The [KV API of Consul](consul.md), at `/v1`."),
+    setting(
+        "protocols.spring",
+        Form::OneOf(&["on", "off"]),
+        Value("on"),
+        "The [API of Spring Cloud Config](spring.md), at `/spring`.",
+    ),
     setting(
         "hooks.allow",
         Form::Text,

@@ -98,7 +98,7 @@ export function Field(props: FieldProps): VNode {
       ) : type === "multiline" ? (
         <textarea {...typed} rows={3} />
       ) : (
-        <input {...typed} type={type} autocomplete="off" list={suggestions && `${id}-list`} />
+        <input {...typed} {...({ type } as object)} autocomplete="off" list={suggestions && `${id}-list`} />
       )}
       {suggestions && (
         <datalist id={`${id}-list`}>

@@ -128,7 +128,7 @@ fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
     let names: Vec<&str> = endpoint.path.split(['{', '}']).skip(1).step_by(2).collect();
     let conditions = match endpoint.effect {
         _ if !endpoint.has_etag => &[],
-        Effect::Read => conditional::OF_READS,
+        Effect::Read | Effect::None => conditional::OF_READS,
         _ => conditional::OF_WRITES,
     };
     let in_path = IN_PATH.iter().filter(move |parameter| names.contains(&parameter.name));
@@ -155,7 +155,7 @@ fn parameter(parameter: &Parameter, schemas: &Schemas) -> Value {
 fn responses(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     let mut responses = Map::new();
     let is_read = endpoint.effect == Effect::Read;
-    let not_modified = (endpoint.has_etag && is_read).then_some(&conditional::NOT_MODIFIED);
+    let not_modified = (endpoint.has_etag && endpoint.method == "GET").then_some(&conditional::NOT_MODIFIED);
     for answer in endpoint.answers.iter().chain(not_modified) {
         let mut headers: Vec<&Header> = answer.headers.iter().collect();
         if is_read || endpoint.effect == Effect::Write {

@@ -1,0 +1,198 @@
+//! Reads of a key or of a prefix, which can wait for a change.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::{HeaderName, HeaderValue, StatusCode};
+use axum::response::Response;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde::Serialize;
+
+use super::{flags_of, name_in, names, number, plain_text};
+use crate::api::{Detail, Readiness, Scope, TREE_BYTES_MAX, Tree, Wanted};
+use crate::base::limits::limits;
+use crate::http::answer::OwnBody;
+use crate::http::auth::Caller;
+use crate::http::problem::Problem;
+use crate::http::protocol::Visit;
+use crate::http::{HttpState, secrets, shape, watch};
+use crate::model::{Entry, Namespace, Role};
+use crate::wire::Slug;
+
+limits! {
+    /// How long a blocking query waits by default, and at most, as in Consul.
+    WAIT: Duration = Duration::from_secs(300);
+    WAIT_MAX: Duration = Duration::from_secs(600);
+}
+
+const INDEX: HeaderName = HeaderName::from_static("x-consul-index");
+const KNOWN_LEADER: HeaderName = HeaderName::from_static("x-consul-knownleader");
+const LAST_CONTACT: HeaderName = HeaderName::from_static("x-consul-lastcontact");
+
+#[derive(Serialize)]
+#[serde(rename_all = "PascalCase")]
+struct Pair {
+    lock_index: u64,
+    key: String,
+    flags: u64,
+    value: Option<String>,
+    create_index: u64,
+    modify_index: u64,
+}
+
+/// An entry with its name, and the namespace that shows it.
+pub(super) struct Named {
+    pub name: String,
+    pub heir: Namespace,
+    pub entry: Entry,
+}
+
+pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
+    let (name, caller) = (name_in(&visit)?.to_owned(), visit.caller().clone());
+    let [wants_keys, wants_tree, is_raw, is_stale, is_consistent] =
+        ["keys", "recurse", "raw", "stale", "consistent"].map(|switch| visit.query(switch).is_some());
+    if is_stale && is_consistent {
+        return Err(Problem::invalid("a read is stale or consistent, not both"));
+    }
+    let (after, wait) = (number(&visit, "index", false)?.filter(|index| *index > 0), wait(visit.query("wait"))?);
+    let separator = visit.query("separator").unwrap_or_default().to_owned();
+    let is_list = wants_keys || wants_tree;
+    let scope = Arc::new(if is_list { below(&name, &caller)? } else { one(&name, &caller)? });
+    let detail = if wants_keys { Detail::Names } else { Detail::Values };
+
+    let (groups, deadline) = (state.groups(), state.host().clock.now().after(wait));
+    let wanted = if is_stale { Wanted::default() } else { state.linearizable(&caller).await? };
+    let mut tree = groups.tree(&scope, if after.is_some() { Detail::Nothing } else { detail }, &wanted).await?;
+    if let Some(after) = after {
+        // The client has seen more at another node.
+        if is_stale && tree.index < after {
+            tree = groups.tree(&scope, Detail::Nothing, &state.linearizable(&caller).await?).await?;
+        }
+        tree = if tree.index > after {
+            groups.tree(&scope, detail, &groups.not_before(&tree)).await?
+        } else {
+            watch::stay(visit.visitor.as_ref())?;
+            let may_go_on = || state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
+            groups.tree_after(tree, (&scope, detail), (deadline, !is_stale), &may_go_on).await?
+        };
+    }
+
+    let index = tree.index;
+    let mut found = named(&state, &mut tree, &name).await?;
+    let has_secrets = !wants_keys && found.iter().any(|it| it.entry.content.is_sealed);
+    for Named { entry, .. } in found.iter_mut().filter(|_| has_secrets) {
+        state.reveal(&caller, entry).await?;
+    }
+    let mut response = if found.is_empty() {
+        let mut response = shape::empty(StatusCode::NOT_FOUND, None);
+        response.extensions_mut().insert(OwnBody);
+        response
+    } else if is_raw && !is_list {
+        plain_text(found.swap_remove(0).entry.content.value)
+    } else {
+        let bytes = found.iter().map(|it| it.name.len() + it.entry.content.value.len()).sum();
+        let encode = move || match wants_keys {
+            true => shape::to_json(&folded(&found, name.len(), &separator)),
+            false => shape::to_json(&Vec::from_iter(found.into_iter().map(|named| pair(&tree, named)))),
+        };
+        shape::json_bytes(StatusCode::OK, None, state.host().compute(bytes, encode).await)
+    };
+    let has_leader = !is_stale || state.api().ready() != Readiness::NoLeader;
+    let headers = response.headers_mut();
+    headers.insert(INDEX, index.into());
+    headers.insert(KNOWN_LEADER, HeaderValue::from_static(if has_leader { "true" } else { "false" }));
+    headers.insert(LAST_CONTACT, HeaderValue::from_static("0"));
+    Ok(secrets::private(response, has_secrets))
+}
+
+/// An invalid name has no entry. Traefik reads one to test its connection.
+fn one(name: &str, caller: &Caller) -> Result<Scope, Problem> {
+    if name.is_empty() {
+        return Err(Problem::invalid("the name of the key is missing: add it, or add recurse"));
+    }
+    let Ok((namespace, key)) = names::entry_of(name) else { return Ok(Scope::Nothing) };
+    caller.require(Role::Reader, Some(&namespace))?;
+    Ok(Scope::Entry(namespace, key))
+}
+
+pub(super) fn below(prefix: &str, caller: &Caller) -> Result<Scope, Problem> {
+    names::below(prefix, &caller.grants).ok_or_else(|| {
+        Problem::new(
+            Slug::Forbidden,
+            format!("requires reader on a part of {prefix:?}: the token has {}", caller.grants),
+        )
+    })
+}
+
+/// Takes the entries whose names begin with `prefix` out of the tree, in the order of their names.
+pub(super) async fn named(state: &HttpState, tree: &mut Tree, prefix: &str) -> Result<Vec<Named>, Problem> {
+    let entries = tree.entries.take().ok_or_else(|| {
+        let detail = format!("these entries have more than {} MiB: use a longer prefix", TREE_BYTES_MAX.get() >> 20);
+        Problem::new(Slug::PayloadTooLarge, detail)
+    })?;
+    let (bytes, prefix) = (entries.len() * size_of::<Named>(), prefix.to_owned());
+    let sort = move || {
+        let all =
+            entries.into_iter().map(|(heir, entry)| Named { name: names::name_of(&heir, &entry.key), heir, entry });
+        let mut found = Vec::from_iter(all.filter(|it| it.name.starts_with(&prefix)));
+        found.sort_by(|one, other| one.name.cmp(&other.name));
+        found
+    };
+    Ok(state.host().compute(bytes, sort).await)
+}
+
+/// The names, each cut after the first separator that follows the prefix.
+fn folded<'a>(found: &'a [Named], prefix_bytes: usize, separator: &str) -> Vec<&'a str> {
+    let cut = |name: &'a str| match name[prefix_bytes..].find(separator).filter(|_| !separator.is_empty()) {
+        Some(at) => &name[..prefix_bytes + at + separator.len()],
+        None => name,
+    };
+    let mut names = Vec::from_iter(found.iter().map(|it| cut(&it.name)));
+    names.dedup();
+    names
+}
+
+fn pair(tree: &Tree, Named { name, entry, .. }: Named) -> Pair {
+    let (index, value) = (tree.index_of(&entry), &entry.content.value);
+    let value = (!value.is_empty()).then(|| STANDARD.encode(value));
+    Pair { lock_index: 0, key: name, flags: flags_of(&entry), value, create_index: index, modify_index: index }
+}
+
+/// Parses a duration of Go, like `1m30.5s`. Zero is the default.
+fn wait(text: Option<&str>) -> Result<Duration, Problem> {
+    let invalid = || Problem::invalid("wait is a duration like 500ms, 30s or 5m0s");
+    let is_number = |c: char| c.is_ascii_digit() || c == '.';
+    let (mut rest, mut seconds) = (text.filter(|text| *text != "0").unwrap_or_default(), 0.0);
+    while !rest.is_empty() {
+        let (number, after) = rest.split_at(rest.find(|c| !is_number(c)).ok_or_else(invalid)?);
+        let unit;
+        (unit, rest) = after.split_at(after.find(is_number).unwrap_or(after.len()));
+        let unit = match unit {
+            "ns" => 1e-9,
+            "us" | "\u{b5}s" | "\u{3bc}s" => 1e-6,
+            "ms" => 1e-3,
+            "s" => 1.0,
+            "m" => 60.0,
+            "h" => 3600.0,
+            _ => return Err(invalid()),
+        };
+        seconds += unit * number.parse::<f64>().map_err(|_| invalid())?;
+    }
+    Ok(if seconds == 0.0 { WAIT.get() } else { Duration::from_secs_f64(seconds.min(WAIT_MAX.get().as_secs_f64())) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wait_is_a_duration_of_go() {
+        for (text, millis) in [("", 300_000), ("0", 300_000), ("1.5s", 1500), ("1m2s500ms", 62_500), ("24h", 600_000)] {
+            assert_eq!(wait(Some(text)).map(|wait| wait.as_millis()).ok(), Some(millis), "{text}");
+        }
+        for text in ["5", "s", "-1s", "1d", "1..s", "1s2"] {
+            assert!(wait(Some(text)).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! The protocols of other products. Their routes are not in the OpenAPI document, and have their own forms of
+//! credentials, queries and errors. Authentication, rate limits and metrics are those of the REST API.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{HeaderMap, HeaderValue, Uri};
+use axum::response::Response;
+
+use super::answer::{Context, Matched};
+use super::auth::{Caller, X_API_KEY};
+use super::problem::Problem;
+use super::query::form_decode;
+use super::{HttpState, admit, consul, path, secrets, spring};
+use crate::api::{Audience, Freshness, Hidden, Wanted};
+use crate::config::Interfaces;
+use crate::host::{AnyVisitor, BoxFuture};
+use crate::model::Entry;
+use crate::wire::Slug;
+
+pub(super) struct Protocol {
+    /// Its setting in `[protocols]`.
+    pub name: &'static str,
+    pub is_on: fn(&Interfaces) -> bool,
+    pub routes: &'static [Route],
+    /// Removes a credential of its own form from the headers, and returns the API key or token in it.
+    pub take_secret: fn(&mut HeaderMap) -> Option<HeaderValue>,
+    pub refuse: fn(Problem) -> Response,
+}
+
+pub(super) struct Route {
+    /// `GET` includes `HEAD`.
+    pub method: &'static str,
+    /// In the syntax of axum.
+    pub path: &'static str,
+    /// Whether it needs no credential. Otherwise the handler checks the grants.
+    pub is_open: bool,
+    pub handler: fn(HttpState, Visit) -> BoxFuture<'static, Result<Response, Problem>>,
+}
+
+static PROTOCOLS: [&Protocol; 2] = [&consul::PROTOCOL, &spring::PROTOCOL];
+
+pub(super) fn routes() -> impl Iterator<Item = (&'static Protocol, &'static Route)> {
+    PROTOCOLS.into_iter().flat_map(|protocol| protocol.routes.iter().map(move |route| (protocol, route)))
+}
+
+/// An admitted request.
+pub(super) struct Visit {
+    pub context: Arc<Context>,
+    pub headers: HeaderMap,
+    pub body: Body,
+    /// The connection of the client, if there is one.
+    pub visitor: Option<AnyVisitor>,
+    /// The whole path, decoded.
+    pub path: String,
+    query: Vec<(String, String)>,
+    caller: Option<Arc<Caller>>,
+}
+
+pub(super) async fn serve(
+    (protocol, route, matched): (&'static Protocol, &'static Route, Matched),
+    state: HttpState,
+    request: Request,
+) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let context: Arc<Context> = parts.extensions.remove().expect("every request has a context");
+    context.matches(matched);
+    let outcome = async {
+        // For a client of another protocol, 404 would mean that its entries were deleted.
+        if !(protocol.is_on)(state.interfaces()) {
+            let detail = format!("this protocol is switched off by the setting protocols.{}", protocol.name);
+            return Err(Problem::new(Slug::NotImplemented, detail));
+        }
+        if let Some(secret) = (protocol.take_secret)(&mut parts.headers) {
+            parts.headers.append(X_API_KEY, secret);
+        }
+        let caller = if route.is_open { None } else { Some(admit::caller(&state, &parts).await?) };
+        let (path, query) = decode(&context.uri)?;
+        let (headers, visitor) = (parts.headers, parts.extensions.remove());
+        let visit = Visit { context, headers, body, visitor, path, query, caller: caller.clone() };
+        let response = (route.handler)(state.clone(), visit).await?;
+        // The handler may have read a state in which the key is already revoked.
+        caller.filter(|_| route.method == "GET").map_or(Ok(()), |caller| state.must_know(&caller))?;
+        Ok(response)
+    };
+    outcome.await.unwrap_or_else(protocol.refuse)
+}
+
+fn decode(uri: &Uri) -> Result<(String, Vec<(String, String)>), Problem> {
+    let pairs = uri.query().unwrap_or_default().split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    let query = pairs.map(|(name, value)| Ok((form_decode(name)?, form_decode(value)?)));
+    Ok((path::decode(uri.path()).map_err(Problem::invalid)?.into(), query.collect::<Result<_, Problem>>()?))
+}
+
+impl Visit {
+    /// The first value of a parameter. It is empty if the parameter has none.
+    pub fn query(&self, name: &str) -> Option<&str> {
+        self.query.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    pub fn caller(&self) -> &Arc<Caller> {
+        self.caller.as_ref().expect("a route that is not open admits nobody without a key")
+    }
+}
+
+impl HttpState {
+    /// For a read that includes all acknowledged writes. Only group 0 knows whether the key was revoked.
+    pub(super) async fn linearizable(&self, caller: &Caller) -> Result<Wanted, Problem> {
+        if self.groups().splits() > 0 && caller.has_key_in_cluster() {
+            self.api().fresh(&Freshness { linearizable: true, ..Freshness::default() }).await?;
+        }
+        Ok(Wanted { linearizable: true, ..Wanted::default() })
+    }
+
+    /// Replaces the encrypted value of a secret with its plain text, or fails: a mask must not pass for a value.
+    pub(super) async fn reveal(&self, caller: &Caller, entry: &mut Entry) -> Result<(), Problem> {
+        if !entry.content.is_sealed {
+            return Ok(());
+        }
+        let audience = Audience::new(caller.principal.clone(), caller.rights.clone(), true);
+        let plain = self.groups().disclosure_of(&audience, entry).await?.plain(entry);
+        let key = &entry.key;
+        let plain = plain.map_err(|hidden| match hidden {
+            Hidden::Forbidden(namespace) => Problem::new(
+                Slug::Forbidden,
+                format!("{key} is a secret: reading it requires the right `secrets` on {namespace}"),
+            ),
+            other => secrets::hidden(key.as_str(), other),
+        })?;
+        entry.content.value = plain.expect("it is a secret, and was asked for");
+        Ok(())
+    }
+}
