@@ -1,6 +1,7 @@
 //! Inheritance, secrets, and the commands that compare and copy namespaces.
 
 mod commands;
+mod consul;
 mod folder;
 mod inheritance;
 mod secrets;

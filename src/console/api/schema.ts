@@ -665,10 +665,16 @@ export interface components {
         };
         /** @description The parameters of the authorization code flow with PKCE. */
         IdentityProvider: {
-            /** @description What tokens must have in their claim `aud`. */
+            /**
+             * @description What tokens must have in their claim `aud`.
+             * @example confman
+             */
             audience: string;
+            /** @example confman-console */
             clientId: string;
+            /** @example https://login.example.com */
             issuer: string;
+            /** @example openid profile email */
             scope: string;
         };
         /**

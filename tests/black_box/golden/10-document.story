@@ -119,8 +119,8 @@
 < HEAD /ui (none): 200 400 408 431 500 503
 < GET /ui/ (none): 302 400 408 431 500 503
 < HEAD /ui/ (none): 302 400 408 431 500 503
-< GET /ui/{asset} (none): 200 400 404 408 412 431 500 503
-< HEAD /ui/{asset} (none): 200 400 404 408 412 431 500 503
+< GET /ui/{asset} (none): 200 304 400 404 408 412 431 500 503
+< HEAD /ui/{asset} (none): 200 304 400 404 408 412 431 500 503
 
 > leader nobody HEAD /openapi.json
 < 200 OK
@@ -136,33 +136,83 @@
 
 > leader nobody GET /ui
 < 200 OK
+< content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'
+< content-type: text/html; charset=utf-8
+< x-content-type-options: nosniff
+<
+< <!doctype html>
+< <html lang="en">
+<   <head>
+<     <meta charset="utf-8" />
+<     <meta name="viewport" content="width=device-width, initial-scale=1" />
+<     <meta name="referrer" content="no-referrer" />
+<     <title>Confman</title>
+<     <link rel="icon" href="ui/icon.svg" />
+<     <link rel="stylesheet" href="ui/app.css" />
+<     <script type="module" src="ui/app.js"></script>
+<   </head>
+<   <body>
+<     <noscript>The console needs JavaScript.</noscript>
+<     <div id="app"></div>
+<   </body>
+< </html>
 
 > leader nobody HEAD /ui
 < 200 OK
+< content-security-policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'
+< content-type: text/html; charset=utf-8
+< x-content-type-options: nosniff
 
 > leader nobody GET /ui/
-< 200 OK
+< 302 Found
+< location: ../ui
 
 > leader nobody HEAD /ui/
-< 200 OK
+< 302 Found
+< location: ../ui
 
 > leader nobody GET /ui/icon.svg
 < 200 OK
+< content-type: image/svg+xml
+< etag: W/"<r1>;<id 1>"
+< x-content-type-options: nosniff
+<
+< (bytes)
 
 > leader nobody HEAD /ui/icon.svg
 < 200 OK
+< content-type: image/svg+xml
+< etag: W/"<r1>;<id 1>"
+< x-content-type-options: nosniff
 
 > leader nobody GET /api/v1/sign-in
 < 200 OK
+< content-type: application/json
+<
+< {}
 
 > leader nobody HEAD /api/v1/sign-in
 < 200 OK
+< content-type: application/json
 
 > leader reader GET /api/v1/me
 < 200 OK
+< content-type: application/json
+<
+< {
+<   "principal": "reader@test",
+<   "key": "reader",
+<   "grants": [
+<     {
+<       "role": "reader"
+<     }
+<   ],
+<   "secrets": []
+< }
 
 > leader reader HEAD /api/v1/me
 < 200 OK
+< content-type: application/json
 
 > leader nobody GET /swagger
 < 200 OK
