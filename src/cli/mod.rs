@@ -20,6 +20,8 @@
 //! | `source/` | parsers for the files that `import` accepts |
 //! | `run.rs`, `restart.rs` | `confman run`: a command with entries as environment variables, restarted when they change |
 //! | `job.rs` | the process group of that command, and its terminal |
+//! | `render.rs`, `template.rs` | `confman render`: a file with entries, updated when they change |
+//! | `feed.rs` | what `run` and `render` share: the selection and the cache |
 //! | `bench/` | `confman bench`: load, and how the cluster copes |
 //! | `dev/` | `confman dev`: a local cluster of child processes |
 //! | `backup.rs`, `restore.rs`, `inspect.rs` | `confman backup`, `restore` and `inspect` |
@@ -46,6 +48,7 @@ mod connection;
 mod dev;
 mod entries;
 mod export;
+mod feed;
 mod folder;
 mod group;
 mod history;
@@ -68,6 +71,7 @@ mod profile;
 mod progress;
 mod promote;
 mod quota;
+mod render;
 mod restart;
 mod restore;
 mod run;
@@ -79,6 +83,7 @@ mod signals;
 mod source;
 mod status;
 mod target;
+mod template;
 mod tls;
 mod txn;
 mod watch;
@@ -160,6 +165,8 @@ enum Command {
     Watch(watch::Arguments),
     /// Run a command with the entries of a namespace as environment variables.
     Run(run::Arguments),
+    /// Keep a file up to date with the entries of a namespace.
+    Render(render::Arguments),
     /// Show who changed what and when.
     Audit(audit::Arguments),
     /// List, create, update and delete namespaces.
@@ -244,6 +251,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Apply(arguments) => folder::apply(&arguments),
         Command::Watch(arguments) => watch::run(&arguments),
         Command::Run(arguments) => run::run(&arguments),
+        Command::Render(arguments) => render::run(&arguments),
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Namespaces(arguments) => namespaces::run(&arguments),
         Command::Quota(arguments) => quota::run(&arguments),

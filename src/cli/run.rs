@@ -7,23 +7,16 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use super::connection::ReadOptions;
-use super::entries::{inheriting, read_all};
-use super::{Failure, restart};
-use crate::client::{Client, Error, Watch};
+use super::feed::{FeedOptions, keep};
+use super::{Failure, output, restart};
+use crate::client::{Feed, Start};
 use crate::wire::{self, Entry};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Arguments {
-    /// The namespace.
-    #[arg(long, short, value_name = "NAMESPACE")]
-    namespace: String,
-    /// Use only keys with this prefix. The prefix remains part of the variable names.
-    #[arg(long, value_name = "PREFIX", default_value = "")]
-    prefix: String,
-    /// Leave out what the namespace inherits.
-    #[arg(long)]
-    own: bool,
+    #[command(flatten)]
+    pub source: FeedOptions,
     /// Keep variables that are already set [default: the entries override them].
     #[arg(long)]
     keep: bool,
@@ -47,6 +40,7 @@ Examples:
   confman run --namespace payments -- ./payments --port 8080
   confman run --namespace payments --prefix db. -- sh -c 'psql \"$DB_URL\"'
   confman run --namespace payments --watch -- ./payments
+  confman run --namespace payments --cache payments.cache -- ./payments
   DB_URL=postgres://localhost/test confman run --namespace payments --keep -- ./payments
 
 Exit codes: those of the command. If it was not started: 1 namespace not found, 2 usage, 3 refused or an invalid
@@ -60,27 +54,32 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let code = arguments.options.run_indefinitely(async |client| restart::run(&client, arguments).await)?;
         std::process::exit(code);
     }
-    let entries = arguments.options.run(async |client| arguments.entries(&client).await)?;
-    // exec returns only if it fails.
-    Err(arguments.not_started(&arguments.command(&arguments.variables(entries)?).exec()))
+    arguments.options.run(async |client| {
+        let variables = arguments.start(&mut arguments.source.feed(&client)).await?;
+        // Inside the runtime, whose end would wait for a name lookup that hangs. exec returns only if it fails.
+        Err(arguments.not_started(&arguments.command(&variables).exec()))
+    })
 }
 
 impl Arguments {
-    /// Reads the current entries.
-    pub async fn entries(&self, client: &Client) -> Result<Vec<Entry>, Failure> {
-        read_all(&inheriting(client.clone(), self.own), &self.namespace, &self.prefix, "").await
-    }
-
-    /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
-    pub fn variables(&self, entries: Vec<Entry>) -> Result<Variables, Failure> {
-        let mut variables = variables(entries)?;
-        variables.retain(|name, _| !self.keep || std::env::var_os(name).is_none());
+    /// The first variables, from the cluster or from the cache.
+    pub async fn start(&self, feed: &mut Feed) -> Result<Variables, Failure> {
+        let Start { entries, warning } = feed.start().await?;
+        let variables = self.variables(&entries)?;
+        if let Some(warning) = warning {
+            output::note(&warning.to_string());
+        } else if self.source.cache.is_some() {
+            restart::check_size(self, &variables).await?;
+            keep(feed, &entries).await;
+        }
         Ok(variables)
     }
 
-    /// Watches the entries from now on.
-    pub async fn changes(&self, client: &Client) -> Result<Watch, Error> {
-        inheriting(client.masked(), self.own).watch(Some(&self.namespace), &self.prefix, None).await
+    /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
+    pub fn variables(&self, entries: &[Entry]) -> Result<Variables, Failure> {
+        let mut variables = variables(entries)?;
+        variables.retain(|name, _| !self.keep || std::env::var_os(name).is_none());
+        Ok(variables)
     }
 
     /// The command with these variables.
@@ -114,11 +113,11 @@ impl Arguments {
 }
 
 /// The variables for entries, or an error that lists all keys that cannot be one.
-fn variables(entries: Vec<Entry>) -> Result<Variables, Failure> {
+fn variables(entries: &[Entry]) -> Result<Variables, Failure> {
     let (mut names, mut variables, mut wrong) = (wire::Variables::default(), Variables::new(), Vec::new());
     for Entry { key, value_type, value, .. } in entries {
-        let value = value_type.as_text(&value).to_owned();
-        match names.add(&key, &value) {
+        let value = value_type.as_text(value).to_owned();
+        match names.add(key, &value) {
             Ok(name) => _ = variables.insert(name, value),
             Err(unsayable) => wrong.push(unsayable.why),
         }

@@ -55,13 +55,18 @@
 //! | `path.rs` | URL paths for names |
 //! | `pages.rs` | lists, page by page |
 //! | `watch.rs` | changes, revision by revision |
+//! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
+//! | `live.rs` | those entries as a value of the caller's type |
 //! | `error.rs` | errors; each says whether a write may have been executed |
 
 mod api_keys;
+mod cache;
 mod environments;
 mod error;
 mod exchange;
+mod feed;
 mod groups;
+mod live;
 mod members;
 mod operations;
 mod pages;
@@ -83,6 +88,10 @@ use crate::base::{RequestId, SessionToken, WallTime};
 use crate::host::{ClientHost, Rng};
 
 pub use error::{Error, Refusal};
+pub use feed::LiveError;
+#[cfg(feature = "program")]
+pub(crate) use feed::{Feed, Selection, Start};
+pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
 pub use reviews::{ChangeStep, Resource};

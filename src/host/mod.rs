@@ -8,6 +8,7 @@ pub mod contract;
 #[cfg(test)]
 pub mod fake;
 
+mod cache;
 mod files;
 mod net;
 mod receivers;
@@ -22,6 +23,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use cache::CacheFile;
 pub use files::{File, Files};
 pub use net::{Link, LinkReceiver, LinkSender, PeerNet};
 use rand::rngs::StdRng;

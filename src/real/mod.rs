@@ -5,6 +5,7 @@
 
 #[cfg(feature = "node")]
 mod blocked;
+mod cache;
 mod client;
 mod clock;
 #[cfg(feature = "node")]
@@ -53,6 +54,7 @@ mod workers;
 
 #[cfg(feature = "node")]
 pub use blocked::watch_runtime;
+pub use cache::cache_file;
 pub use client::{HttpTransport, client_host};
 #[cfg(feature = "tls")]
 pub use client::{begin_response, client_host_with_tls};

@@ -1,0 +1,66 @@
+//! The format of the cache: JSON with the entries, where they are from, and a checksum.
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use sha2::{Digest, Sha256};
+
+use super::feed::Selection;
+use crate::base::WallTime;
+use crate::wire::Entry;
+
+#[derive(Serialize, Deserialize)]
+struct Envelope {
+    /// Always 1.
+    format: u32,
+    /// The checksum of the text of `content`.
+    sha256: String,
+    content: Box<RawValue>,
+}
+
+/// The content of a cache.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Cached {
+    /// The addresses identify the cluster: nothing else is known of it while no node responds.
+    pub addresses: Vec<String>,
+    pub selection: Selection,
+    pub written_at: WallTime,
+    pub entries: Vec<Entry>,
+    /// The keys of the secrets that are left out.
+    pub withheld: Vec<String>,
+}
+
+impl Cached {
+    pub fn encode(&self) -> Vec<u8> {
+        let content = serde_json::value::to_raw_value(self).expect("plain data with string keys");
+        let envelope = Envelope { format: 1, sha256: hex::encode(Sha256::digest(content.get())), content };
+        serde_json::to_vec(&envelope).expect("plain data with string keys")
+    }
+
+    /// Decodes a cache that has all entries of this cluster and selection. The error never quotes a value.
+    pub fn decode(bytes: &[u8], addresses: &[String], selection: &Selection) -> Result<Cached, String> {
+        let damaged = || "it is damaged".to_owned();
+        let Envelope { format, sha256, content } = serde_json::from_slice(bytes).map_err(|_| damaged())?;
+        if format != 1 {
+            return Err(format!("it has the unknown format {format}"));
+        }
+        if sha256 != hex::encode(Sha256::digest(content.get())) {
+            return Err(damaged());
+        }
+        let cached: Cached = serde_json::from_str(content.get()).map_err(|_| damaged())?;
+        if !cached.addresses.iter().any(|address| addresses.contains(address)) {
+            return Err(format!("it is of another cluster: {}", cached.addresses.join(", ")));
+        }
+        if cached.selection != *selection {
+            let Selection { namespace, prefix, own } = cached.selection;
+            let inherited = if own { "without" } else { "with" };
+            return Err(format!(
+                "it is of another selection: namespace {namespace}, prefix {prefix:?}, {inherited} inherited entries"
+            ));
+        }
+        if !cached.withheld.is_empty() {
+            return Err(format!("it lacks the secrets {}", cached.withheld.join(", ")));
+        }
+        Ok(cached)
+    }
+}
