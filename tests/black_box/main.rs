@@ -37,6 +37,7 @@ mod new_cluster;
 mod no_quorum;
 mod oidc;
 mod once;
+mod outage;
 mod pairs;
 mod race;
 mod readers;
