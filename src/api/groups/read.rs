@@ -106,6 +106,12 @@ impl Groups {
         .await
     }
 
+    /// A namespace and its ancestors at a revision, in the order in which their entries win.
+    pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, ReadError> {
+        let any = Wanted::default();
+        self.between_splits(|| self.ask(self.group_of(namespace), &any, Question::Lineage(namespace.clone(), at))).await
+    }
+
     /// One entry. See [`Groups::entries`].
     pub async fn entry(
         &self,

@@ -1,13 +1,128 @@
 //! The API of Spring Cloud Config.
+//!
+//! A path names an environment (`address`). Its namespaces are read (`sources`), and their entries become properties
+//! (`flatten`, `scalar`). A file merges these (`merge`), and nests them again (`document`).
 
-use axum::response::IntoResponse;
+mod address;
+mod document;
+mod flatten;
+mod merge;
+mod scalar;
+mod sources;
 
-use super::protocol::Protocol;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+
+use self::address::{Address, Format};
+use self::sources::Environment;
+use super::problem::Problem;
+use super::protocol::{Protocol, Route, Visit};
+use super::{HttpState, secrets, shape, swagger};
+use crate::base::limits::limits;
+use crate::model::ValueType;
+use crate::wire::Slug;
+
+limits! {
+    /// The maximum size of the entries of a request, of their properties, and of the response. All are held in memory.
+    BYTES_MAX: usize = 8 << 20;
+    /// What an entry, a property or a placeholder counts besides its text.
+    ITEM_BYTES: usize = 32;
+    /// The maximum depth of values, keys and placeholders. It bounds the recursion.
+    DEPTH_MAX: usize = 128;
+}
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     name: "spring",
     is_on: |interfaces| interfaces.spring,
-    routes: &[],
-    take_secret: |_| None,
-    refuse: IntoResponse::into_response,
+    routes: &[Route { method: "GET", path: "/spring/{*path}", is_open: false, handler: |s, v| Box::pin(get(s, v)) }],
+    take_secret: take_password,
+    refuse,
 };
+
+/// The password of Basic authentication (RFC 7617). A malformed header is left for the usual refusal.
+fn take_password(headers: &mut HeaderMap) -> Option<HeaderValue> {
+    let mut all = headers.get_all(header::AUTHORIZATION).iter();
+    let (Some(only), None) = (all.next(), all.next()) else { return None };
+    let (_, encoded) =
+        only.to_str().ok()?.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"))?;
+    let pair = STANDARD.decode(encoded.trim()).ok()?;
+    let mut password = HeaderValue::from_bytes(pair.splitn(2, |byte| *byte == b':').nth(1)?).ok()?;
+    password.set_sensitive(true);
+    headers.remove(header::AUTHORIZATION);
+    Some(password)
+}
+
+/// Some clients send their password only after a Basic challenge.
+fn refuse(mut problem: Problem) -> Response {
+    if problem.slug != Slug::Unauthorized {
+        return problem.into_response();
+    }
+    problem.detail.push_str(". The password of Basic authentication can be the API key too");
+    let mut response = problem.into_response();
+    response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Basic realm=\"confman\""));
+    response
+}
+
+async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
+    let address = Address::parse(&visit.path)?;
+    let resolves = match visit.query("resolvePlaceholders") {
+        None | Some("true") => true,
+        Some("false") => false,
+        Some(_) => return Err(Problem::invalid("resolvePlaceholders is true or false")),
+    };
+    let (caller, format) = (visit.caller().clone(), address.format);
+    let mut environment = sources::read(&state, &caller, &address).await?;
+    let (mut has_secrets, mut may_expand, mut bytes) = (false, false, 0);
+    for entry in environment.sources.iter_mut().flat_map(|source| source.entries.values_mut()) {
+        has_secrets |= entry.content.is_sealed;
+        state.reveal(&caller, entry).await?;
+        may_expand |= matches!(entry.content.value_type, ValueType::Json | ValueType::Yaml);
+        bytes += entry.key.as_str().len() + entry.content.value.len() + ITEM_BYTES.get();
+    }
+    // Flattening, aliases and placeholders can make a small input large.
+    let bytes = if may_expand || format.is_some() { usize::MAX } else { bytes };
+    let body = state.host().compute(bytes, move || render(&address, &environment, resolves)).await?;
+    let response = match format {
+        None | Some(Format::Json) => shape::json_bytes(StatusCode::OK, None, body.into_bytes()),
+        Some(Format::Yaml | Format::Properties) => swagger::file("text/plain; charset=utf-8", body.into()),
+    };
+    Ok(secrets::private(response, has_secrets))
+}
+
+fn render(address: &Address, environment: &Environment, resolves: bool) -> Result<String, Problem> {
+    let (mut budget, mut sources) = (Budget::full(), Vec::new());
+    for source in &environment.sources {
+        sources.push((source.name.as_str(), flatten::properties(source.entries.values(), &mut budget)?));
+    }
+    sources.retain(|(_, properties)| !properties.is_empty());
+    let body = match address.format {
+        None => document::environment(address, &environment.version, &sources),
+        Some(format) => {
+            let merged = merge::merged(sources.into_iter().map(|(_, properties)| properties));
+            document::file(format, if resolves { merge::resolved(&merged)? } else { merged })?
+        }
+    };
+    Budget::full().spend(body.len())?;
+    Ok(body)
+}
+
+/// The bytes that one step of a request may still produce.
+struct Budget(usize);
+
+impl Budget {
+    fn full() -> Budget {
+        Budget(BYTES_MAX.get())
+    }
+
+    /// Counts one item with this much text.
+    fn spend(&mut self, bytes: usize) -> Result<(), Problem> {
+        self.0 = self.0.checked_sub(bytes + ITEM_BYTES.get()).ok_or_else(|| {
+            let mib = BYTES_MAX.get() >> 20;
+            let detail = format!("this environment has more than {mib} MiB, with aliases and placeholders expanded");
+            Problem::new(Slug::PayloadTooLarge, detail)
+        })?;
+        Ok(())
+    }
+}
