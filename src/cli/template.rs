@@ -41,7 +41,6 @@ impl Template {
 }
 
 fn environment<'a>() -> Environment<'a> {
-    #[allow(deprecated, reason = "only announces that MiniJinja 3 needs the feature `serde`")]
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);

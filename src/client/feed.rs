@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cache::Cached;
 use super::{Client, ClientConfig, Error};
+use crate::base::Monotonic;
 use crate::host::{CacheFile, ClientHost, Clock, until};
 use crate::wire::{Entry, Slug};
 
@@ -156,12 +157,8 @@ impl Feed {
             let mut watch = self.client.masked().watch(Some(namespace), prefix, from).await?;
             self.reported = None;
             watch.next().await?;
-            let clock = self.clock();
-            let deadline = clock.now().after(QUIET_PERIOD_WAIT_MAX);
-            while clock.now() < deadline
-                && matches!(until(clock, clock.now().after(quiet_period), watch.next()).await, Some(Ok(_)))
-            {
-            }
+            let (clock, burst) = (self.clock(), Burst::new(self.clock(), quiet_period));
+            while burst.has_next(clock, watch.next()).await {}
         }
         self.read().await
     }
@@ -218,11 +215,48 @@ impl Feed {
     }
 }
 
+/// Changes that follow each other closely.
+struct Burst {
+    quiet_period: Duration,
+    deadline: Monotonic,
+}
+
+impl Burst {
+    fn new(clock: &dyn Clock, quiet_period: Duration) -> Burst {
+        Burst { quiet_period, deadline: clock.now().after(QUIET_PERIOD_WAIT_MAX) }
+    }
+
+    async fn has_next<T>(&self, clock: &dyn Clock, change: impl Future<Output = Result<T, Error>>) -> bool {
+        let now = clock.now();
+        now < self.deadline && matches!(until(clock, now.after(self.quiet_period), change).await, Some(Ok(_)))
+    }
+}
+
 /// Whether the cluster is away. A proxy without nodes can respond with anything, but its 401 and 403 are refusals.
 fn is_outage(error: &Error) -> bool {
     match error {
         Error::Invalid(_) => false,
         Error::Refused(refusal) => refusal.problem.is_none() && !matches!(refusal.status, 401 | 403),
         Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Unexpected { .. } => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_waits_for_the_end_of_the_changes_but_not_for_ever() {
+        let fake = crate::host::fake::host();
+        let clock = &*fake.host.clock;
+        for (changes, expected_ms) in [(0, 500), (3, 800), (1000, 5000)] {
+            let (began, mut changes, burst) = (clock.now(), 0..changes, Burst::new(clock, Duration::from_millis(500)));
+            let change = async |pause_ms| {
+                fake.host.sleep(Duration::from_millis(pause_ms)).await;
+                Ok(())
+            };
+            while burst.has_next(clock, change(changes.next().map_or(60_000, |_| 100))).await {}
+            assert_eq!(clock.now().since(began).as_millis(), expected_ms);
+        }
     }
 }

@@ -9,6 +9,7 @@ mod catch_up;
 mod certificates;
 mod cli;
 mod client;
+mod clients;
 mod configuration;
 mod confined;
 mod consistency;
@@ -49,6 +50,7 @@ mod roles;
 mod rolling;
 mod run;
 mod serve;
+mod spring;
 mod stalls;
 #[path = "../support/mod.rs"]
 mod support;

@@ -10,6 +10,7 @@ const FORMATS: &[&str] = &["api/cursor.rs", "log/record.rs", "log/snapshot/forma
 
 /// Other numbers that describe a format, a protocol, a unit, or the size of a value in memory.
 const FIXED: &[(&str, &[&str])] = &[
+    ("api/groups/tree.rs", &["EPOCH_SHIFT"]),
     ("api/groups/write.rs", &["TIME_STEP"]),
     ("api/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
