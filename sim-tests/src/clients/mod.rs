@@ -3,6 +3,7 @@
 mod attempt;
 mod auditor;
 mod client;
+mod consul;
 mod library;
 mod library_host;
 mod plain;
@@ -15,6 +16,7 @@ mod watcher;
 
 pub use auditor::verify_audits;
 pub use client::{Client, Team};
+pub use consul::Consul;
 pub use library_host::admin_client;
 pub use plain::{Plain, probe};
 pub use reader::IndexReader;

@@ -4,6 +4,7 @@ pub mod addresses;
 pub mod audit;
 pub mod clients;
 pub mod clocks;
+pub mod consul;
 pub mod cut_off;
 pub mod damage;
 pub mod deaths;

@@ -13,10 +13,12 @@
 //! | `real_time.rs` | which states a request may have seen |
 //! | `reads.rs`, `pages.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `environments.rs` | parents and secrets |
+//! | `consul.rs` | the writes of Consul's KV API |
 //! | `reviews/` | change requests, policies and hooks |
 
 mod access;
 mod audit;
+mod consul;
 mod environments;
 mod logs;
 mod pages;
@@ -212,6 +214,9 @@ impl Model {
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
+        if request.consul.is_some() {
+            return consul::check_response(request, told, self.executions.effect_of(&exchange.id));
+        }
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }

@@ -23,6 +23,9 @@ struct Http<'a> {
 
 /// `None` for a request that the model does not know.
 pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
+    if let Some(name) = request.uri().path().strip_prefix("/v1/kv/") {
+        return super::consul::parse_write(request, name);
+    }
     let path = request.uri().path().strip_prefix("/api/v1/")?;
     let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
     let parts = match (rest.split_once("/-/"), rest.strip_suffix("/-")) {
@@ -64,6 +67,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         override_reason: http.parameter("override").map(str::to_owned),
         is_effective: http.parameter("effective") == Some("true"),
         is_masked: http.parameter("reveal") == Some("false"),
+        consul: None,
     })
 }
 

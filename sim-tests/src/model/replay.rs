@@ -11,7 +11,7 @@ use super::pattern::Variables;
 use super::request::{Op, Request, Step, Write, is_within};
 use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
-use super::{Expected, Model, real_time, reviews};
+use super::{Expected, Model, consul, real_time, reviews};
 use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
 
@@ -142,6 +142,11 @@ impl<'a> Replay<'a> {
     fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, checked: Option<&Checked>) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
+        // A node chooses the comparisons of a write of Consul, and tries again if they fail.
+        if request.consul.is_some() && !self.audited.contains_key(&at) {
+            return Ok(());
+        }
+        consul::check_cas(&self.state, request, at)?;
         if request.level() > 1 && self.executions.level_raised.is_none() {
             return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }

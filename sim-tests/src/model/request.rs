@@ -37,6 +37,15 @@ pub struct Request {
     pub is_effective: bool,
     /// It reads secrets without their values.
     pub is_masked: bool,
+    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons.
+    pub consul: Option<Consul>,
+}
+
+/// The options of a write of Consul.
+#[derive(Clone, Copy, Debug)]
+pub struct Consul {
+    /// The `ModifyIndex` that the entry must have.
+    pub cas: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

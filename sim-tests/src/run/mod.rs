@@ -4,6 +4,7 @@ mod addresses;
 mod calm;
 mod clients;
 mod clocks;
+mod consul;
 mod disks;
 mod ending;
 mod faults;
@@ -203,6 +204,7 @@ impl Course {
         let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
         self.reviews_begin(&cluster);
         let working = self.put_to_work(&cluster, &team);
+        let mut consul = self.consul_begins(&cluster);
         let reader = IndexReader::new(cluster.clone(), self.laws.clone());
         let rng = stream(schedule.seed, "client/read-index");
         spawn(reader.clone().run(rng, until));
@@ -224,6 +226,7 @@ impl Course {
         // With groups, the clients go on until the operator is done.
         if splitting.is_none() {
             team.end();
+            consul.iter().for_each(consul::Working::stop_writes);
         }
         self.phase("heal");
         faults.heal();
@@ -255,9 +258,13 @@ impl Course {
             self.splits_end(&cluster, operator).await?;
         }
         team.end();
+        if let Some(consul) = &mut consul {
+            consul.ends_writes().await?;
+        }
         // Until here, so that hooks also lag during the splits that the faults have postponed.
         cluster.world().inbox.disturb(0);
         self.lets_clients_finish(&cluster, working).await?;
+        self.consul_ends(&cluster, consul).await?;
         self.reviews_end(&cluster).await?;
 
         self.phase("calm");

@@ -25,7 +25,8 @@ const OPERATIONS_MAX: u64 = 800;
 pub fn generate(seed: u64) -> Schedule {
     let mut rng = stream(seed, "schedule/cluster");
     let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let is_of_feature = REVIEW_SEEDS.contains(&seed) || super::ENVIRONMENT_SEEDS.contains(&seed);
+    let is_of_feature =
+        [REVIEW_SEEDS, super::ENVIRONMENT_SEEDS, super::CONSUL_SEEDS].iter().any(|all| all.contains(&seed));
     let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed) || (is_of_feature && seed % 2 == 1);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
@@ -99,10 +100,14 @@ pub fn generate(seed: u64) -> Schedule {
     } else {
         theme::add(&mut schedule)
     }
-    if reviews::has_reviews(seed) {
+    let has_consul = super::consul::has_consul(seed);
+    if has_consul {
+        super::consul::add(&mut schedule);
+    }
+    if reviews::has_reviews(seed) && !has_consul {
         reviews::add(&mut schedule);
     }
-    if super::environments::has_environments(seed) {
+    if super::environments::has_environments(seed) && !has_consul {
         super::environments::add(&mut schedule);
     }
     schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });

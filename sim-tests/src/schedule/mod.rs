@@ -8,6 +8,7 @@
 //! others.
 
 pub mod atlas;
+mod consul;
 mod draw;
 mod environments;
 mod fault;
@@ -26,6 +27,7 @@ mod workload;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+pub use consul::CONSUL_SEEDS;
 pub use environments::ENVIRONMENT_SEEDS;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;

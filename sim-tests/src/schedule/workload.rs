@@ -96,6 +96,8 @@ pub enum Share {
     Sealed,
     /// It reads secrets without their values.
     Masked,
+    /// It is a write of Consul with `cas`. Only a run with this option has clients of Consul.
+    Cas,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -167,6 +169,11 @@ impl Workload {
     /// Whether it has parents and secrets.
     pub fn has_environments(&self) -> bool {
         self.shares.contains_key(&Share::Effective)
+    }
+
+    /// Whether it has clients of Consul's KV API.
+    pub fn has_consul(&self) -> bool {
+        self.shares.contains_key(&Share::Cas)
     }
 
     /// Draws whether an operation has an option.

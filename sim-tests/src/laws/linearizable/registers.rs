@@ -18,7 +18,8 @@ pub struct Registers<'a> {
     steps: BTreeMap<Name, Vec<Step>>,
     /// The writes with each idempotency key. All attempts of one are a single operation.
     keyed: BTreeMap<&'a str, Vec<Attempts<'a>>>,
-    /// The entries that drafts name. Their writes cannot be told from the requests, so only the model checks them.
+    /// The entries that drafts name, and those of Consul. Requests and responses do not tell enough about their
+    /// writes, so only the model checks them.
     drafted: BTreeSet<&'a Name>,
 }
 
@@ -32,7 +33,8 @@ struct Attempts<'a> {
 impl<'a> Registers<'a> {
     /// Exchanges must come in the order of their responses.
     pub fn add(&mut self, exchange: &'a Exchange, told: Option<&Answered>) {
-        if let Op::Write(Write::Propose(_) | Write::Step(..)) = exchange.request.op {
+        let is_draft = matches!(exchange.request.op, Op::Write(Write::Propose(_) | Write::Step(..)));
+        if is_draft || exchange.request.consul.is_some() {
             return self.drafted.extend(exchange.request.op.txn().into_iter().flat_map(|txn| txn.1).map(|op| &op.0));
         } else if exchange.request.is_dry_run {
             return;
