@@ -235,11 +235,13 @@ const consul = new (require("consul"))({ baseUrl: `${CONFMAN_ADDRESS}/v1`, defau
 const kv = consul.kv;
 (async () => {
   equal((await kv.get("js/a")) ?? null, null);
-  equal([await kv.set("js/a", "\u00e4", { cas: 0, flags: 7 }), await kv.set("js/a", "x", { cas: 0 })], [true, false]);
+  equal(await kv.set("js/a", "\u00e4", { cas: 0, flags: 7 }), true);
+  // The library turns the response `false` into undefined.
+  equal(await kv.set("js/a", "x", { cas: 0 }), undefined);
   const entry = await kv.get("js/a");
   equal([entry.Value, entry.Flags], ["\u00e4", 7]);
   equal(await kv.set("js/a", "2", { cas: entry.ModifyIndex }), true);
-  equal(await kv.del({ key: "js/a", cas: entry.ModifyIndex }), false);
+  equal(await kv.del({ key: "js/a", cas: entry.ModifyIndex }), undefined);
   await kv.set("js/sub/b", "3");
   equal(await kv.keys({ key: "js/", separator: "/" }), ["js/a", "js/sub/"]);
   equal((await kv.get({ key: "js/", recurse: true })).map((e) => e.Value), ["2", "3"]);
