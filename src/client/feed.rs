@@ -226,7 +226,7 @@ impl Burst {
         Burst { quiet_period, deadline: clock.now().after(QUIET_PERIOD_WAIT_MAX) }
     }
 
-    async fn has_next<T>(&self, clock: &dyn Clock, change: impl Future<Output = Result<T, Error>>) -> bool {
+    async fn has_next<T>(&self, clock: &dyn Clock, change: impl Future<Output = Result<T, Error>> + Send) -> bool {
         let now = clock.now();
         now < self.deadline && matches!(until(clock, now.after(self.quiet_period), change).await, Some(Ok(_)))
     }
