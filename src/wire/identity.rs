@@ -16,6 +16,7 @@ pub struct Me {
     pub key: Option<String>,
     pub grants: Vec<Grant>,
     /// The namespaces whose secrets it may read, besides those where it is an admin. `*` is all.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [["teams/payments"]])))]
     pub secrets: Vec<String>,
 }
 

@@ -730,7 +730,12 @@ export interface components {
             key?: components["schemas"]["Key"];
             /** @description The author of what it writes. */
             principal: components["schemas"]["Principal"];
-            /** @description The namespaces whose secrets it may read, besides those where it is an admin. `*` is all. */
+            /**
+             * @description The namespaces whose secrets it may read, besides those where it is an admin. `*` is all.
+             * @example [
+             *       "teams/payments"
+             *     ]
+             */
             secrets: string[];
         };
         /** @description One member of the cluster. */
