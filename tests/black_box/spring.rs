@@ -99,6 +99,10 @@ fn sources_have_the_order_of_spring() {
     assert_eq!(spring.names("-/a/eu"), "a/eu (a-eu), a, application, z, y");
     assert_eq!(spring.text("-/a-eu.properties"), "a: y\nb: z\nk: a/eu\n");
 
+    put(&admin, ("paths", "dir"), "string", r"C:\app\");
+    put(&admin, ("paths", "k"), "string", r"even\\");
+    assert_eq!(spring.text("-/paths-x.properties"), concat!(r"dir: C:\app\\", "\n", r"k: even\\", "\n"));
+
     put(&admin, ("b", "k"), "string", "new");
     assert_eq!(spring.text(&format!("-/{first}/b-x.properties")), "k: b\n");
     assert_eq!(spring.text(&format!("-/{first},main/b-x.properties")), "k: new\n");

@@ -35,7 +35,9 @@ pub(super) fn file(format: Format, properties: Merged) -> Result<String, Problem
         Format::Properties => {
             for (key, value) in properties {
                 text.push_str(&format!("{key}: {}", value.text).replace('\n', "\\n").replace('\r', "\\r"));
-                text.push('\n');
+                // So would a last backslash, which continues the line.
+                let backslashes = text.len() - text.trim_end_matches('\\').len();
+                text.push_str(if backslashes % 2 == 1 { "\\\n" } else { "\n" });
             }
         }
         Format::Json => write_json(&mut text, &nest(&properties)?),
