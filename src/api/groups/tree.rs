@@ -73,8 +73,13 @@ impl Groups {
         self.between_splits(|| async {
             let (splits, groups) = (self.splits(), self.groups_of(scope));
             let ask = async |group: GroupId| {
-                self.must_reach(group).await?;
-                self.ask::<(LogId, Branch)>(group, wanted, Question::Branch(scope.clone(), detail)).await
+                // Every node has group 0, so its answer need not be encoded.
+                if group == GroupId::MAIN {
+                    self.main.fresh(&wanted.of(group)).await?;
+                    return self.main.branch(scope.clone(), detail).await;
+                }
+                Box::pin(self.must_reach(group)).await?;
+                Box::pin(self.ask::<(LogId, Branch)>(group, wanted, Question::Branch(scope.clone(), detail))).await
             };
             let branches = try_join_all(groups.iter().copied().map(ask)).await?;
             let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
