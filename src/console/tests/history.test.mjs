@@ -84,6 +84,8 @@ test("shows, compares and restores moments", async () => {
   await enter(page, "Revision or time", first.revision);
   await button(page, "Restore this moment").click();
   await shows(diffKeys(page.getByRole("dialog")), ["added", "banner", "constructor", "timeout"]);
+  // The button waits for the dry run, which would otherwise find the conflict first.
+  await button(page, "Save").click({ trial: true });
   await cluster.set("shop", { constructor: "faster" });
   await button(page, "Save").click();
   await page.getByRole("dialog").getByText("faster").waitFor();
