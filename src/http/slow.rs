@@ -61,6 +61,9 @@ pub(super) fn log_if_slow(state: &HttpState, answered: &Answered<'_>) {
     let write_began = Monotonic(Duration::from_micros(progress.write_began_us.load(Ordering::Relaxed)));
     let between = |from: Option<Monotonic>, to: Option<Monotonic>| Some(millis(to?.since(from?)));
     let waited = Duration::from_micros(progress.waited_us.load(Ordering::Relaxed));
+    // On a follower, the response can be ready before the step is recorded.
+    let ended = began.after(*time);
+    let applied = steps.applied.map_or(ended, |applied| applied.min(ended));
     let identity = state.api().identity();
     tracing::warn!(
         request_id = context.request_id.as_str(),
@@ -76,7 +79,7 @@ pub(super) fn log_if_slow(state: &HttpState, answered: &Answered<'_>) {
         queue_ms = between(Some(write_began), steps.appended),
         log_sync_ms = between(steps.appended, steps.synced),
         commit_ms = between(steps.appended, steps.committed),
-        apply_ms = between(steps.committed, steps.applied),
+        apply_ms = between(steps.committed, Some(applied)),
         "slow request"
     );
 }
