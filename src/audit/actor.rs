@@ -7,7 +7,7 @@ use super::verifier::{self, Verification};
 use crate::base::limits::limits;
 use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
 use crate::base::{GroupId, LogId, json_bytes};
-use crate::host::{Host, StoreError, Work};
+use crate::host::{Direction, Host, StoreError, Work};
 use crate::keys::{StateView, Views};
 use crate::model::{Action, ApiKeyName, AuditEvent, Digest, EventId, Grants, KeyState, Namespace, Role};
 
@@ -153,6 +153,7 @@ fn page(
     limit: usize,
 ) -> Result<AuditPage, AuditError> {
     let (mut records, mut bytes, mut hidden) = (Vec::new(), 0, 0);
+    let view = &view.reading_ahead(Direction::Backward);
     let page = |records, next| Ok(AuditPage { records, next, applied: view.applied() });
     loop {
         // One more than needed, which shows whether there are more.
@@ -220,8 +221,9 @@ pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, S
         let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
         Ok(state.filter(|entry| !entry.content.is_sealed).map(|entry| entry.content.value))
     };
-    let (old_value, new_value) =
-        (value_at(event.old_revision)?, value_at(event.new_digest.map(|_| event.id.revision))?);
+    // In the order in which a page reads ahead.
+    let (new_value, old_value) =
+        (value_at(event.new_digest.map(|_| event.id.revision))?, value_at(event.old_revision)?);
     Ok(AuditRecord { event, old_value, new_value })
 }
 

@@ -7,7 +7,7 @@ use super::view::{ListPage, Selection, StateView, entry_bytes};
 use super::{Changed, ChangedPage, DiffPage, Difference, KeyChange, Steps, config, namespace_changes, namespaces};
 use crate::base::limits::ROWS_PASSED;
 use crate::base::{LogId, LogIndex, WallTime};
-use crate::host::{Row, StoreError};
+use crate::host::{Direction, Row, StoreError};
 use crate::model::{self, Entry, Key, KeyState, Namespace, Tombstone};
 
 const NOW: LogIndex = LogIndex(u64::MAX);
@@ -22,6 +22,7 @@ struct Merge<'a> {
 
 struct Source<'a> {
     namespace: &'a Namespace,
+    past: StateView,
     /// Where the key begins in the key of a row.
     offset: usize,
     steps: Steps,
@@ -34,6 +35,7 @@ impl<'a> Merge<'a> {
     fn new(view: &'a StateView, namespaces: &'a [Namespace], prefix: &str, after: Option<&Key>) -> Merge<'a> {
         let source = |namespace| Source {
             namespace,
+            past: view.reading_ahead(Direction::Forward),
             offset: config::range(view.group, namespace, "", None).start.len(),
             steps: Steps::new(config::range(view.group, namespace, prefix, after)),
             ahead: VecDeque::new(),
@@ -69,9 +71,9 @@ impl<'a> Merge<'a> {
 
     /// The first entry for the current key in these sources. The others are not decoded.
     fn entry(&self, order: impl IntoIterator<Item = usize>, at: LogIndex) -> Result<Option<Entry>, StoreError> {
-        for Source { namespace, row, .. } in order.into_iter().map(|n| &self.sources[n]) {
+        for Source { namespace, row, past, .. } in order.into_iter().map(|n| &self.sources[n]) {
             if let Some((row_key, row)) = row
-                && let Some(entry) = self.view.listed(namespace, row_key, row, at)?
+                && let Some(entry) = past.listed(namespace, row_key, row, at)?
             {
                 return Ok(Some(entry));
             }

@@ -32,6 +32,7 @@
 //! A row of a new format is only written from a new [`Level`](crate::base::Level) on, which raises the format of the
 //! whole store ([`meta::format_row`]). So a node detects whether it can read all rows when it opens the store.
 
+mod ahead;
 pub mod api_keys;
 pub mod audit;
 pub mod changes;

@@ -117,13 +117,14 @@ impl StateView {
     ) -> Result<DiffPage, StoreError> {
         let mut steps = Steps::new(config::range(self.group, namespace, "", after));
         let (mut differences, mut bytes, mut passed): (Vec<Difference>, _, _) = (Vec::new(), 0, 0);
+        let past = self.reading_ahead(Direction::Forward);
         loop {
             let rows = steps.next(self.raw(), (limit + 1 - differences.len()).max(passed))?;
             let Some((last, _)) = rows.last() else {
                 return Ok(DiffPage { differences, next: None });
             };
             for (row_key, row) in &rows {
-                let Some(difference) = self.difference(row_key, row, from, to)? else {
+                let Some(difference) = past.difference(row_key, row, from, to)? else {
                     passed += 1;
                     continue;
                 };

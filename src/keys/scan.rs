@@ -36,6 +36,16 @@ impl Steps {
         self.done
     }
 
+    /// The part of the range that was not read. It is empty at the end.
+    pub(super) fn rest(&self) -> KeyRange {
+        let KeyRange { start, end } = self.range.clone();
+        match self.direction {
+            _ if !self.done => KeyRange { start, end },
+            Direction::Forward => KeyRange { start: end.clone(), end },
+            Direction::Backward => KeyRange { end: start.clone(), start },
+        }
+    }
+
     /// The next rows, at most `limit`. Empty at the end of the range.
     pub fn next(&mut self, view: &dyn StoreView, limit: usize) -> Result<Vec<Row>, StoreError> {
         let asked = self.rows.min(limit.max(1));

@@ -3,6 +3,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use super::ahead::ReadAhead;
 use super::audit::Position;
 use super::current::{Closed, Layered, MemoryOnly};
 use super::meta::{self, Summary};
@@ -116,6 +117,11 @@ impl StateView {
         (!memory.missed()).then_some(outcome)
     }
 
+    /// The same state, for one read of the history of many keys, or of many audit events, in this order.
+    pub fn reading_ahead(&self, direction: Direction) -> StateView {
+        StateView { view: Arc::new(ReadAhead::new(self.view.clone(), self.group, direction)), ..self.clone() }
+    }
+
     /// The name of the store, for errors.
     pub fn store_name(&self) -> &str {
         &self.state.store_name
@@ -217,6 +223,7 @@ impl StateView {
         let at = at.unwrap_or(LogIndex(u64::MAX));
         let mut steps = Steps::new(config::range(self.group, of.namespace, of.prefix, after));
         let (mut entries, mut bytes, mut passed): (Vec<Entry>, _, _) = (Vec::new(), 0, 0);
+        let past = self.reading_ahead(Direction::Forward);
         loop {
             // One more than needed, to know whether there are more, and as many as were skipped so far, so that the
             // steps grow.
@@ -227,7 +234,7 @@ impl StateView {
             for (row_key, row) in &rows {
                 // A key that was never set has no row, and a deleted key has a tombstone. So there is a current row for
                 // every key that ever existed.
-                let listed = self.listed(of.namespace, row_key, row, at)?;
+                let listed = past.listed(of.namespace, row_key, row, at)?;
                 let Some(entry) = listed.filter(|entry| of.content.matches(&entry.content)) else {
                     passed += 1;
                     continue;
