@@ -12,7 +12,7 @@ use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
-    Space, StateView, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
+    Space, StateView, Steps, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, space_of, terms,
 };
 use crate::model::{
@@ -21,7 +21,7 @@ use crate::model::{
 };
 
 limits! {
-    /// The number of rows that are in memory at a time while a usage is counted. A value may have a megabyte.
+    /// The number of rows that are read at a time while a usage is counted, or resources are listed.
     ROWS_COUNTED_AT_ONCE: usize = 64;
 }
 
@@ -329,6 +329,9 @@ impl<'a> Overlay<'a> {
         // The batch may have removed rows that the store still returns.
         let removed = own().filter(|(_, now)| now.is_none()).count();
         let stored = self.store.scan(range, limit + removed, Direction::Forward)?;
+        if own().next().is_none() {
+            return Ok(stored);
+        }
         let mut found: BTreeMap<Bytes, Bytes> = stored.into_iter().collect();
         for (key, now) in own() {
             match now {
@@ -403,18 +406,30 @@ impl View for Overlay<'_> {
 
     fn usage(&self, prefix: &Namespace) -> Result<Usage, StoreError> {
         let mut used = Usage::default();
+        let mut count = |row: &[u8]| {
+            config::value_bytes(row).map_err(|e| e.in_store(self.store_name))?.inspect(|bytes| used.count(*bytes));
+            Ok::<_, StoreError>(())
+        };
+        let own = self.rows.borrow();
         for mut range in config::ranges_with_below(self.group, prefix) {
-            loop {
-                let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE.get())?;
+            own.range(range.start.clone()..range.end.clone())
+                .filter_map(|(_, row)| row.now().as_deref())
+                .try_for_each(&mut count)?;
+            while let Some(rows) = self.store.borrow_rows(&range, ROWS_COUNTED_AT_ONCE.get()) {
                 let Some((last, _)) = rows.last() else { break };
-                range.start = [&last[..], &[0]].concat().into();
-                for (key, value) in &rows {
-                    let state = config::decode_key(self.group, key)
-                        .and_then(|(namespace, name)| config::decode(namespace, name, value));
-                    if let KeyState::Live(entry) = state.map_err(|e| e.in_store(self.store_name))? {
-                        used.count(entry.content.value.len());
+                range.start = [last, &[0][..]].concat().into();
+                for (key, row) in rows.into_iter().filter(|(key, _)| !own.contains_key(*key)) {
+                    match row {
+                        Some(row) => count(row)?,
+                        None => self.store.get(key)?.map_or(Ok(()), |row| count(&row))?,
                     }
                 }
+            }
+            // If the rows are not in memory.
+            let mut steps = Steps::new(range);
+            while !steps.is_done() {
+                let rows = steps.next(self.store, usize::MAX)?;
+                rows.iter().filter(|(key, _)| !own.contains_key(key)).try_for_each(|(_, row)| count(row))?;
             }
         }
         Ok(used)

@@ -84,6 +84,10 @@ pub trait StoreView: Send + Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError>;
     /// At most `limit` rows of `range`, starting at the end that `direction` names.
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError>;
+    /// Like a forward scan without copies, if the view has these keys in memory. A value that it lacks there is `None`.
+    fn borrow_rows(&self, _range: &KeyRange, _limit: usize) -> Option<Vec<RowRef<'_>>> {
+        None
+    }
 }
 
 /// A store failed.

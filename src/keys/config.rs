@@ -105,6 +105,21 @@ pub fn decode(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, 
     decode_in(Space::Config, namespace, key, value)
 }
 
+/// The length of the value in a row. `None` for a tombstone.
+pub fn value_bytes(row: &[u8]) -> Result<Option<usize>, RowError> {
+    /// A [`Record`] whose texts are not checked.
+    #[derive(Deserialize)]
+    #[expect(dead_code, reason = "the other fields are only skipped")]
+    enum Unchecked<'a> {
+        Live(LogId, u64, WallTime, WallTime, &'a [u8], Kind, &'a [u8]),
+        Deleted(LogId, WallTime, &'a [u8]),
+    }
+    Ok(match record::decode(Space::Config, FORMAT, row)? {
+        Unchecked::Live(.., value) => Some(value.len()),
+        Unchecked::Deleted(..) => None,
+    })
+}
+
 /// Like [`decode`], for a value in any space.
 pub(super) fn decode_in(space: Space, namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     Ok(match record::decode(space, FORMAT, value)? {

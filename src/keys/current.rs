@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::row_map::RowMap;
 use super::{Space, Steps, space_of};
 use crate::base::limits::{MEMORY_ROWS, MEMORY_VALUE_BYTES};
-use crate::base::{GroupId, PackedRows};
+use crate::base::{GroupId, PackedRows, RowRef};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 
 /// The name of the store in errors of this module.
@@ -146,6 +146,12 @@ impl StoreView for Layered {
         } else {
             self.on_disk.scan(range, limit, direction)
         }
+    }
+
+    fn borrow_rows(&self, range: &KeyRange, limit: usize) -> Option<Vec<RowRef<'_>>> {
+        let found =
+            self.current.holds_all_of(range).then(|| self.current.rows.scan(range, limit, Direction::Forward))?;
+        Some(found.into_iter().map(|(block, position)| (block.key(position), block.value(position))).collect())
     }
 }
 
