@@ -166,6 +166,7 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
                 let data = frame.into_data().unwrap_or_default();
                 out.write_all(&data).map_err(|error| partial.failed(error))?;
                 bytes += data.len();
+                crate::real::write_back::after(out, data.len(), bytes as u64).map_err(|error| partial.failed(error))?;
                 progress.show(bytes >> 10);
             }
             Ok(Some(Err(error))) => return Err(interrupted(&error)),

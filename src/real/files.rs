@@ -10,6 +10,7 @@ use bytes::Bytes;
 
 use super::data_dir::{DataDir, LOCK_FILE, sync_names};
 use super::pool::{Pool, Strand};
+use super::write_back;
 use crate::host::{BoxFuture, File, Files};
 
 /// The maximum length of one call of the kernel that writes zeros: a page.
@@ -220,15 +221,16 @@ impl File for DiskFile {
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
         self.call(move |open| {
             // Zeros are preallocated space, which is overwritten later.
-            if data.iter().any(|byte| *byte != 0) {
-                return open.file.write_all_at(&data, offset);
-            }
             // The kernel keeps what one call writes as one unit. Each later write of a few bytes would count as a write
             // of the whole unit, in its statistics and against the limit of unwritten data.
+            let is_zeros = data.iter().all(|byte| *byte == 0);
             let mut at = offset;
-            for piece in data.chunks(WRITE_BYTES_MAX) {
+            for piece in data.chunks(if is_zeros { WRITE_BYTES_MAX } else { write_back::BYTES }) {
                 open.file.write_all_at(piece, at)?;
                 at += piece.len() as u64;
+                // The kernel reports an error only once.
+                write_back::after(&open.file, piece.len(), at)
+                    .inspect_err(|_| open.sync_failed.store(true, Ordering::SeqCst))?;
             }
             Ok(())
         })

@@ -51,6 +51,8 @@ mod tls;
 mod traces;
 #[cfg(feature = "node")]
 mod workers;
+#[cfg(feature = "node")]
+pub(crate) mod write_back;
 
 #[cfg(feature = "node")]
 pub use blocked::watch_runtime;
