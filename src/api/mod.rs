@@ -21,6 +21,7 @@ mod api_keys;
 mod audit_event;
 mod backend;
 mod backup;
+mod bulk;
 mod clocks;
 mod cluster;
 mod cursor;

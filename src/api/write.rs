@@ -9,6 +9,7 @@ use tokio::sync::Semaphore;
 
 use super::actor::Identity;
 use super::backend::Backend;
+use super::bulk::Pacing;
 use super::forward::{self, ForwardReply, ForwardRequest};
 use super::schemas::SchemaChecks;
 use super::sealing::Unsealed;
@@ -157,6 +158,7 @@ pub(super) struct Routing {
     pub tracer: Arc<Tracer>,
     /// Limits the total size of the values of large writes, in KiB.
     large: Semaphore,
+    pacing: Pacing,
     schemas: Arc<SchemaChecks>,
     /// That of group 0. Another replica gets it when its node adds it.
     vault: Arc<OnceLock<Arc<Vault>>>,
@@ -176,6 +178,7 @@ impl Routing {
             backend,
             tracer,
             large: Semaphore::new(LARGE_WRITES_BYTES.get() >> 10),
+            pacing: Pacing::default(),
             schemas: Arc::default(),
             vault,
         }
@@ -335,6 +338,9 @@ impl Routing {
         } else {
             None
         };
+        if let Some(end) = self.pacing.pause(bytes, self.host.clock.now()).filter(|end| *end < deadline) {
+            self.host.clock.sleep_until(end).await;
+        }
         let write = write.clone();
         let mut write = self.host.compute(bytes, move || Arc::unwrap_or_clone(write)).await;
         if checked.is_some() {
@@ -347,8 +353,10 @@ impl Routing {
                 self.host.until(deadline, self.dry_run(command)).await.unwrap_or(Err(WriteError::Overloaded)),
             );
         }
-        let proposed = self.backend.consensus.propose(command, deadline);
-        Attempt::Ended(match self.host.until(deadline, proposed).await {
+        let began = self.host.clock.now();
+        let proposed = self.host.until(deadline, self.backend.consensus.propose(command, deadline)).await;
+        self.pacing.ended(bytes, began, self.host.clock.now());
+        Attempt::Ended(match proposed {
             Some(Ok(applied)) => Ok(Done::Written(applied)),
             Some(Err(ProposeError::NotLeader)) => return Attempt::TryAgain,
             Some(Err(ProposeError::Overloaded)) => Err(WriteError::Overloaded),
