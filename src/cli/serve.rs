@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{self, Either};
+use tokio::runtime::{Builder, Handle};
 
 use super::configuration::ConfigArguments;
 use super::logging::{self, Logging};
@@ -31,23 +32,30 @@ Most settings can also be set with environment variables. Options override varia
 `confman config check` shows the result. SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads API keys,
 master keys and the log level, and reads the TLS certificates again.";
 
+/// The actors have threads of their own, so that thousands of clients do not delay a heartbeat. They have few, because a
+/// message between two actors on one thread wakes no other thread.
+const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
+
 pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let loaded = arguments.config.load()?;
     let logging = logging::start(&loaded.log)?;
     if !loaded.ignored.is_empty() {
         tracing::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::failed(format!("cannot start threads: {error}")))?;
-    let outcome = runtime.block_on(async {
+    let start = |threads: &mut Builder| {
+        threads.enable_all().build().map_err(|error| Failure::failed(format!("cannot start threads: {error}")))
+    };
+    let clients = start(Builder::new_multi_thread().thread_name("http"))?;
+    let actor_threads = clients.metrics().num_workers().div_ceil(PROCESSORS_PER_ACTOR_THREAD);
+    let actors = start(Builder::new_multi_thread().thread_name("actors").worker_threads(actor_threads))?;
+    let outcome = clients.block_on(async {
         let signals = Signals::catch().map_err(signals::unhandled)?;
         let tls = Tls::open(&loaded.node)?;
-        run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals).await
+        run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals, actors.handle()).await
     });
     // The remaining tasks have been told to stop, or are no longer needed.
-    runtime.shutdown_timeout(Duration::from_secs(1));
+    clients.shutdown_timeout(Duration::from_secs(1));
+    actors.shutdown_timeout(Duration::from_secs(1));
     outcome
 }
 
@@ -135,14 +143,18 @@ impl Reloader<'_> {
 }
 
 /// Opens ports and files, starts the node, and serves until a signal asks to stop.
-async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<(), Failure> {
+async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Handle) -> Result<(), Failure> {
     let config = reloader.loaded.node.clone();
     let failed = |error: &dyn std::fmt::Display| Failure::failed(error.to_string());
     // The port is checked first, because it fails fast.
     let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
     let (client_tls, peer_tls) = (reloader.tls.http.clone(), reloader.tls.peer.clone());
-    let (host, peers) =
-        once_released(async || RealHost::open(&config.data_dir, &config.peer.listen, peer_tls.clone()).await).await?;
+    let (host, peers) = once_released(async || {
+        let (dir, listen, tls) = (config.data_dir.clone(), config.peer.listen.clone(), peer_tls.clone());
+        let opened = actors.spawn(async move { RealHost::open(&dir, &listen, tls).await });
+        opened.await.unwrap_or_else(|lost| Err(OpenError::System(lost.into())))
+    })
+    .await?;
     for port in reloader.tls.ports() {
         tokio::spawn(port.clone().follow_files());
     }
@@ -171,7 +183,9 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     }
     let startup = Startup::new(&host, config.storage.reserve_bytes);
     real::register_process_metrics(startup.metrics());
+    let among_actors = actors.enter();
     real::watch_runtime(startup.metrics());
+    drop(among_actors);
     let provider_authority = config.oidc.as_ref().and_then(|oidc| oidc.authority.as_deref());
     real::register_expiry_metrics(startup.metrics(), reloader.tls.ports().cloned().collect(), provider_authority);
     let startup = match &config.monitoring.traces {
@@ -200,7 +214,7 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals) -> Result<()
     real::serve_http(http, startup.service(), &http_config, client_tls, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
         // clients, and a signal can stop the node.
-        let starting = tokio::spawn(start_node(host, config, startup.clone()));
+        let starting = actors.spawn(start_node(host, config, startup.clone()));
         let node = match future::select(starting, pin!(signals.next_stop())).await {
             Either::Left((Ok(Ok(node)), _)) => node,
             Either::Left((Ok(Err(failure)), _)) => return outcome = Err(failure),
