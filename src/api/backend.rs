@@ -57,8 +57,7 @@ pub trait Consensus: Send + Sync {
 
 impl Consensus for RaftHandle {
     fn propose(&self, command: Command, deadline: Monotonic) -> BoxFuture<'static, Result<Applied, ProposeError>> {
-        let raft = self.clone();
-        Box::pin(async move { raft.propose(command, deadline).await })
+        Box::pin(self.propose(command, deadline))
     }
 
     fn change_members(
@@ -71,8 +70,7 @@ impl Consensus for RaftHandle {
     }
 
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {
-        let raft = self.clone();
-        Box::pin(async move { raft.read_index(deadline).await })
+        Box::pin(self.read_index(deadline))
     }
 
     fn committed(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {

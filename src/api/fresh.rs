@@ -48,17 +48,17 @@ impl ApiHandle {
             self.shared.backend.consensus.read_index(deadline).await?;
         }
         if let Some(version) = freshness.min_version {
-            self.view_with(version, deadline).await?;
+            Box::pin(self.view_with(version, deadline)).await?;
         }
         let Some(cursor) = freshness.cursor else {
             for moment in freshness.moments.into_iter().flatten() {
-                self.as_of(moment, deadline).await?;
+                Box::pin(self.as_of(moment, deadline)).await?;
             }
             return Ok(());
         };
         // The cursor contains the revisions of its moments. Other errors in the cursor are reported when it is opened.
         match Cursor::unproven_revision(cursor) {
-            Some(revision) => match self.view_with(revision, deadline).await {
+            Some(revision) => match Box::pin(self.view_with(revision, deadline)).await {
                 Err(error @ ReadError::VersionNotReached(_)) => Err(error),
                 _ => Ok(()),
             },
@@ -90,7 +90,7 @@ impl ApiHandle {
             }
             // Drop the view before the wait, because a view keeps all superseded rows.
             drop(view);
-            self.reach_version(version, deadline).await?;
+            Box::pin(self.reach_version(version, deadline)).await?;
         }
     }
 

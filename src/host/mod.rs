@@ -15,6 +15,7 @@ mod receivers;
 mod store;
 mod traces;
 mod transport;
+mod until;
 mod visitor;
 mod workers;
 
@@ -31,6 +32,7 @@ pub use receivers::Receivers;
 pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 pub use traces::{Span, SpanKind, Traces};
 pub use transport::{ClientHost, Connection, SendError, Transport};
+pub use until::until;
 pub use visitor::{AnyVisitor, CertificateExpiry, CertificateNames, PartBytes, Visitor};
 pub use workers::{Work, Workers};
 
@@ -111,26 +113,16 @@ impl Host {
     }
 
     /// Runs `work` until `deadline`. Returns `None` if it has not completed by then.
-    pub async fn until<T>(&self, deadline: Monotonic, work: impl Future<Output = T> + Send) -> Option<T> {
-        until(&*self.clock, deadline, work).await
+    pub fn until<T>(
+        &self,
+        deadline: Monotonic,
+        work: impl Future<Output = T> + Send,
+    ) -> impl Future<Output = Option<T>> + Send {
+        until(&*self.clock, deadline, work)
     }
 
     /// See [`Lifeline::fatal`].
     pub fn fatal(&self, reason: &str) {
         self.lifeline.fatal(reason);
     }
-}
-
-/// Runs `work` until `deadline`. Returns `None` if it has not completed by then.
-pub async fn until<T>(clock: &dyn Clock, deadline: Monotonic, work: impl Future<Output = T> + Send) -> Option<T> {
-    let mut work = std::pin::pin!(work);
-    let mut sleep = None;
-    std::future::poll_fn(|cx| {
-        use std::task::Poll;
-        if let Poll::Ready(done) = work.as_mut().poll(cx) {
-            return Poll::Ready(Some(done));
-        }
-        sleep.get_or_insert_with(|| clock.sleep_until(deadline)).as_mut().poll(cx).map(|()| None)
-    })
-    .await
 }

@@ -71,7 +71,7 @@ impl KeyRing {
     /// Compares with all keys, in a time that tells nothing of which or how near.
     fn find(&self, sha256: &SecretHash) -> Option<Arc<Caller>> {
         let mut found = None;
-        for (key, caller) in self.current().iter() {
+        for (key, caller) in self.0.read().expect("no holder of this lock can panic").iter() {
             if bool::from(key.sha256.ct_eq(sha256)) {
                 found = Some(caller.clone());
             }
@@ -219,11 +219,12 @@ impl HttpState {
         }
         let found = self.find_key(&sha256);
         match (self.identity_provider(), std::str::from_utf8(secret)) {
-            (Some(provider), Ok(token)) if found.is_none() && oidc::is_token(secret) => provider
-                .session(token, sha256)
-                .await
-                .map(|session| Some(Arc::new(Caller::of_token(session))))
-                .map_err(refused_token),
+            (Some(provider), Ok(token)) if found.is_none() && oidc::is_token(secret) => {
+                Box::pin(provider.session(token, sha256))
+                    .await
+                    .map(|session| Some(Arc::new(Caller::of_token(session))))
+                    .map_err(refused_token)
+            }
             _ => Ok(found),
         }
     }
@@ -236,7 +237,7 @@ impl HttpState {
         // Another node may have created the key a moment ago.
         let _place = self.0.new_key_waits.try_acquire().map_err(|_| cannot_ask())?;
         let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT.get()), ..Freshness::default() };
-        match self.api().fresh(&freshness).await {
+        match Box::pin(self.api().fresh(&freshness)).await {
             Ok(()) => Ok(self.find_key(sha256)),
             Err(ReadError::NoLeader) => {
                 Err(no_leader("this node does not know the API key, or the key has expired by its clock"))

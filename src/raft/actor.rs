@@ -28,11 +28,11 @@ use crate::peer::PeerHandle;
 /// The Raft actor of one group.
 #[derive(Clone)]
 pub struct RaftHandle {
-    pub(super) host: Host,
+    pub(super) host: Arc<Host>,
     pub(super) inbox: mpsc::Sender<Msg>,
     pub(super) status: watch::Receiver<RaftStatus>,
     pub(super) publish: Arc<watch::Sender<RaftStatus>>,
-    pub(super) reads: ReadIndexHandle,
+    pub(super) reads: Arc<ReadIndexHandle>,
     pub(super) wal: Wal,
 }
 
@@ -82,17 +82,24 @@ pub(super) enum Msg {
 impl RaftHandle {
     /// Proposes a command, stamped with this node's clock. Only the leader can. Waits until the command is committed
     /// and applied here, or until `deadline`.
-    pub async fn propose(&self, command: Command, deadline: Monotonic) -> Result<Applied, ProposeError> {
-        let (response, outcome) = oneshot::channel();
-        match self.inbox.try_send(Msg::Propose { command, response }) {
-            Ok(()) => {}
-            Err(mpsc::error::TrySendError::Full(_)) => return Err(ProposeError::Overloaded),
-            Err(mpsc::error::TrySendError::Closed(_)) => return Err(ProposeError::NotLeader),
-        }
-        match self.host.until(deadline, outcome).await {
-            Some(Ok(outcome)) => outcome,
-            // The responder was dropped or the deadline has passed. The entry may be in the log of some node.
-            Some(Err(_)) | None => Err(ProposeError::OutcomeUnknown),
+    pub fn propose(
+        &self,
+        command: Command,
+        deadline: Monotonic,
+    ) -> impl Future<Output = Result<Applied, ProposeError>> + Send + use<> {
+        let (host, inbox) = (self.host.clone(), self.inbox.clone());
+        async move {
+            let (response, outcome) = oneshot::channel();
+            match inbox.try_send(Msg::Propose { command, response }) {
+                Ok(()) => {}
+                Err(mpsc::error::TrySendError::Full(_)) => return Err(ProposeError::Overloaded),
+                Err(mpsc::error::TrySendError::Closed(_)) => return Err(ProposeError::NotLeader),
+            }
+            match host.until(deadline, outcome).await {
+                Some(Ok(outcome)) => outcome,
+                // The responder was dropped or the deadline has passed. The entry may be in the log of some node.
+                Some(Err(_)) | None => Err(ProposeError::OutcomeUnknown),
+            }
         }
     }
 
@@ -101,8 +108,12 @@ impl RaftHandle {
     ///
     /// A quorum confirms the leader in the meantime, in one round for all callers that came before the round began. If
     /// there is no leader, this waits for one until `deadline`.
-    pub async fn read_index(&self, deadline: Monotonic) -> Result<LogId, ReadIndexError> {
-        self.reads.read_index(deadline).await
+    pub fn read_index(
+        &self,
+        deadline: Monotonic,
+    ) -> impl Future<Output = Result<LogId, ReadIndexError>> + Send + use<> {
+        let reads = self.reads.clone();
+        async move { reads.read_index(deadline).await }
     }
 
     /// Like [`RaftHandle::read_index`], but does not wait until this node has applied the entry. No entry that was

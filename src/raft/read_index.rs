@@ -27,7 +27,7 @@ use super::types::{Types, log_id_of};
 use crate::apply::ApplyStatus;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, NodeId};
-use crate::host::Host;
+use crate::host::{BoxFuture, Host};
 use crate::peer::{FrameKind, Lane, PeerHandle, PeerTarget};
 
 limits! {
@@ -37,6 +37,10 @@ limits! {
     /// Rounds of other nodes that can wait here. Each node has one at a time; the others are frames repeated by the
     /// network.
     pub(super) PEER_ROUNDS_MAX: usize = 64;
+    /// A round costs as much as ten reads. If this many reads were in a round or arrived during it, the next one waits
+    /// until there are as many again, but only until `ROUND_INTERVAL` after the beginning of the last one.
+    BUSY_READERS: usize = 8;
+    ROUND_INTERVAL: Duration = Duration::from_millis(1);
 }
 /// Requests and responses between nodes are a few numbers. Anything longer is not decoded.
 const BODY_BYTES_MAX: usize = 64;
@@ -100,8 +104,9 @@ type Reader = oneshot::Sender<Confirmed>;
 /// The result of a successful round.
 struct Confirmed {
     at: LogId,
-    /// Becomes true when this node has applied the entry. All reads of the round share one wait.
-    applied: watch::Receiver<bool>,
+    /// Becomes true when this node has applied the entry. All reads of the round share one wait. `None` if it
+    /// has already.
+    applied: Option<watch::Receiver<bool>>,
 }
 
 pub(super) struct ReadIndexSettings<R: AsyncRuntime> {
@@ -138,7 +143,14 @@ impl ReadIndexHandle {
             pause: settings.heartbeat,
         });
         let confirm_within = round.confirm_within;
-        let actor = Actor { round, readers: Vec::new(), peers: Vec::new(), round_is_running: false, ended };
+        let actor = Actor {
+            round,
+            readers: Vec::new(),
+            peers: Vec::new(),
+            round_is_running: false,
+            last_round: Default::default(),
+            ended,
+        };
         host.spawn("read-index", actor.run(messages, completions));
         let (readers, peer_rounds) =
             (Arc::new(Semaphore::new(READERS_MAX.get())), Arc::new(Semaphore::new(PEER_ROUNDS_MAX.get())));
@@ -148,7 +160,8 @@ impl ReadIndexHandle {
     /// See [`RaftHandle::read_index`](super::RaftHandle::read_index).
     pub async fn read_index(&self, deadline: Monotonic) -> Result<LogId, ReadIndexError> {
         let Ok(_place) = self.readers.try_acquire() else { return Err(ReadIndexError::Overloaded) };
-        let Confirmed { at, mut applied } = self.confirmed(deadline).await?;
+        let Confirmed { at, applied } = self.confirmed(deadline).await?;
+        let Some(mut applied) = applied else { return Ok(at) };
         match self.host.until(deadline, applied.wait_for(|reached| *reached)).await {
             Some(Ok(_)) => Ok(at),
             Some(Err(_)) => Err(ReadIndexError::Stopped),
@@ -202,6 +215,8 @@ struct Actor<R: AsyncRuntime> {
     readers: Vec<Reader>,
     peers: Vec<oneshot::Sender<ReadIndexResponse>>,
     round_is_running: bool,
+    /// When it began, and the number of reads in it and during it.
+    last_round: (Monotonic, usize),
     ended: mpsc::Sender<Vec<Reader>>,
 }
 
@@ -209,16 +224,21 @@ enum Next {
     Message(Msg),
     /// The round has ended. These reads were not served.
     RoundEnded(Vec<Reader>),
+    IntervalEnded,
     HandlesDropped,
 }
 
 impl<R: AsyncRuntime> Actor<R> {
     async fn run(mut self, mut inbox: mpsc::Receiver<Msg>, mut completions: mpsc::Receiver<Vec<Reader>>) {
+        let mut interval: Option<BoxFuture<'static, ()>> = None;
         loop {
             // Completions come before new messages.
             let next = poll_fn(|cx| {
                 if let Poll::Ready(Some(unserved)) = completions.poll_recv(cx) {
                     return Poll::Ready(Next::RoundEnded(unserved));
+                }
+                if interval.as_mut().is_some_and(|sleep| sleep.as_mut().poll(cx).is_ready()) {
+                    return Poll::Ready(Next::IntervalEnded);
                 }
                 inbox.poll_recv(cx).map(|msg| msg.map_or(Next::HandlesDropped, Next::Message))
             });
@@ -227,8 +247,10 @@ impl<R: AsyncRuntime> Actor<R> {
                     self.round_is_running = false;
                     self.readers.extend(unserved);
                     self.remove_cancelled();
+                    self.last_round.1 += self.readers.len();
                 }
                 Next::Message(msg) => self.add(msg),
+                Next::IntervalEnded => (interval, self.last_round.1) = (None, 0),
                 // Without handles there are no callers.
                 Next::HandlesDropped => return,
             }
@@ -240,7 +262,16 @@ impl<R: AsyncRuntime> Actor<R> {
                 self.remove_cancelled();
             }
             let is_needed = !self.readers.is_empty() || !self.peers.is_empty();
-            if is_needed && !self.round_is_running {
+            if !is_needed || self.round_is_running {
+                continue;
+            }
+            let (clock, (began, expected)) = (&self.round.host.clock, self.last_round);
+            let due = began.after(ROUND_INTERVAL.get());
+            let expects_more = expected >= BUSY_READERS.get() && self.readers.len() < expected;
+            if expects_more && self.peers.is_empty() && clock.now() < due {
+                interval.get_or_insert_with(|| clock.sleep_until(due));
+            } else {
+                interval = None;
                 self.begin_round();
             }
         }
@@ -261,6 +292,7 @@ impl<R: AsyncRuntime> Actor<R> {
     /// The round serves all reads requested so far, and none that is requested later.
     fn begin_round(&mut self) {
         self.round_is_running = true;
+        self.last_round = (self.round.host.clock.now(), self.readers.len());
         let (round, ended) = (self.round.clone(), self.ended.clone());
         let (readers, peers) = (std::mem::take(&mut self.readers), std::mem::take(&mut self.peers));
         self.round.host.spawn("read-index-round", round.run(readers, peers, ended));
@@ -383,6 +415,7 @@ impl<R: AsyncRuntime> Round<R> {
     /// cancelled.
     async fn notify(&self, readers: Vec<Reader>, at: LogId) {
         let (reached, applied) = watch::channel(false);
+        let applied = (self.applied.borrow().applied < Some(at)).then_some(applied);
         for reader in readers {
             // The read may have been cancelled.
             let _ = reader.send(Confirmed { at, applied: applied.clone() });

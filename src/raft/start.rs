@@ -138,7 +138,8 @@ pub async fn start<R: AsyncRuntime>(
     host.spawn("raft-stuck-disk", stuck);
     let (wal, votes_from) = (storage.wal.clone(), settings.votes_from);
     let may_vote = Box::new(move || wal.last() >= votes_from);
-    let handle = RaftHandle { host: host.clone(), inbox, status, publish, reads: reads.clone(), wal: storage.wal };
+    let handle =
+        RaftHandle { host: host.clone().into(), inbox, status, publish, reads: reads.clone().into(), wal: storage.wal };
     let disk_space = DiskSpace::new(host.clone(), settings.storage.reserve_bytes);
     Ok((handle, RaftServer::new(raft, storage.snapshots, host.clone(), disk_space, leader_contact, reads, may_vote)))
 }

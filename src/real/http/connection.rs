@@ -110,13 +110,13 @@ where
         // Boxed, so that a connection does not keep the memory for a handshake.
         let opened = Box::pin(self.open(stream, &state, &entry)).await;
         let Some(Opened { stream, certificate }) = opened else { return };
-        let handler = RequestHandler {
+        let handler = Arc::new(RequestHandler {
             service: self.service,
             state: state.clone(),
             certificate,
             request_budget: self.request_budget,
             response_budget: self.response_budget,
-        };
+        });
         let service = service_fn(move |request| handler.clone().handle(request));
         let socket = Socket::new(stream, state.clone());
         let stream = socket.shared();
@@ -124,8 +124,11 @@ where
         let mut deadline = Deadline { state: &state, sleep: None };
         let mut current = Phase::Running;
         let mut next_phase = Box::pin(phase_after(self.phase.clone(), current));
+        let mut is_listening = false;
         let end = std::future::poll_fn(|cx| {
-            while let Poll::Ready(phase) = next_phase.as_mut().poll(cx) {
+            // Each poll of the phase takes a lock that all connections share.
+            let must_poll = !std::mem::replace(&mut is_listening, true) || self.phase.has_changed().unwrap_or(true);
+            while must_poll && let Poll::Ready(phase) = next_phase.as_mut().poll(cx) {
                 if phase == Phase::Stopped {
                     return Poll::Ready(End::ShutDown);
                 }
@@ -298,7 +301,6 @@ impl Deadline<'_> {
 }
 
 /// Handles the requests of one connection.
-#[derive(Clone)]
 struct RequestHandler<S> {
     service: S,
     state: Arc<ConnectionState>,
@@ -307,8 +309,8 @@ struct RequestHandler<S> {
     response_budget: Budget,
 }
 
-impl<S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>> RequestHandler<S> {
-    async fn handle(mut self, request: Request<Incoming>) -> Result<Response<ResponseBody>, Infallible> {
+impl<S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone> RequestHandler<S> {
+    async fn handle(self: Arc<Self>, request: Request<Incoming>) -> Result<Response<ResponseBody>, Infallible> {
         let (mut head, body) = request.into_parts();
         let uri = head.uri.clone();
         let own_response = |problem: &ServerProblem, id| problem.response(uri.path(), id).map(Body::from);
@@ -318,11 +320,11 @@ impl<S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>> R
         let body = self.state.start_request(body, &self.request_budget);
         let mut response = if has_valid_host {
             head.extensions.insert(AnyVisitor(self.state.clone()));
-            if let Some((names, expiry)) = self.certificate.take() {
+            if let Some((names, expiry)) = self.certificate.clone() {
                 head.extensions.insert(names);
                 head.extensions.insert(expiry);
             }
-            self.service.call(Request::from_parts(head, body)).await?
+            self.service.clone().call(Request::from_parts(head, body)).await?
         } else {
             // Required by RFC 9112, section 3.2. hyper does not check it.
             drop(body);
