@@ -37,6 +37,12 @@ pub struct ListAnswer {
     pub next_cursor: Option<String>,
 }
 
+impl ListAnswer {
+    pub fn has_secrets(&self) -> bool {
+        self.entries.iter().any(|entry| entry.content.is_sealed)
+    }
+}
+
 /// The entries of a response that were not read yet.
 #[derive(Clone, Debug)]
 pub struct UnreadEntries {

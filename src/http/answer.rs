@@ -26,6 +26,10 @@ const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache");
 const VARY: HeaderValue =
     HeaderValue::from_static("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version");
+/// Of a compressed response. Every client accepts the other one.
+pub(super) const VARY_WITH_ENCODING: HeaderValue = HeaderValue::from_static(
+    "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
+);
 
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
@@ -176,7 +180,7 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
         headers.remove(header::CONTENT_LENGTH);
     }
     headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
-    headers.insert(header::VARY, VARY);
+    headers.entry(header::VARY).or_insert(VARY);
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);
     refusal

@@ -6,12 +6,10 @@
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 
-use super::HttpState;
 use super::endpoint::{Answer, Parameter, answer, in_header};
 use super::openapi::forms;
 use super::problem::Problem;
 use super::shape;
-use crate::api::Selection;
 use crate::base::LogId;
 use crate::model::{Condition, Revisions};
 use crate::wire::Slug;
@@ -87,25 +85,10 @@ pub(super) fn read(
     Ok(response)
 }
 
-/// Responds without reading the entries of a namespace, if the client already has their current list or file. Most
-/// requests of polling clients end here. `etag` makes the ETag from the last change.
-pub(super) async fn unchanged_list(
-    state: &HttpState,
-    headers: &HeaderMap,
-    of: Selection<'_>,
-    etag: impl FnOnce(Option<LogId>) -> HeaderValue,
-) -> Result<Option<Response>, Problem> {
-    // `*` does not show that the entries can be returned in this format.
-    let Some(Tags::Of(known)) = tags(headers, &header::IF_NONE_MATCH)? else { return Ok(None) };
-    let changed = match of.is_effective {
-        true => state.api().last_effective_change(of.namespace).await?,
-        false => state.api().last_change(of.namespace).await?,
-    };
-    let etag = etag(changed.value);
-    if !single(etag.as_bytes()).is_some_and(|current| known.contains(&current)) {
-        return Ok(None);
-    }
-    read(headers, etag, changed.applied, || unreachable!("the client has this ETag")).map(Some)
+/// Whether the client names this ETag. `*` does not show that it has the content.
+pub(super) fn is_known(headers: &HeaderMap, etag: &HeaderValue) -> Result<bool, Problem> {
+    let Some(Tags::Of(known)) = tags(headers, &header::IF_NONE_MATCH)? else { return Ok(false) };
+    Ok(single(etag.as_bytes()).is_some_and(|current| known.contains(&current)))
 }
 
 /// The problem of a write whose condition did not hold. `current` is the current revision, or `None` if nothing

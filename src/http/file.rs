@@ -8,13 +8,14 @@ use super::HttpState;
 use super::accept;
 use super::admit::Call;
 use super::conditional;
+use super::current::Asked;
 use super::endpoint::{JSON, Media};
 use super::parts::{self, Part};
 use super::problem::Problem;
 use super::{secrets, shape};
 use crate::api::{Disclosure, ListAnswer, Moment, ReadError, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
-use crate::model::{Content, Entry};
+use crate::model::{Content, Entry, Grants};
 use crate::wire::{EntryList, EntryView, FileFormat, FileWriter, Slug};
 
 /// The JSON response of a list: a page, or a file if the request has `format=json`.
@@ -52,22 +53,31 @@ pub(super) async fn whole(
     headers: &HeaderMap,
     (of, at): (Selection<'_>, Option<Moment>),
     format: FileFormat,
-    disclosure: Disclosure,
+    (rights, disclosure): (&Grants, Disclosure),
 ) -> Result<Response, Problem> {
     let etag = |changed| shape::for_rights(shape::file_etag(changed, format.as_str()), disclosure.rights());
-    if at.is_none()
-        && let Some(response) = conditional::unchanged_list(state, headers, of, etag).await?
-    {
-        return Ok(response);
-    }
-    let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None };
+    let media_type = format.media_type();
+    let asked = Asked { state, headers, of, rights, media_type, etag: &etag, end: &|_| Vec::new() };
+    let place = match at {
+        Some(_) => None,
+        None => match asked.known(format.as_str()).await? {
+            Ok(response) => return Ok(response),
+            Err(place) => Some(place),
+        },
+    };
+    let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None, has_secrets: false };
     let (checking, sending) = (disclosure.clone(), disclosure.clone());
     let answer = state.api().fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
     let (changed, file) = answer.value;
-    let (first, length) = file.map_err(|refusal| refusal.version(answer.applied))?.finish();
+    let file = file.map_err(|refusal| refusal.version(answer.applied))?;
+    let place = place.filter(|place| place.is_for(changed) && !file.has_secrets && file.first.is_none());
+    let (first, length) = file.finish();
+    if let Some(place) = place {
+        return asked.keep(place, first.bytes, answer.applied).await;
+    }
     conditional::read(headers, etag(changed), answer.applied, || {
         let encode = move |answer| later_part(answer, format, &sending);
-        let mut response = parts::response(state, answer.applied, format.media_type(), first, encode);
+        let mut response = parts::response(state, answer.applied, media_type, first, encode);
         response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
         response
     })
@@ -79,10 +89,12 @@ struct CheckedFile {
     format: FileFormat,
     writer: FileWriter,
     first: Option<Part>,
+    has_secrets: bool,
 }
 
 impl CheckedFile {
     fn add(&mut self, answer: &ListAnswer, disclosure: &Disclosure) -> Result<(), Problem> {
+        self.has_secrets |= answer.has_secrets();
         answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format, disclosure))?;
         if self.writer.bytes() >= RESPONSE_PART_BYTES.get() && answer.unread.is_some() {
             let text = self.writer.take();

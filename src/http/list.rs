@@ -8,6 +8,7 @@ use axum::response::Response;
 
 use super::admit::Call;
 use super::config::EFFECTIVE;
+use super::current::Asked;
 use super::endpoint::{Access, Endpoint, JSON, answer, in_query, reads, text};
 use super::openapi::forms::{self, one_of};
 use super::parts::{self, Part};
@@ -16,6 +17,7 @@ use super::query::{CURSOR, LIMIT};
 use super::secrets::{self, REVEAL};
 use super::{HttpState, accept, conditional, file, past, shape};
 use crate::api::{Disclosure, Hidden, ListAnswer, ListRequest, ReadError, Selection};
+use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
 use crate::wire::{Entry, EntryView, FileFormat, Slug};
@@ -82,31 +84,42 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
         is_effective: call.query.is_true(EFFECTIVE.name)?,
     };
     let at = past::moment(&call.query, "at", state.api().identity().group)?;
-    let disclosure = state.groups().disclosure(call.audience()?).await?;
+    let audience = call.audience()?;
+    let (rights, disclosure) = (&*audience.rights.clone(), state.groups().disclosure(audience).await?);
     let may_have_secrets = disclosure.rights().is_some();
     if let Some(format) = file::format(&call)? {
-        let file = file::whole(&state, &call.headers, (of, at), format, disclosure).await?;
+        let file = file::whole(&state, &call.headers, (of, at), format, (rights, disclosure)).await?;
         return Ok(secrets::private(file, may_have_secrets));
     }
     accept::choose(&call.headers, &[JSON])?;
     let (page, fields) = (call.query.page()?, call.query.get("fields"));
     let (shown, limit) = (fields.map(members).transpose()?, page.limit);
     let etag = |changed| shape::for_rights(shape::list_etag(changed), disclosure.rights());
-    if at.is_none()
-        && page.cursor.is_none()
-        && let Some(response) = conditional::unchanged_list(&state, &call.headers, of, etag).await?
-    {
-        return Ok(response);
-    }
+    let end = &|revision| end_of_page(revision, limit, None, &BTreeSet::new());
+    let asked = Asked { state: &state, headers: &call.headers, of, rights, media_type: JSON, etag: &etag, end };
+    let place = match at.is_none() && page.cursor.is_none() {
+        false => None,
+        true => match asked.known(("list", &shown, limit)).await? {
+            Ok(response) if response.status().is_success() => return Ok(secrets::private(response, may_have_secrets)),
+            Ok(response) => return Ok(response),
+            Err(place) => Some(place),
+        },
+    };
     let (namespace, disclosure, withheld) = (namespace.clone(), disclosure.clone(), Mutex::default());
     let encoder =
         Arc::new(PageEncoder { namespace, shown, limit, disclosure, withheld, has_items: AtomicBool::new(false) });
     let first = {
         let encoder = encoder.clone();
-        move |answer: ListAnswer| (answer.changed, encoder.encode(answer, true))
+        move |answer: ListAnswer| {
+            let can_be_kept = answer.unread.is_none() && answer.next_cursor.is_none() && !answer.has_secrets();
+            (answer.changed, can_be_kept, encoder.encode(answer, true))
+        }
     };
     let answer = state.api().list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
-    let (changed, first) = (answer.value.0, answer.value.1?);
+    let (changed, can_be_kept, first) = (answer.value.0, answer.value.1, answer.value.2?);
+    if let Some(place) = place.filter(|place| can_be_kept && place.is_for(changed)) {
+        return Ok(secrets::private(asked.keep(place, first.bytes, answer.applied).await?, may_have_secrets));
+    }
     conditional::read(&call.headers, etag(changed), answer.applied, || {
         let page = parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false));
         secrets::private(page, may_have_secrets)
@@ -148,17 +161,23 @@ impl PageEncoder {
             EntryView { entry, members }.write_as(&self.namespace, plain.as_deref(), &mut bytes);
         }
         if answer.unread.is_none() {
-            let revision = answer.revision.map(|revision| format!(r#""revision":"{revision}","#)).unwrap_or_default();
-            bytes.extend(format!(r#"],{revision}"pagination":"#).as_bytes());
-            shape::append_json(&mut bytes, &shape::pagination(self.limit, answer.next_cursor));
-            if let Some(withheld) = Some(withheld()).filter(|withheld| !withheld.is_empty()) {
-                bytes.extend(br#","withheld":"#);
-                shape::append_json(&mut bytes, &*withheld);
-            }
-            bytes.push(b'}');
+            bytes.extend(end_of_page(answer.revision, self.limit, answer.next_cursor, &withheld()));
         }
         Ok(Part { bytes, unread: answer.unread })
     }
+}
+
+/// The JSON after the last item.
+fn end_of_page(revision: Option<LogId>, limit: usize, cursor: Option<String>, withheld: &BTreeSet<String>) -> Vec<u8> {
+    let revision = revision.map(|revision| format!(r#""revision":"{revision}","#)).unwrap_or_default();
+    let mut bytes = format!(r#"],{revision}"pagination":"#).into_bytes();
+    shape::append_json(&mut bytes, &shape::pagination(limit, cursor));
+    if !withheld.is_empty() {
+        bytes.extend(br#","withheld":"#);
+        shape::append_json(&mut bytes, withheld);
+    }
+    bytes.push(b'}');
+    bytes
 }
 
 /// Parses the `type` parameter.

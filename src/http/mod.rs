@@ -20,6 +20,7 @@ mod audit;
 mod auth;
 mod backup;
 mod body;
+mod cache;
 mod changes;
 mod cluster;
 mod conditional;
@@ -27,11 +28,13 @@ mod config;
 mod consistency;
 mod console;
 mod consul;
+mod current;
 mod denial;
 mod diff;
 mod endpoint;
 mod file;
 mod groups;
+mod gzip;
 mod health;
 mod hooks;
 mod identity;
@@ -81,6 +84,7 @@ use rand::RngExt;
 use tokio::sync::Semaphore;
 use tower::Service;
 
+use self::cache::Cache;
 use self::rate::Rates;
 use crate::api::{ApiHandle, Groups};
 use crate::base::RequestId;
@@ -131,6 +135,7 @@ struct Inner {
     options: Options,
     interfaces: OnceLock<Interfaces>,
     rates: Rates,
+    cache: Cache,
     metrics: Metrics,
     requests: Arc<metrics::Requests>,
     request_ids: Mutex<Rng>,
@@ -166,6 +171,7 @@ impl HttpState {
                 host: host.clone(),
                 keys,
                 rates: Rates::new(options.per_second_max),
+                cache: Cache::new(host),
                 options,
                 interfaces: OnceLock::new(),
                 metrics,
@@ -228,6 +234,10 @@ impl HttpState {
         &self.0.rates
     }
 
+    fn cache(&self) -> &Cache {
+        &self.0.cache
+    }
+
     fn host(&self) -> &Host {
         &self.0.host
     }
@@ -282,6 +292,11 @@ impl RestApi {
         RestApi { state, endpoints }
     }
 
+    fn answer(&self, request: Request) -> BoxFuture<'static, Result<Response, Infallible>> {
+        let RestApi { state, endpoints } = self.clone();
+        Box::pin(async move { Ok(answer::answer(&state, endpoints, request).await) })
+    }
+
     /// Also executes the reads that other nodes relay to the replicas of this one.
     pub fn with_relay(self) -> RestApi {
         let rest = self.clone();
@@ -302,8 +317,7 @@ impl Service<Request> for RestApi {
     }
 
     fn call(&mut self, request: Request) -> Self::Future {
-        let RestApi { state, endpoints } = self.clone();
-        Box::pin(async move { Ok(answer::answer(&state, endpoints, request).await) })
+        self.answer(request)
     }
 }
 

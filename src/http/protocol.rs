@@ -88,7 +88,8 @@ pub(super) async fn serve(
 }
 
 fn decode(uri: &Uri) -> Result<(String, Vec<(String, String)>), Problem> {
-    let pairs = uri.query().unwrap_or_default().split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    let pairs =
+        uri.query().unwrap_or_default().split_terminator('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
     let query = pairs.map(|(name, value)| Ok((form_decode(name)?, form_decode(value)?)));
     Ok((path::decode(uri.path()).map_err(Problem::invalid)?.into(), query.collect::<Result<_, Problem>>()?))
 }
@@ -97,6 +98,10 @@ impl Visit {
     /// The first value of a parameter. It is empty if the parameter has none.
     pub fn query(&self, name: &str) -> Option<&str> {
         self.query.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    pub fn into_visitor(self) -> Option<AnyVisitor> {
+        self.visitor
     }
 
     pub fn caller(&self) -> &Arc<Caller> {
@@ -108,7 +113,7 @@ impl HttpState {
     /// For a read that includes all acknowledged writes. Only group 0 knows whether the key was revoked.
     pub(super) async fn linearizable(&self, caller: &Caller) -> Result<Wanted, Problem> {
         if self.groups().splits() > 0 && caller.has_key_in_cluster() {
-            self.api().fresh(&Freshness { linearizable: true, ..Freshness::default() }).await?;
+            Box::pin(self.api().fresh(&Freshness { linearizable: true, ..Freshness::default() })).await?;
         }
         Ok(Wanted { linearizable: true, ..Wanted::default() })
     }

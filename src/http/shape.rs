@@ -67,6 +67,12 @@ pub(super) fn for_rights(etag: HeaderValue, rights: Option<&model::Grants>) -> H
     if let Some(rights) = rights { varied(etag, &rights.to_string()) } else { etag }
 }
 
+/// The ETag of the same content in other bytes.
+pub(super) fn weak(etag: HeaderValue) -> HeaderValue {
+    let strong = etag.as_bytes().strip_prefix(b"W/").unwrap_or(etag.as_bytes());
+    HeaderValue::from_bytes(&[b"W/", strong].concat()).expect("it was a header value")
+}
+
 /// An ETag that also depends on a text.
 pub(super) fn varied(etag: HeaderValue, text: &str) -> HeaderValue {
     let (open, digest) = (&etag.as_bytes()[..etag.len() - 1], hex::encode(&Sha256::digest(text)[..8]));
@@ -111,8 +117,8 @@ pub(super) fn append_json(json: &mut Vec<u8>, value: &impl Serialize) {
 }
 
 /// A response with a body that is already JSON.
-pub(super) fn json_bytes(status: StatusCode, version_seen: Option<LogId>, body: Vec<u8>) -> Response {
-    let mut response = with_body(status, Body::from(body));
+pub(super) fn json_bytes(status: StatusCode, version_seen: Option<LogId>, body: impl Into<Body>) -> Response {
+    let mut response = with_body(status, body.into());
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     with_version(response, version_seen)
 }

@@ -96,7 +96,7 @@ impl Service<Request> for Entrance {
 
     fn call(&mut self, request: Request) -> Self::Future {
         match self.0.node.get() {
-            Some(node) => node.clone().call(request),
+            Some(node) => node.answer(request),
             None => Box::pin(serve(self.0.clone(), request)),
         }
     }

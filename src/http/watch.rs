@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::convert::Infallible;
+use std::fmt::Display;
+use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,7 +41,7 @@ limits! {
     /// The default duration of a long poll. Common proxies time out after 30 s.
     WAIT: Duration = Duration::from_secs(25);
     WAIT_MAX: Duration = Duration::from_secs(300);
-    /// A message up to this size is copied into one buffer, so that it is sent in one piece.
+    /// Events up to this size are copied into one buffer, so that their message is sent in one piece.
     SMALL_BYTES: usize = 16 << 10;
 }
 
@@ -276,17 +278,18 @@ impl Telling {
         match self.may_go_on().and(next.map_err(Problem::from)) {
             Ok(Some(Message { id, events, withheld })) => {
                 self.was_cut_off = false;
-                let position = self.watcher.position();
-                let position = if position.len() > 1 { position.to_string() } else { id.to_string() };
-                let head = format!("id: {position}\ndata: {{\"revision\":\"{id}\",\"events\":[");
-                self.pieces.push_back(head.into());
-                self.pieces.extend(events);
-                self.pieces.push_back(format!("]{}}}\n\n", withheld_member(&withheld)).into());
-                if self.pieces.iter().map(Bytes::len).sum::<usize>() <= SMALL_BYTES.get() {
-                    let whole = self.pieces.make_contiguous().concat();
-                    self.pieces.clear();
-                    self.pieces.push_back(whole.into());
+                let (position, bytes) = (self.watcher.position(), events.iter().map(Bytes::len).sum::<usize>());
+                let position: &dyn Display = if position.len() > 1 { &position } else { &id };
+                let mut text = Vec::with_capacity(128 + bytes.min(SMALL_BYTES.get()));
+                let _ = write!(text, "id: {position}\ndata: {{\"revision\":\"{id}\",\"events\":[");
+                if bytes <= SMALL_BYTES.get() {
+                    events.iter().for_each(|piece| text.extend_from_slice(piece));
+                } else {
+                    self.pieces.push_back(std::mem::take(&mut text).into());
+                    self.pieces.extend(events);
                 }
+                let _ = write!(text, "]{}}}\n\n", withheld_member(&withheld));
+                self.pieces.push_back(text.into());
             }
             Ok(None) => {
                 let is_cut_off = self.watcher.is_cut_off();

@@ -67,6 +67,9 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("peer::incoming::RESPONSES_PER_SEND_MAX", &[1, 2]),
     ("raft::birth::PREPARED_LAG_MAX", &[20]),
     ("watch::recent::BYTES_MAX", &[5_000]),
+    ("api::bulk::BYTES_MIN", &[2_000]),
+    ("http::cache::BYTES_MAX", &[0, 4_000, 20_000]),
+    ("raft::read_index::BUSY_READERS", &[1, 2]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.

@@ -93,6 +93,7 @@ pub(super) struct GroupTable {
     streams: OpenStreams,
     hooks: hooks::HookTable,
     search: search::SearchTurn,
+    waits: tree::Waits,
     relay: OnceLock<Relay>,
     has_caught_up: AtomicBool,
     watches_ended: AtomicBool,

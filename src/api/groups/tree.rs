@@ -4,12 +4,13 @@
 //! of a new group continues that of group 0, so a split does not lower the sum. A restore reuses log indexes, so it adds
 //! an epoch.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures_util::future::{Either, select, select_all, try_join_all};
+use tokio::sync::watch;
 
 use super::replica::Question;
 use super::{Groups, Wanted};
@@ -31,12 +32,14 @@ limits! {
 const EPOCH_SHIFT: u32 = 21;
 
 /// The entries of a [`Scope`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Tree {
     /// At least 1. It grows with each change of the entries, and never decreases.
     pub index: u64,
     /// Each with the namespace that shows it. `None` if they are too large.
     pub entries: Option<Vec<(Namespace, Entry)>>,
+    /// Equal for two trees of one scope only if they have the same entries. The index could be the sum of other parts.
+    pub version: Vec<u8>,
     epoch: u64,
     /// What each group had applied.
     positions: Vec<(GroupId, LogId)>,
@@ -45,11 +48,19 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Identifies the write of an entry. It is not greater than [`Tree::index`].
-    pub fn index_of(&self, entry: &Entry) -> u64 {
-        self.epoch + entry.revision.index.0
+    /// Gives each entry the number that identifies its write. That is not greater than [`Tree::index`].
+    pub fn indexes(&self) -> impl Fn(&Entry) -> u64 + use<> {
+        let epoch = self.epoch;
+        move |entry| epoch + entry.revision.index.0
     }
 }
+
+/// The running waits. All readers of one version of a scope share one.
+#[derive(Default)]
+pub(super) struct Waits(Mutex<BTreeMap<Vec<u8>, watch::Sender<Option<Ending>>>>);
+
+/// The tree after a wait, which may be unchanged, and whether the node stops.
+type Ending = Result<(Arc<Tree>, bool), ReadError>;
 
 /// Why a round of waiting has ended.
 enum Woken {
@@ -81,9 +92,15 @@ impl Groups {
                 Box::pin(self.must_reach(group)).await?;
                 Box::pin(self.ask::<(LogId, Branch)>(group, wanted, Question::Branch(scope.clone(), detail))).await
             };
-            let branches = try_join_all(groups.iter().copied().map(ask)).await?;
+            let branches = match groups[..] {
+                [group] => vec![ask(group).await?],
+                _ => Box::pin(try_join_all(groups.iter().copied().map(ask))).await?,
+            };
             let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
+            let mut version = Vec::with_capacity(8 * (2 + groups.len()));
+            version.extend([epoch, splits as u64].map(u64::to_le_bytes).as_flattened());
             for (group, (applied, mut branch)) in groups.into_iter().zip(branches) {
+                version.extend(branch.changed.0.to_le_bytes());
                 positions.push((group, applied));
                 all.changed.0 += branch.changed.0;
                 all.bytes += branch.bytes;
@@ -92,42 +109,83 @@ impl Groups {
             }
             let entries = (all.bytes <= TREE_BYTES_MAX.get()).then_some(all.entries);
             let index = (epoch + all.changed.0).max(1);
-            Ok(Tree { index, entries, epoch, positions, ancestors: all.ancestors, splits })
+            Ok(Tree { index, entries, version, epoch, positions, ancestors: all.ancestors, splits })
         })
         .await
     }
 
-    /// Reads a tree again once its index has changed, or at the deadline. It ends early if the node stops, or if
-    /// `may_go_on` returns false.
+    /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if the node
+    /// stops, or if `may_go_on` returns false.
     pub async fn tree_after(
         &self,
-        mut seen: Tree,
-        (scope, detail): (&Arc<Scope>, Detail),
+        mut seen: Arc<Tree>,
+        scope: &Arc<Scope>,
         (deadline, is_linearizable): (Monotonic, bool),
         may_go_on: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Tree, ReadError> {
-        let clock = &self.host().clock;
+    ) -> Result<Arc<Tree>, ReadError> {
+        let (host, mut wait) = (self.host(), self.join_wait(scope, &seen, is_linearizable));
         loop {
-            seen.entries = None;
-            let woken = self.wait(scope, &mut seen, clock.now().after(ROUND.get()).min(deadline)).await;
-            let is_over =
-                clock.now() >= deadline || !may_go_on() || matches!(woken, Woken::Failed(ReadError::Stopping));
+            if let Some(ended) = host.until(host.clock.now().after(ROUND.get()).min(deadline), wait.changed()).await {
+                let (tree, is_stopping) = ended.ok().and(wait.borrow().clone()).unwrap_or(Err(ReadError::Stopping))?;
+                if is_stopping || tree.index != seen.index {
+                    return Ok(tree);
+                }
+                seen = tree;
+                wait = self.join_wait(scope, &seen, is_linearizable);
+            }
+            if host.clock.now() >= deadline || !may_go_on() {
+                let wanted = Wanted { linearizable: is_linearizable, ..self.not_before(&seen) };
+                return Box::pin(self.tree(scope, Detail::Nothing, &wanted)).await.map(Arc::new);
+            }
+        }
+    }
+
+    fn waits(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, watch::Sender<Option<Ending>>>> {
+        self.table().waits.0.lock().expect("no holder of this lock can panic")
+    }
+
+    fn join_wait(&self, scope: &Arc<Scope>, seen: &Tree, is_linearizable: bool) -> watch::Receiver<Option<Ending>> {
+        let key = postcard::to_stdvec(&(scope, &seen.version, is_linearizable)).expect("plain data always encodes");
+        let mut waits = self.waits();
+        if let Some(wait) = waits.get(&key) {
+            return wait.subscribe();
+        }
+        let (readers, wait) = watch::channel(None);
+        waits.insert(key.clone(), readers.clone());
+        drop(waits);
+        let (groups, scope, mut seen) = (self.clone(), scope.clone(), seen.clone());
+        self.host().spawn("tree-wait", async move {
+            let woken =
+                match select(pin!(groups.rounds(&scope, &mut seen, is_linearizable)), pin!(readers.closed())).await {
+                    Either::Left((woken, _)) => woken,
+                    // Another reader may be joining now.
+                    Either::Right(_) => Woken::Changed,
+                };
+            // So the read begins after that of each reader.
+            groups.waits().remove(&key);
+            if readers.is_closed() {
+                return;
+            }
+            let is_stopping = matches!(woken, Woken::Failed(ReadError::Stopping));
+            if matches!(woken, Woken::Failed(_)) && !is_stopping {
+                groups.host().sleep(RETRY_PAUSE.get()).await;
+            }
+            let linearizable = is_linearizable && !matches!(woken, Woken::Changed);
+            let tree = groups.tree(&scope, Detail::Nothing, &Wanted { linearizable, ..groups.not_before(&seen) }).await;
+            readers.send_replace(Some(tree.map(|tree| (Arc::new(tree), is_stopping))));
+        });
+        wait
+    }
+
+    /// Waits until the tree has to be read again.
+    async fn rounds(&self, scope: &Scope, seen: &mut Tree, is_linearizable: bool) -> Woken {
+        loop {
+            let woken = self.wait(scope, seen, self.host().clock.now().after(ROUND.get())).await;
             // Only a quorum can tell a node without a leader that nothing has changed.
             let is_cut_off = is_linearizable && seen.positions.iter().any(|(group, _)| self.is_cut_off(*group));
-            let linearizable = match woken {
-                Woken::Changed => false,
-                Woken::Late if !is_over && !is_cut_off => continue,
-                Woken::Failed(_) if !is_over => {
-                    self.host().sleep(RETRY_PAUSE.get()).await;
-                    is_linearizable
-                }
-                Woken::Late | Woken::Failed(_) => is_linearizable,
-            };
-            let tree = self.tree(scope, detail, &Wanted { linearizable, ..self.not_before(&seen) }).await?;
-            if is_over || tree.index != seen.index {
-                return Ok(tree);
+            if is_cut_off || !matches!(woken, Woken::Late) {
+                return woken;
             }
-            seen = tree;
         }
     }
 
@@ -152,7 +210,7 @@ impl Groups {
     async fn epoch(&self) -> Result<u64, ReadError> {
         let view = self.main.view()?;
         let Some(restored) = view.summary().restored else { return Ok(0) };
-        let term = self.main.look(&view, move |view| Ok(view.term_at(restored.next())?)).await?;
+        let term = Box::pin(self.main.look(&view, move |view| Ok(view.term_at(restored.next())?))).await?;
         Ok(term.ok_or(ReadError::NotCaughtUp { leader_known: false })?.0 << EPOCH_SHIFT)
     }
 

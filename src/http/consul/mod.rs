@@ -79,7 +79,7 @@ fn refuse(problem: Problem) -> Response {
     response.map(|_| body)
 }
 
-fn plain_text(text: String) -> Response {
+fn plain_text(text: impl Into<bytes::Bytes>) -> Response {
     swagger::file("text/plain; charset=utf-8", text.into())
 }
 

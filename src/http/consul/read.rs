@@ -1,5 +1,6 @@
 //! Reads of a key or of a prefix, which can wait for a change.
 
+use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
 use serde::Serialize;
 
 use super::{flags_of, name_in, names, number, plain_text};
@@ -14,6 +16,7 @@ use crate::api::{Detail, Readiness, Scope, TREE_BYTES_MAX, Tree, Wanted};
 use crate::base::limits::limits;
 use crate::http::answer::OwnBody;
 use crate::http::auth::Caller;
+use crate::http::cache::{self, Vacancy};
 use crate::http::problem::Problem;
 use crate::http::protocol::Visit;
 use crate::http::{HttpState, secrets, shape, watch};
@@ -30,22 +33,27 @@ const INDEX: HeaderName = HeaderName::from_static("x-consul-index");
 const KNOWN_LEADER: HeaderName = HeaderName::from_static("x-consul-knownleader");
 const LAST_CONTACT: HeaderName = HeaderName::from_static("x-consul-lastcontact");
 
-#[derive(Serialize)]
-#[serde(rename_all = "PascalCase")]
-struct Pair {
-    lock_index: u64,
-    key: String,
-    flags: u64,
-    value: Option<String>,
-    create_index: u64,
-    modify_index: u64,
-}
-
 /// An entry with its name, and the namespace that shows it.
 pub(super) struct Named {
     pub name: String,
     pub heir: Namespace,
     pub entry: Entry,
+}
+
+/// All that the body of a response depends on, besides the entries and the grants.
+#[derive(Serialize)]
+struct Form<'a> {
+    name: &'a str,
+    /// Present if the response has only names.
+    separator: Option<&'a str>,
+    is_list: bool,
+    is_raw: bool,
+}
+
+/// The body of a response, unless there are no entries.
+struct Listed {
+    body: Option<Bytes>,
+    has_secrets: bool,
 }
 
 pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
@@ -56,47 +64,45 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         return Err(Problem::invalid("a read is stale or consistent, not both"));
     }
     let (after, wait) = (number(&visit, "index", false)?.filter(|index| *index > 0), wait(visit.query("wait"))?);
-    let separator = visit.query("separator").unwrap_or_default().to_owned();
+    let separator = wants_keys.then(|| visit.query("separator").unwrap_or_default().to_owned());
     let is_list = wants_keys || wants_tree;
+    // The rest of the request is freed before a wait, and not when thousands of queries end.
+    let visitor = visit.into_visitor();
+    let form = Form { name: &name, separator: separator.as_deref(), is_list, is_raw: is_raw && !is_list };
     let scope = Arc::new(if is_list { below(&name, &caller)? } else { one(&name, &caller)? });
-    let detail = if wants_keys { Detail::Names } else { Detail::Values };
 
-    let (groups, deadline) = (state.groups(), state.host().clock.now().after(wait));
+    let (groups, deadline) = (state.groups(), after.map(|_| state.host().clock.now().after(wait)));
     let wanted = if is_stale { Wanted::default() } else { state.linearizable(&caller).await? };
-    let mut tree = groups.tree(&scope, if after.is_some() { Detail::Nothing } else { detail }, &wanted).await?;
-    if let Some(after) = after {
+    let is_shared = is_list || after.is_some();
+    let mut tree = groups.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }, &wanted).await?;
+    let (index, Listed { body, has_secrets }) = if is_shared {
+        let key = cache::name(&("consul", &caller.rights, &form));
         // The client has seen more at another node.
-        if is_stale && tree.index < after {
-            tree = groups.tree(&scope, Detail::Nothing, &state.linearizable(&caller).await?).await?;
+        if is_stale && Some(tree.index) < after {
+            tree = Box::pin(groups.tree(&scope, Detail::Nothing, &state.linearizable(&caller).await?)).await?;
         }
-        tree = if tree.index > after {
-            groups.tree(&scope, detail, &groups.not_before(&tree)).await?
-        } else {
-            watch::stay(visit.visitor.as_ref())?;
+        let mut tree = Arc::new(tree);
+        if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
+            watch::stay(visitor.as_ref())?;
             let may_go_on = || state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
-            groups.tree_after(tree, (&scope, detail), (deadline, !is_stale), &may_go_on).await?
-        };
-    }
-
-    let index = tree.index;
-    let mut found = named(&state, &mut tree, &name).await?;
-    let has_secrets = !wants_keys && found.iter().any(|it| it.entry.content.is_sealed);
-    for Named { entry, .. } in found.iter_mut().filter(|_| has_secrets) {
-        state.reveal(&caller, entry).await?;
-    }
-    let mut response = if found.is_empty() {
-        let mut response = shape::empty(StatusCode::NOT_FOUND, None);
-        response.extensions_mut().insert(OwnBody);
-        response
-    } else if is_raw && !is_list {
-        plain_text(found.swap_remove(0).entry.content.value)
+            tree = groups.tree_after(tree, &scope, (deadline, !is_stale), &may_go_on).await?;
+        }
+        match state.cache().find(key, &tree.version).await {
+            Ok(kept) => (tree.index, Listed { body: Some(kept.bytes.clone()), has_secrets: false }),
+            Err(vacancy) => Box::pin(read_and_keep(&state, &caller, (&scope, &tree), &form, vacancy)).await?,
+        }
     } else {
-        let bytes = found.iter().map(|it| it.name.len() + it.entry.content.value.len()).sum();
-        let encode = move || match wants_keys {
-            true => shape::to_json(&folded(&found, name.len(), &separator)),
-            false => shape::to_json(&Vec::from_iter(found.into_iter().map(|named| pair(&tree, named)))),
-        };
-        shape::json_bytes(StatusCode::OK, None, state.host().compute(bytes, encode).await)
+        let (body, has_secrets) = encode(&state, &caller, &mut tree, &form).await?;
+        (tree.index, Listed { body: body.map(Bytes::from), has_secrets })
+    };
+    let mut response = match body {
+        None => {
+            let mut response = shape::empty(StatusCode::NOT_FOUND, None);
+            response.extensions_mut().insert(OwnBody);
+            response
+        }
+        Some(body) if form.is_raw => plain_text(body),
+        Some(body) => shape::json_bytes(StatusCode::OK, None, body),
     };
     let has_leader = !is_stale || state.api().ready() != Readiness::NoLeader;
     let headers = response.headers_mut();
@@ -104,6 +110,46 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     headers.insert(KNOWN_LEADER, HeaderValue::from_static(if has_leader { "true" } else { "false" }));
     headers.insert(LAST_CONTACT, HeaderValue::from_static("0"));
     Ok(secrets::private(response, has_secrets))
+}
+
+/// Reads the entries of a tree, or newer ones. Also returns their index.
+async fn read_and_keep(
+    state: &HttpState,
+    caller: &Caller,
+    (scope, seen): (&Arc<Scope>, &Tree),
+    form: &Form<'_>,
+    vacancy: Vacancy<'_>,
+) -> Result<(u64, Listed), Problem> {
+    let (groups, detail) = (state.groups(), if form.separator.is_some() { Detail::Names } else { Detail::Values });
+    let mut tree = groups.tree(scope, detail, &groups.not_before(seen)).await?;
+    let (body, has_secrets) = encode(state, caller, &mut tree, form).await?;
+    let is_kept = tree.version == seen.version && !has_secrets;
+    let body = body.map(|body| if is_kept { vacancy.fill(body, 0).bytes.clone() } else { body.into() });
+    Ok((tree.index, Listed { body, has_secrets }))
+}
+
+/// Takes the entries out of a tree. Returns their body if there are any, and whether it has secrets.
+async fn encode(
+    state: &HttpState,
+    caller: &Caller,
+    tree: &mut Tree,
+    form: &Form<'_>,
+) -> Result<(Option<Vec<u8>>, bool), Problem> {
+    let mut found = named(state, tree, form.name).await?;
+    let has_secrets = form.separator.is_none() && found.iter().any(|it| it.entry.content.is_sealed);
+    for Named { entry, .. } in found.iter_mut().filter(|_| has_secrets) {
+        Box::pin(state.reveal(caller, entry)).await?;
+    }
+    if found.is_empty() || form.is_raw {
+        return Ok((found.pop().map(|it| it.entry.content.value.into_bytes()), has_secrets));
+    }
+    let bytes = found.iter().map(|it| it.name.len() + it.entry.content.value.len()).sum();
+    let (separator, prefix_bytes, index_of) = (form.separator.map(str::to_owned), form.name.len(), tree.indexes());
+    let encode = move || match separator {
+        Some(separator) => shape::to_json(&folded(&found, prefix_bytes, &separator)),
+        None => pairs(&found, index_of),
+    };
+    Ok((Some(state.host().compute(bytes, encode).await), has_secrets))
 }
 
 /// An invalid name has no entry. Traefik reads one to test its connection.
@@ -153,10 +199,24 @@ fn folded<'a>(found: &'a [Named], prefix_bytes: usize, separator: &str) -> Vec<&
     names
 }
 
-fn pair(tree: &Tree, Named { name, entry, .. }: Named) -> Pair {
-    let (index, value) = (tree.index_of(&entry), &entry.content.value);
-    let value = (!value.is_empty()).then(|| STANDARD.encode(value));
-    Pair { lock_index: 0, key: name, flags: flags_of(&entry), value, create_index: index, modify_index: index }
+/// The entries as JSON. Names and base64 need no escapes.
+fn pairs(found: &[Named], index_of: impl Fn(&Entry) -> u64) -> Vec<u8> {
+    let expected = found.iter().map(|it| 160 + it.name.len() + it.entry.content.value.len() * 4 / 3).sum();
+    let mut json = String::with_capacity(expected);
+    for Named { name, entry, .. } in found {
+        let (begin, flags, index) = (if json.is_empty() { '[' } else { ',' }, flags_of(entry), index_of(entry));
+        let _ = write!(json, r#"{begin}{{"LockIndex":0,"Key":"{name}","Flags":{flags},"Value":"#);
+        if entry.content.value.is_empty() {
+            json.push_str("null");
+        } else {
+            json.push('"');
+            STANDARD.encode_string(&entry.content.value, &mut json);
+            json.push('"');
+        }
+        let _ = write!(json, r#","CreateIndex":{index},"ModifyIndex":{index}}}"#);
+    }
+    json.push(']');
+    json.into_bytes()
 }
 
 /// Parses a duration of Go, like `1m30.5s`. Zero is the default.

@@ -45,6 +45,9 @@ pub(super) async fn put(state: HttpState, visit: Visit) -> Result<Response, Prob
     }
     let (namespace, key) = names::entry_of(&name).map_err(|why| Problem::invalid(format!("invalid name: {why}")))?;
     writer.caller.require(Role::Writer, Some(&namespace))?;
+    if cas.is_none() && writer.replace_text((&namespace, &key), &value, flags).await? {
+        return Ok(answer(true));
+    }
     let mut tried = None;
     loop {
         let current = writer.current(&namespace, &key).await?;
@@ -109,7 +112,30 @@ impl Writer {
             (Scope::Entry(namespace.clone(), key.clone()), self.state.linearizable(&self.caller).await?);
         let mut tree = self.state.groups().tree(&Arc::new(scope), Detail::Names, &wanted).await?;
         let entry = tree.entries.as_mut().and_then(Vec::pop).map(|(_, entry)| entry);
-        Ok(entry.map(|entry| (tree.index_of(&entry), entry)).map(|(index, entry)| (entry, index)))
+        Ok(entry.map(|entry| (tree.indexes()(&entry), entry)).map(|(index, entry)| (entry, index)))
+    }
+
+    /// Replaces a plain text that this node has, without asking a quorum whether it is current: the write compares its
+    /// revision. Returns false if nothing was written.
+    async fn replace_text(
+        &self,
+        (namespace, key): (&Namespace, &Key),
+        value: &str,
+        flags: u64,
+    ) -> Result<bool, Problem> {
+        let groups = self.state.groups();
+        let Some(replica) = groups.local(groups.group_of(namespace)) else { return Ok(false) };
+        let is_text =
+            |old: &Entry| ValueType::from(old.content.value_type) == ValueType::String && !old.content.is_sealed;
+        let found = replica.read(namespace, key).await.ok().and_then(|found| found.value);
+        let Some(old) = found.filter(is_text) else { return Ok(false) };
+        let Ok(content) = self.content(namespace, Some(&old), value.to_owned(), flags).await else { return Ok(false) };
+        let set = TxnOp::Set { namespace: namespace.clone(), key: key.clone(), content };
+        match self.write(self.unchanged(namespace, key, Some(&old)), vec![set], Secrecy::new()).await {
+            // The entry may have another type by now.
+            Err(problem) if matches!(problem.slug.status(), 409 | 422) => Ok(false),
+            written => written,
+        }
     }
 
     /// The value with the type of the entry, and with its labels unless it is inherited.

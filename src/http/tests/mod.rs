@@ -1,6 +1,7 @@
 //! Tests of the router as a client sees it, with fakes of the layers below the API actor.
 
 mod backup;
+mod cache;
 mod conditions;
 mod consistency;
 mod entries;
