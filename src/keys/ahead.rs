@@ -7,12 +7,15 @@ use bytes::Bytes;
 
 use super::{Space, Steps, space_of};
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
-/// Reading ahead ends if fewer than one of this many rows were needed.
-const ROWS_PER_SEARCH_MAX: usize = 8;
-/// The number of single searches before it begins. It doubles each time that it has not helped.
-const PAUSE_FIRST: usize = 2;
+limits! {
+    /// Reading ahead ends if fewer than one of this many rows were needed.
+    ROWS_PER_SEARCH_MAX: usize = 8;
+    /// The number of single searches before it begins. It doubles each time that it has not helped.
+    PAUSE_FIRST: usize = 2;
+}
 
 /// A view that gives the same results as the one within it.
 pub(super) struct ReadAhead {
@@ -55,8 +58,10 @@ impl ReadAhead {
         let mut reader = reader.lock().expect("no holder of this lock can panic");
         if !reader.window.as_ref().is_some_and(|window| window.covers(range)) {
             let window = match reader.window.take() {
-                Some(window) => Some(window).filter(|window| window.uses * ROWS_PER_SEARCH_MAX >= window.rows.len()),
-                None if reader.searches < PAUSE_FIRST << reader.failures => {
+                Some(window) => {
+                    Some(window).filter(|window| window.uses * ROWS_PER_SEARCH_MAX.get() >= window.rows.len())
+                }
+                None if reader.searches < PAUSE_FIRST.get() << reader.failures => {
                     reader.searches += 1;
                     return Ok(None);
                 }

@@ -107,16 +107,16 @@ pub fn decode(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, 
 
 /// The length of the value in a row. `None` for a tombstone.
 pub fn value_bytes(row: &[u8]) -> Result<Option<usize>, RowError> {
-    /// A [`Record`] whose texts are not checked.
+    /// A [`Record`] whose texts are not checked. The tuples add nothing to its encoding.
     #[derive(Deserialize)]
-    #[expect(dead_code, reason = "the other fields are only skipped")]
     enum Unchecked<'a> {
-        Live(LogId, u64, WallTime, WallTime, &'a [u8], Kind, &'a [u8]),
-        Deleted(LogId, WallTime, &'a [u8]),
+        #[serde(borrow)]
+        Live((LogId, u64, WallTime, WallTime, &'a [u8], Kind), &'a [u8]),
+        Deleted((LogId, WallTime), &'a [u8]),
     }
     Ok(match record::decode(Space::Config, FORMAT, row)? {
-        Unchecked::Live(.., value) => Some(value.len()),
-        Unchecked::Deleted(..) => None,
+        Unchecked::Live(_before, value) => Some(value.len()),
+        Unchecked::Deleted(_before, _by) => None,
     })
 }
 

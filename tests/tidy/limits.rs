@@ -14,6 +14,7 @@ const FIXED: &[(&str, &[&str])] = &[
     ("api/groups/write.rs", &["TIME_STEP"]),
     ("api/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
+    ("http/cache.rs", &["SLOT_BYTES"]),
     ("http/metrics.rs", &["STATUSES_MAX"]),
     ("http/patch.rs", &["WHOLE_BYTES"]),
     ("http/rate.rs", &["SECOND"]),
