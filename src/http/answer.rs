@@ -27,7 +27,7 @@ const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache")
 const VARY: HeaderValue =
     HeaderValue::from_static("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version");
 /// Of a compressed response. Every client accepts the other one.
-pub(super) const VARY_WITH_ENCODING: HeaderValue = HeaderValue::from_static(
+const VARY_WITH_ENCODING: HeaderValue = HeaderValue::from_static(
     "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
 );
 
@@ -180,7 +180,8 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
         headers.remove(header::CONTENT_LENGTH);
     }
     headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
-    headers.entry(header::VARY).or_insert(VARY);
+    let is_compressed = headers.contains_key(header::CONTENT_ENCODING);
+    headers.insert(header::VARY, if is_compressed { VARY_WITH_ENCODING } else { VARY });
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);
     refusal

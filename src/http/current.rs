@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::cache::{self, Encoded, Vacancy};
 use super::file::content_type;
 use super::problem::Problem;
-use super::{HttpState, answer, conditional, gzip, shape};
+use super::{HttpState, conditional, gzip, shape};
 use crate::api::{ReadAnswer, Selection};
 use crate::base::LogId;
 use crate::base::limits::limits;
@@ -74,7 +74,6 @@ impl<'a> Asked<'a> {
         headers.insert(header::CONTENT_TYPE, content_type(self.media_type));
         let (bytes, etag) = if body.bytes.len() >= COMPRESSED_BYTES_MIN.get() && gzip::is_accepted(self.headers) {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-            headers.insert(header::VARY, answer::VARY_WITH_ENCODING);
             (Box::pin(body.compressed(self.state.host(), end)).await, shape::weak(etag))
         } else {
             (body.plain(end), etag)
