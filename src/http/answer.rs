@@ -26,7 +26,7 @@ const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache");
 const VARY: HeaderValue =
     HeaderValue::from_static("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version");
-/// Of a compressed response. Every client accepts the other one.
+/// Of a response that is compressed because its client has asked. Every client accepts the other one.
 const VARY_WITH_ENCODING: HeaderValue = HeaderValue::from_static(
     "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
 );
@@ -180,8 +180,8 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
         headers.remove(header::CONTENT_LENGTH);
     }
     headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
-    let is_compressed = headers.contains_key(header::CONTENT_ENCODING);
-    headers.insert(header::VARY, if is_compressed { VARY_WITH_ENCODING } else { VARY });
+    let is_negotiated = headers.contains_key(header::CONTENT_ENCODING) && headers.contains_key(header::VARY);
+    headers.insert(header::VARY, if is_negotiated { VARY_WITH_ENCODING } else { VARY });
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);
     refusal

@@ -74,6 +74,7 @@ impl<'a> Asked<'a> {
         headers.insert(header::CONTENT_TYPE, content_type(self.media_type));
         let (bytes, etag) = if body.bytes.len() >= COMPRESSED_BYTES_MIN.get() && gzip::is_accepted(self.headers) {
             headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+            headers.insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
             (Box::pin(body.compressed(self.state.host(), end)).await, shape::weak(etag))
         } else {
             (body.plain(end), etag)

@@ -110,7 +110,6 @@ pub fn value_bytes(row: &[u8]) -> Result<Option<usize>, RowError> {
     /// A [`Record`] whose texts are not checked. The tuples add nothing to its encoding.
     #[derive(Deserialize)]
     enum Unchecked<'a> {
-        #[serde(borrow)]
         Live((LogId, u64, WallTime, WallTime, &'a [u8], Kind), &'a [u8]),
         Deleted((LogId, WallTime), &'a [u8]),
     }
