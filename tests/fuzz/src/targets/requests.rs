@@ -19,6 +19,7 @@ use super::node::{ADMIN, FakeNode, READER};
 const REQUEST_MEMORY: usize = 8 << 20;
 
 thread_local! {
+    static LISTS: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
     static NODE: (FakeNode, axum::Router) = {
         let node = FakeNode::new();
         let router = node.router();
@@ -261,9 +262,14 @@ fn has_one_path(node: &FakeNode, router: &axum::Router, namespace: &Namespace, k
         }
         None => {
             for collection in ["config", "namespaces", "audit"] {
-                paths.push(format!("/api/v1/{collection}/{plain}/-"));
+                // A list from the cache reads no entries, so each request has a filter of its own.
+                let query = || match collection {
+                    "config" => format!("?label=n{}", LISTS.replace(LISTS.get() + 1)),
+                    _ => String::new(),
+                };
+                paths.push(format!("/api/v1/{collection}/{plain}/-{}", query()));
                 if (collection, plain) != ("audit", "verify") {
-                    paths.push(format!("/api/v1/{collection}/{escaped}"));
+                    paths.push(format!("/api/v1/{collection}/{escaped}{}", query()));
                 }
             }
         }
