@@ -108,6 +108,7 @@ impl Limit<u64> {
 
 impl Limit<Duration> {
     pub fn get(&self) -> Duration {
+        debug_assert!(self.default.subsec_nanos().is_multiple_of(1_000_000), "{} is not whole milliseconds", self.name);
         Duration::from_millis(load(&self.value, self.name, self.default.as_millis() as u64))
     }
 }

@@ -9,7 +9,7 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -37,10 +37,11 @@ limits! {
     /// Rounds of other nodes that can wait here. Each node has one at a time; the others are frames repeated by the
     /// network.
     pub(super) PEER_ROUNDS_MAX: usize = 64;
-    /// A round costs as much as ten reads. If this many reads were in a round or arrived during it, the next one waits
-    /// until there are as many again, but only until `ROUND_INTERVAL` after the beginning of the last one.
+    /// A round costs as much as ten reads. So with this many clients, a round waits for reads of half of them, while the
+    /// others get their responses.
     BUSY_READERS: usize = 8;
-    ROUND_INTERVAL: Duration = Duration::from_millis(1);
+    /// That wait ends this long after the beginning of the last round.
+    ROUND_INTERVAL: Duration = Duration::from_millis(2);
 }
 /// Requests and responses between nodes are a few numbers. Anything longer is not decoded.
 const BODY_BYTES_MAX: usize = 64;
@@ -86,19 +87,13 @@ pub(super) enum ReadIndexResponse {
 #[derive(Clone)]
 pub(super) struct ReadIndexHandle {
     host: Host,
-    inbox: mpsc::Sender<Msg>,
+    inbox: Inbox,
     readers: Arc<Semaphore>,
     peer_rounds: Arc<Semaphore>,
     confirm_within: Duration,
 }
 
-enum Msg {
-    /// A read on this node. It waits until a round succeeds, or until it is cancelled.
-    Read { response: Reader },
-    /// A round of another node. The next round responds to it in any case.
-    Confirm { response: oneshot::Sender<ReadIndexResponse> },
-}
-
+/// A read on this node. It waits until a round succeeds, or until it is cancelled.
 type Reader = oneshot::Sender<Confirmed>;
 
 /// The result of a successful round.
@@ -123,8 +118,7 @@ pub(super) struct ReadIndexSettings<R: AsyncRuntime> {
 impl ReadIndexHandle {
     /// Starts the actor.
     pub fn start<R: AsyncRuntime>(host: &Host, settings: ReadIndexSettings<R>) -> ReadIndexHandle {
-        // Each message has a permit of a semaphore until its caller leaves.
-        let (inbox, messages) = mpsc::channel(READERS_MAX.get() + PEER_ROUNDS_MAX.get());
+        let (queue, (bell, rung)) = (Arc::new(Mutex::new(Queue::default())), mpsc::channel(1));
         // There is one round at a time.
         let (ended, completions) = mpsc::channel(1);
         let round = Arc::new(Round {
@@ -143,15 +137,9 @@ impl ReadIndexHandle {
             pause: settings.heartbeat,
         });
         let confirm_within = round.confirm_within;
-        let actor = Actor {
-            round,
-            readers: Vec::new(),
-            peers: Vec::new(),
-            round_is_running: false,
-            last_round: Default::default(),
-            ended,
-        };
-        host.spawn("read-index", actor.run(messages, completions));
+        let inbox = Inbox { queue: Arc::downgrade(&queue), bell };
+        let actor = Actor { round, queue, round_is_running: false, last_round: Default::default(), clients: 0, ended };
+        host.spawn("read-index", actor.run(rung, completions));
         let (readers, peer_rounds) =
             (Arc::new(Semaphore::new(READERS_MAX.get())), Arc::new(Semaphore::new(PEER_ROUNDS_MAX.get())));
         ReadIndexHandle { host: host.clone(), inbox, readers, peer_rounds, confirm_within }
@@ -178,10 +166,7 @@ impl ReadIndexHandle {
     /// Waits for the result of a round that begins after this call.
     async fn confirmed(&self, deadline: Monotonic) -> Result<Confirmed, ReadIndexError> {
         let (response, confirmed) = oneshot::channel();
-        self.inbox.try_send(Msg::Read { response }).map_err(|error| match error {
-            mpsc::error::TrySendError::Full(_) => ReadIndexError::Overloaded,
-            mpsc::error::TrySendError::Closed(_) => ReadIndexError::Stopped,
-        })?;
+        self.inbox.add(|queue| queue.readers.push(response))?;
         let Some(confirmed) = self.host.until(deadline, confirmed).await else { return Err(ReadIndexError::NoLeader) };
         confirmed.map_err(|_| ReadIndexError::Stopped)
     }
@@ -197,11 +182,7 @@ impl ReadIndexHandle {
     async fn confirm(&self, deadline: Monotonic) -> Result<ReadIndexResponse, String> {
         let Ok(_place) = self.peer_rounds.try_acquire() else { return Ok(ReadIndexResponse::Overloaded) };
         let (response, confirmed) = oneshot::channel();
-        match self.inbox.try_send(Msg::Confirm { response }) {
-            Ok(()) => {}
-            Err(mpsc::error::TrySendError::Full(_)) => return Ok(ReadIndexResponse::Overloaded),
-            Err(mpsc::error::TrySendError::Closed(_)) => return Err(ReadIndexError::Stopped.to_string()),
-        }
+        self.inbox.add(|queue| queue.peers.push(response)).map_err(|error| error.to_string())?;
         match self.host.until(deadline, confirmed).await {
             Some(response) => response.map_err(|_| ReadIndexError::Stopped.to_string()),
             None => Ok(ReadIndexResponse::NoQuorum),
@@ -209,19 +190,71 @@ impl ReadIndexHandle {
     }
 }
 
+/// What waits for the next round. A channel would wake the thread of the actor for each read.
+#[derive(Default)]
+struct Queue {
+    readers: Vec<Reader>,
+    /// Rounds of other nodes. The next round responds to them in any case.
+    peers: Vec<oneshot::Sender<ReadIndexResponse>>,
+    /// The actor has nothing to do for fewer reads.
+    readers_wanted: usize,
+}
+
+impl Queue {
+    fn is_ready(&self) -> bool {
+        !self.peers.is_empty() || self.readers.len() >= self.readers_wanted.max(1)
+    }
+
+    fn remove_cancelled(&mut self) {
+        self.readers.retain(|reader| !reader.is_closed());
+        self.peers.retain(|peer| !peer.is_closed());
+    }
+}
+
+fn lock(queue: &Mutex<Queue>) -> MutexGuard<'_, Queue> {
+    queue.lock().expect("no holder of this lock can panic")
+}
+
+#[derive(Clone)]
+struct Inbox {
+    queue: Weak<Mutex<Queue>>,
+    bell: mpsc::Sender<()>,
+}
+
+impl Inbox {
+    fn add(&self, add: impl FnOnce(&mut Queue)) -> Result<(), ReadIndexError> {
+        let queue = self.queue.upgrade().ok_or(ReadIndexError::Stopped)?;
+        let mut queue = lock(&queue);
+        // The permits limit the number of waiting reads. Cancelled reads are removed before there are more of them than
+        // that.
+        if queue.readers.len() > 2 * READERS_MAX.get() || queue.peers.len() > 2 * PEER_ROUNDS_MAX.get() {
+            queue.remove_cancelled();
+        }
+        add(&mut queue);
+        let is_ready = queue.is_ready();
+        drop(queue);
+        if is_ready {
+            // If the channel is full, the actor will look anyway.
+            let _ = self.bell.try_send(());
+        }
+        Ok(())
+    }
+}
+
 struct Actor<R: AsyncRuntime> {
     round: Arc<Round<R>>,
-    /// The reads that wait for the next round.
-    readers: Vec<Reader>,
-    peers: Vec<oneshot::Sender<ReadIndexResponse>>,
+    queue: Arc<Mutex<Queue>>,
     round_is_running: bool,
-    /// When it began, and the number of reads in it and during it.
+    /// When it began, and the number of reads in it.
     last_round: (Monotonic, usize),
+    /// An estimate of how many clients read: the reads in a round and during it. It falls slowly, because reads arrive in
+    /// bursts.
+    clients: usize,
     ended: mpsc::Sender<Vec<Reader>>,
 }
 
 enum Next {
-    Message(Msg),
+    Rung,
     /// The round has ended. These reads were not served.
     RoundEnded(Vec<Reader>),
     IntervalEnded,
@@ -229,7 +262,7 @@ enum Next {
 }
 
 impl<R: AsyncRuntime> Actor<R> {
-    async fn run(mut self, mut inbox: mpsc::Receiver<Msg>, mut completions: mpsc::Receiver<Vec<Reader>>) {
+    async fn run(mut self, mut rung: mpsc::Receiver<()>, mut completions: mpsc::Receiver<Vec<Reader>>) {
         let mut interval: Option<BoxFuture<'static, ()>> = None;
         loop {
             // Completions come before new messages.
@@ -240,62 +273,39 @@ impl<R: AsyncRuntime> Actor<R> {
                 if interval.as_mut().is_some_and(|sleep| sleep.as_mut().poll(cx).is_ready()) {
                     return Poll::Ready(Next::IntervalEnded);
                 }
-                inbox.poll_recv(cx).map(|msg| msg.map_or(Next::HandlesDropped, Next::Message))
+                rung.poll_recv(cx).map(|rung| rung.map_or(Next::HandlesDropped, |()| Next::Rung))
             });
-            match next.await {
+            let next = next.await;
+            let mut queue = lock(&self.queue);
+            match next {
                 Next::RoundEnded(unserved) => {
                     self.round_is_running = false;
-                    self.readers.extend(unserved);
-                    self.remove_cancelled();
-                    self.last_round.1 += self.readers.len();
+                    queue.remove_cancelled();
+                    self.clients = (self.last_round.1 + queue.readers.len()).max(self.clients * 7 / 8);
+                    queue.readers.extend(unserved.into_iter().filter(|reader| !reader.is_closed()));
                 }
-                Next::Message(msg) => self.add(msg),
-                Next::IntervalEnded => (interval, self.last_round.1) = (None, 0),
+                Next::Rung => {}
+                Next::IntervalEnded => interval = None,
                 // Without handles there are no callers.
                 Next::HandlesDropped => return,
             }
-            // Reads that arrived together share a round.
-            (0..inbox.len()).map_while(|_| inbox.try_recv().ok()).for_each(|msg| self.add(msg));
-            // The permits limit the number of waiting reads. Cancelled reads are removed before there are more of them
-            // than that.
-            if self.readers.len() > 2 * READERS_MAX.get() || self.peers.len() > 2 * PEER_ROUNDS_MAX.get() {
-                self.remove_cancelled();
-            }
-            let is_needed = !self.readers.is_empty() || !self.peers.is_empty();
-            if !is_needed || self.round_is_running {
+            if self.round_is_running {
                 continue;
             }
-            let (clock, (began, expected)) = (&self.round.host.clock, self.last_round);
-            let due = began.after(ROUND_INTERVAL.get());
-            let expects_more = expected >= BUSY_READERS.get() && self.readers.len() < expected;
-            if expects_more && self.peers.is_empty() && clock.now() < due {
-                interval.get_or_insert_with(|| clock.sleep_until(due));
-            } else {
-                interval = None;
-                self.begin_round();
+            let (host, due) = (&self.round.host, self.last_round.0.after(ROUND_INTERVAL.get()));
+            let is_busy = self.clients >= BUSY_READERS.get() && host.clock.now() < due;
+            queue.readers_wanted = if is_busy { self.clients / 2 } else { 1 };
+            if queue.is_ready() {
+                // The round serves all reads requested so far, and none that is requested later.
+                let (readers, peers) = (std::mem::take(&mut queue.readers), std::mem::take(&mut queue.peers));
+                queue.readers_wanted = usize::MAX;
+                drop(queue);
+                (self.round_is_running, self.last_round, interval) = (true, (host.clock.now(), readers.len()), None);
+                host.spawn("read-index-round", self.round.clone().run(readers, peers, self.ended.clone()));
+            } else if is_busy {
+                interval.get_or_insert_with(|| host.clock.sleep_until(due));
             }
         }
-    }
-
-    fn add(&mut self, msg: Msg) {
-        match msg {
-            Msg::Read { response } => self.readers.push(response),
-            Msg::Confirm { response } => self.peers.push(response),
-        }
-    }
-
-    fn remove_cancelled(&mut self) {
-        self.readers.retain(|reader| !reader.is_closed());
-        self.peers.retain(|peer| !peer.is_closed());
-    }
-
-    /// The round serves all reads requested so far, and none that is requested later.
-    fn begin_round(&mut self) {
-        self.round_is_running = true;
-        self.last_round = (self.round.host.clock.now(), self.readers.len());
-        let (round, ended) = (self.round.clone(), self.ended.clone());
-        let (readers, peers) = (std::mem::take(&mut self.readers), std::mem::take(&mut self.peers));
-        self.round.host.spawn("read-index-round", round.run(readers, peers, ended));
     }
 }
 

@@ -90,6 +90,24 @@ async fn a_reader_waits_for_the_next_leader() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_read_waits_for_others_only_while_many_clients_read() {
+    let cluster = TestCluster::start(1, DELAY).await;
+    let node = &cluster.nodes[0];
+    node.write("v").await;
+    let wait_of = async |reads: usize| {
+        let asked = tokio::time::Instant::now();
+        assert!(join_all((0..reads).map(|_| read(node, 100))).await.iter().all(Result::is_ok));
+        asked.elapsed().as_millis()
+    };
+    assert_eq!([wait_of(1).await, wait_of(64).await, wait_of(32).await], [0; 3]);
+    assert!((1..=3).contains(&wait_of(1).await));
+    for _ in 0..20 {
+        wait_of(1).await;
+    }
+    assert_eq!(wait_of(1).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_thousand_reads_share_a_few_rounds() {
     let cluster = TestCluster::start(3, DELAY).await;
     let leader = cluster.leader().await;
