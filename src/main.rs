@@ -1,10 +1,43 @@
 //! `confman`: see `confman help`.
 
+use std::alloc::{GlobalAlloc, Layout};
 use std::process::ExitCode;
+
+use libmimalloc_sys as mi;
 
 /// With many threads, the allocator of glibc takes a quarter of the CPU time of a leader, and keeps freed memory.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: MiMalloc = MiMalloc;
+
+/// The crate `mimalloc` always names the alignment, which doubles the cost of an allocation.
+struct MiMalloc;
+
+/// Every block of mimalloc has this alignment.
+const ALIGNMENT: usize = size_of::<usize>();
+
+// SAFETY: each function passes its arguments to the function of mimalloc that has the same contract.
+unsafe impl GlobalAlloc for MiMalloc {
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        let (size, align) = (layout.size(), layout.align());
+        // SAFETY: any size and any power of two are allowed.
+        unsafe { if align <= ALIGNMENT { mi::mi_malloc(size) } else { mi::mi_malloc_aligned(size, align) }.cast() }
+    }
+
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        // SAFETY: as in `alloc`.
+        unsafe { mi::mi_zalloc_aligned(layout.size(), layout.align()).cast() }
+    }
+
+    unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
+        // SAFETY: the caller has the block from this allocator.
+        unsafe { mi::mi_realloc_aligned(block.cast(), size, layout.align()).cast() }
+    }
+
+    unsafe fn dealloc(&self, block: *mut u8, _: Layout) {
+        // SAFETY: as in `realloc`.
+        unsafe { mi::mi_free(block.cast()) }
+    }
+}
 
 fn main() -> ExitCode {
     // `scripts/dist` sets the variable. It is read here, so that a new commit rebuilds only this small crate.
