@@ -1,4 +1,5 @@
 use std::io::{self, IoSlice};
+use std::mem::MaybeUninit;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, ready};
@@ -7,6 +8,9 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::connection_state::{ConnectionState, Stage};
+
+/// Up to this size, parts are copied into one: the kernel sends that faster than a list.
+const JOINED_BYTES_MAX: usize = 2 << 10;
 
 /// A connection to a client, with or without TLS.
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -38,6 +42,12 @@ impl AsyncWrite for MeasuredStream {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
+        if slices.iter().map(|slice| slice.len()).sum::<usize>() <= JOINED_BYTES_MAX {
+            let mut joined = [MaybeUninit::uninit(); JOINED_BYTES_MAX];
+            let mut joined = ReadBuf::uninit(&mut joined);
+            slices.iter().for_each(|slice| joined.put_slice(slice));
+            return self.poll_write(cx, joined.filled());
+        }
         let outcome = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
         self.state.wrote(&outcome);
         outcome
