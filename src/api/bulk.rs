@@ -1,5 +1,5 @@
-//! Bulk writes yield to small ones. While both arrive, a bulk write is followed by a pause as long as itself, in which
-//! the nodes write their tables. Without small writes there are no pauses.
+//! Bulk writes yield to small ones. While both arrive, a bulk write is followed by a pause of 1.5 times its duration, in
+//! which the nodes write their tables. Without small writes there are no pauses.
 
 use std::sync::Mutex;
 use std::time::Duration;
@@ -41,7 +41,7 @@ impl Pacing {
 
     pub fn ended(&self, bytes: usize, began: Monotonic, now: Monotonic) {
         if bytes >= BYTES_MIN.get() {
-            self.with(|times| times.pause_until = now.after(now.since(began).min(PAUSE_MAX.get())));
+            self.with(|times| times.pause_until = now.after((now.since(began) * 3 / 2).min(PAUSE_MAX.get())));
         }
     }
 }
@@ -56,9 +56,9 @@ mod tests {
         pacing.ended(bulk, at(0), at(30));
         assert_eq!(pacing.pause(bulk, at(31)), None);
         assert_eq!(pacing.pause(1, at(32)), None);
-        assert_eq!(pacing.pause(bulk, at(33)), Some(at(60)));
-        assert_eq!(pacing.pause(bulk, at(60)), None);
-        pacing.ended(bulk, at(60), at(5_000));
+        assert_eq!(pacing.pause(bulk, at(33)), Some(at(75)));
+        assert_eq!(pacing.pause(bulk, at(75)), None);
+        pacing.ended(bulk, at(75), at(5_000));
         assert_eq!(pacing.pause(1, at(5_100)), None);
         assert_eq!(pacing.pause(bulk, at(5_101)), Some(at(5_250)));
     }
