@@ -42,7 +42,13 @@ pub struct Call {
     /// The connection of the client, if there is one.
     pub(super) visitor: Option<AnyVisitor>,
     /// Path parameters by name, decoded.
-    params: Arc<RawPathParams>,
+    params: Arc<Params>,
+}
+
+/// Path parameters, decoded.
+pub(super) enum Params {
+    OfRouter(RawPathParams),
+    OfEntry { namespace: String, key: String },
 }
 
 /// Path parameters that any endpoint may have. Endpoints declare other path parameters themselves.
@@ -96,28 +102,23 @@ impl Call {
     }
 }
 
-fn param<'a>(params: &'a RawPathParams, name: &str) -> Option<&'a str> {
-    params.iter().find(|(param, _)| *param == name).map(|(_, value)| value)
+fn param<'a>(params: &'a Params, name: &str) -> Option<&'a str> {
+    match (params, name) {
+        (Params::OfRouter(params), _) => params.iter().find(|(param, _)| *param == name).map(|(_, value)| value),
+        (Params::OfEntry { namespace, .. }, "namespace") => Some(namespace),
+        (Params::OfEntry { key, .. }, "key") => Some(key),
+        (Params::OfEntry { .. }, _) => None,
+    }
 }
 
 /// Serves a request that matched an endpoint.
 pub(super) async fn serve(
     (endpoint, matched): (&'static Endpoint, Matched),
-    state: HttpState,
-    params: RawPathParams,
-    request: Request,
-) -> Response {
-    pass((endpoint, matched), state, params, request).await.unwrap_or_else(Problem::into_response)
-}
-
-async fn pass(
-    (endpoint, matched): (&'static Endpoint, Matched),
-    state: HttpState,
-    params: RawPathParams,
+    state: &HttpState,
+    (context, params): (Arc<Context>, Params),
     request: Request,
 ) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
-    let context: Arc<Context> = parts.extensions.remove().expect("every request has a context");
     context.matches(matched);
     // A ticket can be used only once, so it is redeemed after all checks of the request's form.
     let takes_ticket = endpoint.access == Access::ReaderOrTicket;
@@ -130,7 +131,7 @@ async fn pass(
         _ if relayed.is_some() && read::is_routed(endpoint) => None,
         _ if ticket.is_some() || is_opened => None,
         access => {
-            let caller = self::caller(&state, &parts).await?;
+            let caller = self::caller(state, &parts).await?;
             authorize(access, &caller, &params)?;
             Some(caller)
         }
@@ -164,7 +165,7 @@ async fn pass(
         body
     };
     if let Some(ticket) = ticket {
-        caller = Some(tickets::take(&state, ticket).await?);
+        caller = Some(tickets::take(state, ticket).await?);
     }
     let visitor = parts.extensions.remove();
     let (method, headers) = (parts.method, Arc::new(parts.headers));
@@ -174,11 +175,11 @@ async fn pass(
     let call = Call { context, method, headers, query, wanted, media_type, body, caller, relayed, visitor, params };
     let outcome = match replica {
         Some(replica) => return read::on_replica(endpoint, state.on_replica(replica), call, redirect).await,
-        None if is_read => read::serve(endpoint, &state, call, redirect).await,
+        None if is_read => read::serve(endpoint, state, call, redirect).await,
         None => (endpoint.handler)(state.clone(), call).await,
     };
     let outcome =
-        if state.groups().splits() == 0 { outcome } else { Ok(session::add(&state, session, outcome.into_response())) };
+        if state.groups().splits() == 0 { outcome } else { Ok(session::add(state, session, outcome.into_response())) };
     // The handler may have read a state in which the key is already revoked. The grants of a key never change, so if
     // the key is still valid now, they covered the state that was read.
     if let Some(caller) = can_end {
@@ -208,7 +209,7 @@ fn media_type(endpoint: &Endpoint, headers: &HeaderMap) -> Result<&'static str, 
 }
 
 /// Fails if the grants of the key do not allow the request.
-fn authorize(access: Access, caller: &Caller, params: &RawPathParams) -> Result<(), Problem> {
+fn authorize(access: Access, caller: &Caller, params: &Params) -> Result<(), Problem> {
     match access {
         Access::Open => Ok(()),
         Access::Namespace(role) => match namespace_of(params) {
@@ -226,7 +227,7 @@ fn authorize(access: Access, caller: &Caller, params: &RawPathParams) -> Result<
     }
 }
 
-fn namespace_of(params: &RawPathParams) -> Result<Namespace, InvalidName> {
+fn namespace_of(params: &Params) -> Result<Namespace, InvalidName> {
     let path = param(params, "namespace").expect("a route for who has a role on a namespace has one in its path");
     Namespace::parse(path)
 }

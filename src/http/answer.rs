@@ -9,16 +9,14 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use tower::Service;
 
-use super::HttpState;
 use super::endpoint::{Header, Parameter, in_header};
 use super::health::{HEALTH, READY};
 use super::metrics::METRICS;
 use super::openapi::forms;
-use super::path;
 use super::problem::Problem;
 use super::slow::{self, Answered, Progress};
+use super::{HttpState, path, routes};
 use crate::base::{RequestId, TraceContext};
 use crate::wire::{self, Slug};
 
@@ -98,7 +96,7 @@ impl Context {
 }
 
 /// Responds to a request. `endpoints` is the router of all endpoints.
-pub(super) async fn answer(state: &HttpState, mut endpoints: Router, mut request: Request) -> Response {
+pub(super) async fn answer(state: &HttpState, endpoints: &Router, mut request: Request) -> Response {
     let began = state.host().clock.now();
     let request_id = given_id(request.headers()).unwrap_or_else(|| state.new_request_id());
     let parent = request.headers().get(TRACEPARENT).and_then(|value| TraceContext::parse(value.to_str().ok()?));
@@ -109,12 +107,7 @@ pub(super) async fn answer(state: &HttpState, mut endpoints: Router, mut request
     let method = request.method().clone();
 
     let mut response = match make_canonical(request.uri_mut()) {
-        Ok(()) => {
-            request.extensions_mut().insert(context.clone());
-            // A router is always ready (`Router::poll_ready`).
-            let Ok(response) = endpoints.call(request).await;
-            response
-        }
+        Ok(()) => routes::dispatch(endpoints, state, context.clone(), request).await,
         Err(reason) => Problem::invalid(reason).into_response(),
     };
 

@@ -20,7 +20,7 @@ use crate::wire::{self, CheckValue, Entry, NewValue, SetRequest, Slug};
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";
 
-const ENTRY: &str = "/api/v1/config/{namespace}/{key}";
+pub(super) const ENTRY: &str = "/api/v1/config/{namespace}/{key}";
 
 pub(super) const EFFECTIVE: Parameter = in_query(
     "effective",

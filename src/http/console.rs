@@ -4,12 +4,13 @@ use std::io::Write;
 use std::sync::OnceLock;
 
 use axum::body::{Body, Bytes};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use flate2::write::GzEncoder;
 
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, Header, answer, in_path, local, text};
+use super::gzip::is_accepted;
 use super::openapi::forms::one_of;
 use super::problem::{LOCATION, Problem};
 use super::swagger::{NO_SNIFFING, POLICY, compressed, file};
@@ -121,22 +122,12 @@ async fn asset(call: Call) -> Result<Response, Problem> {
         let gzip = encoder.write_all(asset.content).and_then(|()| encoder.finish());
         (shape::content_etag(&sha256(&[asset.content])), gzip.expect("it writes to memory").into())
     });
-    let mut response = conditional::read(&call.headers, etag.clone(), None, || match accepts_gzip(&call.headers) {
+    let mut response = conditional::read(&call.headers, etag.clone(), None, || match is_accepted(&call.headers) {
         true => compressed(file(asset.content_type, gzip.clone())),
         false => file(asset.content_type, asset.content.into()),
     })?;
     response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
     Ok(response)
-}
-
-/// RFC 9110, section 12.5.3.
-fn accepts_gzip(headers: &HeaderMap) -> bool {
-    let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
-    values.flat_map(|value| value.split(',')).any(|coding| {
-        let (name, weight) = coding.split_once(';').unwrap_or((coding, ""));
-        let weight = weight.split_once('=').map_or(Ok(1.0), |(_, number)| number.trim().parse());
-        name.trim().eq_ignore_ascii_case("gzip") && weight.is_ok_and(|weight: f32| weight > 0.0)
-    })
 }
 
 #[cfg(test)]
@@ -148,13 +139,5 @@ mod tests {
         let urls = ["https://a.test:8443/realm", "https://a.test:8443/token", "https://b.test; script-src *", "c"];
         let policy = policy(&urls.map(str::to_owned));
         assert!(policy.to_str().expect("ASCII").contains("; connect-src 'self' https://a.test:8443; base-uri"));
-    }
-
-    #[test]
-    fn gzip_is_sent_only_if_it_is_accepted() {
-        for (value, expected) in [("gzip, br", true), ("br, GZIP;q=0.5", true), ("gzip; q=0", false), ("br", false)] {
-            let headers = HeaderMap::from_iter([(header::ACCEPT_ENCODING, HeaderValue::from_static(value))]);
-            assert_eq!(accepts_gzip(&headers), expected, "{value}");
-        }
     }
 }

@@ -12,7 +12,7 @@ const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
 /// Begins the last block, which is not compressed (RFC 1951, section 3.2.4).
 const LAST_BLOCK: u8 = 1;
 
-/// Whether `Accept-Encoding` names gzip, with a weight above 0.
+/// Whether `Accept-Encoding` names gzip, with a weight above 0 (RFC 9110, section 12.5.3).
 pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
     let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
     values.flat_map(|value| value.split(',')).any(|coding| {

@@ -29,7 +29,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                       namespace is an empty list. The ETag changes with every write in the namespace. With `format` \
                       the response is one file with all entries at one revision, of at most 8 MiB (otherwise 413). \
                       If the format cannot represent a value, the response is 422 and names the keys. A list names \
-                      the secrets that the key may not read in `withheld`; a file with such a secret is 403.",
+                      the secrets that the key may not read in `withheld`; a file with such a secret is 403. A large \
+                      body may be compressed if `Accept-Encoding` names gzip, and then has a weak ETag.",
     parameters: &[
         in_query("prefix", forms::text, "Only entries whose keys begin with this."),
         in_query("type", || one_of(&ValueType::ALL.map(ValueType::as_str)), "Only entries of this type."),

@@ -294,7 +294,7 @@ impl RestApi {
 
     fn answer(&self, request: Request) -> BoxFuture<'static, Result<Response, Infallible>> {
         let RestApi { state, endpoints } = self.clone();
-        Box::pin(async move { Ok(answer::answer(&state, endpoints, request).await) })
+        Box::pin(async move { Ok(answer::answer(&state, &endpoints, request).await) })
     }
 
     /// Also executes the reads that other nodes relay to the replicas of this one.

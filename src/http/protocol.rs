@@ -58,13 +58,16 @@ pub(super) struct Visit {
     caller: Option<Arc<Caller>>,
 }
 
+/// A route with its place in the table of all routes.
+pub(super) type Routed = (&'static Protocol, &'static Route, Matched);
+
 pub(super) async fn serve(
-    (protocol, route, matched): (&'static Protocol, &'static Route, Matched),
-    state: HttpState,
+    (protocol, route, matched): Routed,
+    state: &HttpState,
+    context: Arc<Context>,
     request: Request,
 ) -> Response {
     let (mut parts, body) = request.into_parts();
-    let context: Arc<Context> = parts.extensions.remove().expect("every request has a context");
     context.matches(matched);
     let outcome = async {
         // For a client of another protocol, 404 would mean that its entries were deleted.
@@ -75,9 +78,11 @@ pub(super) async fn serve(
         if let Some(secret) = (protocol.take_secret)(&mut parts.headers) {
             parts.headers.append(X_API_KEY, secret);
         }
-        let caller = if route.is_open { None } else { Some(admit::caller(&state, &parts).await?) };
+        let caller = if route.is_open { None } else { Some(admit::caller(state, &parts).await?) };
         let (path, query) = decode(&context.uri)?;
         let (headers, visitor) = (parts.headers, parts.extensions.remove());
+        // Freed now, and not when thousands of waits end.
+        drop((parts.uri, parts.extensions));
         let visit = Visit { context, headers, body, visitor, path, query, caller: caller.clone() };
         let response = (route.handler)(state.clone(), visit).await?;
         // The handler may have read a state in which the key is already revoked.

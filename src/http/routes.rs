@@ -1,22 +1,28 @@
 //! The table of all endpoints, and their router. Any other path is refused.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
+use axum::body::HttpBody;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::{HeaderValue, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter};
 use axum::{Extension, Router};
+use futures_util::FutureExt;
+use tower::Service;
 
+use super::admit::Params;
 use super::answer::{Context, Matched};
+use super::config::ENTRY;
 use super::endpoint::Endpoint;
 use super::problem::Problem;
 use super::{
-    HttpState, admit, api_keys, audit, backup, changes, cluster, config, console, diff, groups, health, hooks,
+    HttpState, admit, api_keys, audit, backup, changes, cluster, config, console, consul, diff, groups, health, hooks,
     identity, list, members, metrics, namespaces, openapi, past, path, policies, protocol, quotas, search, secrets,
     swagger, tickets, txn, watch,
 };
+use crate::host::BoxFuture;
 use crate::wire::Slug;
 
 /// A group of related endpoints.
@@ -90,13 +96,17 @@ pub(super) fn table(state: HttpState) -> Router {
         let method = Method::from_bytes(method.as_bytes()).expect("endpoints have methods of HTTP");
         let filter = MethodFilter::try_from(method).expect("endpoints have standard methods");
         let methods = if let Some(endpoint) = endpoints.next() {
-            methods.on(filter, move |State(state): State<HttpState>, params: RawPathParams, request: Request| {
-                admit::serve((endpoint, matched), state, params, request)
-            })
+            methods.on(
+                filter,
+                move |State(state): State<HttpState>, params: RawPathParams, mut request: Request| async move {
+                    let known = (take_context(&mut request), Params::OfRouter(params));
+                    admit::serve((endpoint, matched), &state, known, request).await
+                },
+            )
         } else {
             let (protocol, route) = others.next().expect("it has a name");
-            methods.on(filter, move |State(state): State<HttpState>, request: Request| {
-                protocol::serve((protocol, route, matched), state, request)
+            methods.on(filter, move |State(state): State<HttpState>, mut request: Request| async move {
+                protocol::serve((protocol, route, matched), &state, take_context(&mut request), request).await
             })
         };
         paths.insert(path, methods);
@@ -106,6 +116,66 @@ pub(super) fn table(state: HttpState) -> Router {
         router.route(path, methods.fallback(refuse))
     });
     router.fallback(not_found).with_state(state)
+}
+
+fn take_context(request: &mut Request) -> Arc<Context> {
+    request.extensions_mut().remove().expect("every request has a context")
+}
+
+/// Passes a request with a canonical path to its handler. A read of one entry bypasses the router, which would take a
+/// seventh of its time.
+pub(super) fn dispatch<'a>(
+    router: &Router,
+    state: &'a HttpState,
+    context: Arc<Context>,
+    mut request: Request,
+) -> BoxFuture<'a, Response> {
+    static OF_REST: LazyLock<(&Endpoint, Matched)> = LazyLock::new(|| {
+        let (position, matched) = read_of(ENTRY);
+        (endpoints().nth(position).expect("it is an endpoint"), matched)
+    });
+    static OF_CONSUL: LazyLock<protocol::Routed> = LazyLock::new(|| {
+        let (position, matched) = read_of(consul::KEY);
+        let (protocol, route) = protocol::routes().nth(position - endpoints().count()).expect("it is a route");
+        (protocol, route, matched)
+    });
+    if request.method() == Method::GET {
+        let path = request.uri().path();
+        if let Some(params) = entry_in(path) {
+            let served = admit::serve(*OF_REST, state, (context, params), request);
+            return Box::pin(served.map(with_length));
+        }
+        if path.strip_prefix(consul::ALL).is_some_and(|name| !name.is_empty()) {
+            return Box::pin(protocol::serve(*OF_CONSUL, state, context, request).map(with_length));
+        }
+    }
+    request.extensions_mut().insert(context);
+    // A router is always ready (`Router::poll_ready`).
+    Box::pin(router.clone().call(request).map(IntoResponse::into_response))
+}
+
+/// Adds the length of the body, as the router does.
+fn with_length(response: impl IntoResponse) -> Response {
+    let mut response = response.into_response();
+    if let Some(length) = response.body().size_hint().exact() {
+        response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    }
+    response
+}
+
+/// The position of `GET` of a path in [`names`].
+fn read_of(path: &'static str) -> (usize, Matched) {
+    let position = names().position(|name| name == ("GET", path)).expect("the path can be read");
+    (position, Matched { path, endpoint: Some(position) })
+}
+
+/// The parameters of a path that matches [`ENTRY`].
+fn entry_in(path: &str) -> Option<Params> {
+    let (namespace, key) = path.strip_prefix(&ENTRY[..ENTRY.len() - "{namespace}/{key}".len()])?.split_once('/')?;
+    if namespace.is_empty() || key.is_empty() || key.contains('/') {
+        return None;
+    }
+    Some(Params::OfEntry { namespace: path::decode(namespace).ok()?.into(), key: path::decode(key).ok()?.into() })
 }
 
 /// The response to an unsupported method, with the header `Allow` (RFC 9110, section 10.2.1).
@@ -127,4 +197,18 @@ async fn not_found(uri: Uri) -> Problem {
         "GET /openapi.json has all there are"
     };
     Problem::new(Slug::NotFound, format!("there is no such path. {hint}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_path_of_an_entry_bypasses_the_router() {
+        let Some(Params::OfEntry { namespace, key }) = entry_in("/api/v1/config/a%2Fb/c%2Fd+%25") else { panic!() };
+        assert_eq!([namespace, key], ["a/b", "c/d+%"]);
+        for rest in ["", "a", "a/", "/k", "a/k/", "a/k/history"] {
+            assert!(entry_in(&format!("/api/v1/config/{rest}")).is_none(), "{rest}");
+        }
+    }
 }

@@ -7,8 +7,8 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 
 use super::endpoint::Header;
-use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
+use crate::base::{JsonValue, LogId};
 use crate::model;
 use crate::wire;
 
@@ -39,12 +39,20 @@ pub(super) const ETAG: Header = Header {
 
 /// A version token as a header value.
 pub(super) fn version(id: LogId) -> HeaderValue {
-    HeaderValue::from_str(&id.to_string()).expect("a version token is ASCII")
+    let quoted = quoted(id);
+    HeaderValue::from_bytes(&quoted[1..quoted.len() - 1]).expect("a version token is ASCII")
 }
 
 /// The ETag of an entry or a namespace, in JSON.
 pub(super) fn etag(revision: LogId) -> HeaderValue {
-    HeaderValue::from_str(&format!("\"{revision}\"")).expect("a version token is ASCII")
+    HeaderValue::from_bytes(&quoted(revision)).expect("a version token is ASCII")
+}
+
+/// Much faster than `format!`.
+fn quoted(id: LogId) -> Vec<u8> {
+    let mut text = Vec::with_capacity(48);
+    id.write_json(&mut text);
+    text
 }
 
 /// The ETag of a page of a list. `changed` is the revision that last changed the list, or `None` if there is none. The

@@ -1,7 +1,6 @@
 //! A namespace with what it inherits, at one revision.
 
 use std::collections::VecDeque;
-use std::slice::from_ref;
 
 use super::view::{ListPage, Selection, StateView, entry_bytes};
 use super::{Changed, ChangedPage, DiffPage, Difference, KeyChange, Steps, config, namespace_changes, namespaces};
@@ -99,7 +98,9 @@ impl StateView {
     /// `None` if a split has since taken one of the ancestors to another group.
     pub fn lineage(&self, namespace: &Namespace, at: Option<LogIndex>) -> Result<Option<Lineage>, StoreError> {
         let at = at.unwrap_or(NOW);
-        let namespaces = model::lineage(from_ref(namespace), |namespace| self.parents(namespace, at))?;
+        let parents = self.parents(namespace, at)?;
+        let mut namespaces = model::lineage(&parents, |namespace| self.parents(namespace, at))?;
+        namespaces.insert(0, namespace.clone());
         Ok(namespaces[1..].iter().all(|ancestor| self.owns(ancestor)).then_some(Lineage { namespaces, at }))
     }
 

@@ -57,7 +57,10 @@ impl Tree {
 
 /// The running waits. All readers of one version of a scope share one.
 #[derive(Default)]
-pub(super) struct Waits(Mutex<BTreeMap<Vec<u8>, watch::Sender<Option<Ending>>>>);
+pub(super) struct Waits(Mutex<BTreeMap<Vec<u8>, Wait>>);
+
+/// The tree of the first reader, and where all readers learn the end.
+type Wait = (Arc<Tree>, watch::Sender<Option<Ending>>);
 
 /// The tree after a wait, which may be unchanged, and whether the node stops.
 type Ending = Result<(Arc<Tree>, bool), ReadError>;
@@ -123,7 +126,7 @@ impl Groups {
         (deadline, is_linearizable): (Monotonic, bool),
         may_go_on: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<Tree>, ReadError> {
-        let (host, mut wait) = (self.host(), self.join_wait(scope, &seen, is_linearizable));
+        let (host, mut wait) = (self.host(), self.join_wait(scope, &mut seen, is_linearizable));
         loop {
             if let Some(ended) = host.until(host.clock.now().after(ROUND.get()).min(deadline), wait.changed()).await {
                 let (tree, is_stopping) = ended.ok().and(wait.borrow().clone()).unwrap_or(Err(ReadError::Stopping))?;
@@ -131,7 +134,7 @@ impl Groups {
                     return Ok(tree);
                 }
                 seen = tree;
-                wait = self.join_wait(scope, &seen, is_linearizable);
+                wait = self.join_wait(scope, &mut seen, is_linearizable);
             }
             if host.clock.now() >= deadline || !may_go_on() {
                 let wanted = Wanted { linearizable: is_linearizable, ..self.not_before(&seen) };
@@ -140,20 +143,27 @@ impl Groups {
         }
     }
 
-    fn waits(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, watch::Sender<Option<Ending>>>> {
+    fn waits(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, Wait>> {
         self.table().waits.0.lock().expect("no holder of this lock can panic")
     }
 
-    fn join_wait(&self, scope: &Arc<Scope>, seen: &Tree, is_linearizable: bool) -> watch::Receiver<Option<Ending>> {
+    /// Replaces `seen` with an equal tree that all readers share.
+    fn join_wait(
+        &self,
+        scope: &Arc<Scope>,
+        seen: &mut Arc<Tree>,
+        is_linearizable: bool,
+    ) -> watch::Receiver<Option<Ending>> {
         let key = postcard::to_stdvec(&(scope, &seen.version, is_linearizable)).expect("plain data always encodes");
         let mut waits = self.waits();
-        if let Some(wait) = waits.get(&key) {
+        if let Some((shared, wait)) = waits.get(&key) {
+            *seen = shared.clone();
             return wait.subscribe();
         }
         let (readers, wait) = watch::channel(None);
-        waits.insert(key.clone(), readers.clone());
+        waits.insert(key.clone(), (seen.clone(), readers.clone()));
         drop(waits);
-        let (groups, scope, mut seen) = (self.clone(), scope.clone(), seen.clone());
+        let (groups, scope, mut seen) = (self.clone(), scope.clone(), Tree::clone(seen));
         self.host().spawn("tree-wait", async move {
             let woken =
                 match select(pin!(groups.rounds(&scope, &mut seen, is_linearizable)), pin!(readers.closed())).await {

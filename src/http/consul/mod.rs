@@ -41,8 +41,8 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     refuse,
 };
 
-const KEY: &str = "/v1/kv/{*name}";
-const ALL: &str = "/v1/kv/";
+pub(super) const KEY: &str = "/v1/kv/{*name}";
+pub(super) const ALL: &str = "/v1/kv/";
 
 const fn not_offered(method: &'static str) -> Route {
     const DETAIL: &str = "of Consul's API, Confman has only /v1/kv/, /v1/status/leader and /v1/agent/self. It has no \

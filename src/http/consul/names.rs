@@ -27,7 +27,10 @@ fn split(name: &str) -> (Namespace, &str) {
 }
 
 pub(super) fn name_of(namespace: &Namespace, key: &Key) -> String {
-    let plain = if namespace.as_str() == ROOT { key.to_string() } else { format!("{namespace}/{key}") };
+    let plain = match namespace.as_str() {
+        ROOT => key.as_str().to_owned(),
+        namespace => [namespace, "/", key.as_str()].concat(),
+    };
     let is_clear = !key.as_str().contains('/') || split(&plain) == (namespace.clone(), key.as_str());
     if is_clear { plain } else { format!("{namespace}/-/{key}") }
 }

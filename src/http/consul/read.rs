@@ -1,6 +1,5 @@
 //! Reads of a key or of a prefix, which can wait for a change.
 
-use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use serde::Serialize;
 
 use super::{flags_of, name_in, names, number, plain_text};
 use crate::api::{Detail, Readiness, Scope, TREE_BYTES_MAX, Tree, Wanted};
+use crate::base::JsonValue;
 use crate::base::limits::limits;
 use crate::http::answer::OwnBody;
 use crate::http::auth::Caller;
@@ -199,24 +199,33 @@ fn folded<'a>(found: &'a [Named], prefix_bytes: usize, separator: &str) -> Vec<&
     names
 }
 
-/// The entries as JSON. Names and base64 need no escapes.
+/// The entries as JSON.
 fn pairs(found: &[Named], index_of: impl Fn(&Entry) -> u64) -> Vec<u8> {
     let expected = found.iter().map(|it| 160 + it.name.len() + it.entry.content.value.len() * 4 / 3).sum();
-    let mut json = String::with_capacity(expected);
+    let mut json = Vec::with_capacity(expected);
     for Named { name, entry, .. } in found {
-        let (begin, flags, index) = (if json.is_empty() { '[' } else { ',' }, flags_of(entry), index_of(entry));
-        let _ = write!(json, r#"{begin}{{"LockIndex":0,"Key":"{name}","Flags":{flags},"Value":"#);
-        if entry.content.value.is_empty() {
-            json.push_str("null");
+        let (value, index) = (&entry.content.value, index_of(entry));
+        json.push(if json.is_empty() { b'[' } else { b',' });
+        json.extend(br#"{"LockIndex":0,"Key":"#);
+        name.as_str().write_json(&mut json);
+        json.extend(br#","Flags":"#);
+        flags_of(entry).write_json(&mut json);
+        json.extend(br#","Value":"#);
+        if value.is_empty() {
+            json.extend(b"null");
         } else {
-            json.push('"');
-            STANDARD.encode_string(&entry.content.value, &mut json);
-            json.push('"');
+            let begin = json.len() + 1;
+            json.resize(begin + value.len().div_ceil(3) * 4 + 1, b'"');
+            STANDARD.encode_slice(value, &mut json[begin..]).expect("it has four characters for three bytes");
         }
-        let _ = write!(json, r#","CreateIndex":{index},"ModifyIndex":{index}}}"#);
+        for member in [br#","CreateIndex":"#, br#","ModifyIndex":"#] {
+            json.extend(member);
+            index.write_json(&mut json);
+        }
+        json.push(b'}');
     }
-    json.push(']');
-    json.into_bytes()
+    json.push(b']');
+    json
 }
 
 /// Parses a duration of Go, like `1m30.5s`. Zero is the default.

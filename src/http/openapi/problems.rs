@@ -87,7 +87,8 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
         400 | 403 | 404 | 409 | 410 | 412 | 413 | 422 => &[VERSION, session::HEADER],
-        429 | 503 => &[RETRY_AFTER],
+        429 => &[RETRY_AFTER],
+        503 => &[RETRY_AFTER, VERSION, session::HEADER],
         _ => &[],
     };
     let mut headers = references(own);

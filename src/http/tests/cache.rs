@@ -6,7 +6,10 @@ use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request};
 use tower::ServiceExt;
 
-use super::{READER, Rest};
+use super::{ADMIN, Rest};
+use crate::base::{Level, RequestId};
+use crate::model::Op;
+use crate::secrets::{MasterKey, MasterKeys};
 
 #[test]
 fn a_repeated_list_has_the_current_entries_and_revision() {
@@ -24,8 +27,27 @@ fn a_repeated_list_has_the_current_entries_and_revision() {
     }
 }
 
+#[test]
+fn a_response_with_a_secret_is_not_kept() {
+    let rest = Rest::node(1);
+    let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
+    rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
+    let keys = |byte| MasterKeys::parse(&MasterKey::new([byte; 32]).line()).unwrap();
+    rest.state.groups().vault().set_master_keys(keys(1));
+    assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter","secret":true}"#).status, 201);
+    let show_it = || {
+        ["/api/v1/config/a", "/api/v1/config/a?format=json", "/v1/kv/a/?recurse&stale"].map(|path| {
+            let body = String::from_utf8(with_gzip(&rest, path).1).unwrap();
+            body.contains("hunter") || body.contains("aHVudGVy")
+        })
+    };
+    assert_eq!(show_it(), [true; 3]);
+    rest.state.groups().vault().set_master_keys(keys(2));
+    assert_eq!(show_it(), [false; 3]);
+}
+
 fn with_gzip(rest: &Rest, path: &str) -> (HeaderMap, Vec<u8>) {
-    let (name, key) = READER.split_once(": ").unwrap();
+    let (name, key) = ADMIN.split_once(": ").unwrap();
     let request = Request::get(path).header(name, key).header("accept-encoding", "gzip").body(Body::empty()).unwrap();
     let router = rest.router.clone();
     rest.world.run(async move {
@@ -42,11 +64,11 @@ fn a_large_body_is_compressed_for_a_client_that_asks() {
         rest.put("/api/v1/config/b/k", r#"{"value":"v"}"#);
         let ((headers, body), mut text) = (with_gzip(&rest, path), String::new());
         flate2::read::GzDecoder::new(&body[..]).read_to_string(&mut text).unwrap();
-        assert_eq!(text, rest.get(path).body);
+        assert_eq!(text, rest.send(&format!("GET {path}"), &[ADMIN], "").body);
         assert!(body.len() < 1_000 && headers["content-encoding"] == "gzip");
         let [etag, vary] = ["etag", "vary"].map(|name| headers[name].to_str().unwrap());
         assert!(etag.starts_with("W/") && vary.contains("Accept-Encoding"), "{headers:?}");
-        let again = rest.send(&format!("GET {path}"), &[READER, &format!("If-None-Match: {etag}")], "");
+        let again = rest.send(&format!("GET {path}"), &[ADMIN, &format!("If-None-Match: {etag}")], "");
         assert_eq!(again.status, 304);
     }
     assert!(!with_gzip(&rest, "/api/v1/config/b").0.contains_key("content-encoding"));
