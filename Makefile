@@ -1,7 +1,7 @@
 # Everything that people and CI run. `make help` lists it.
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
-.PHONY: help check fix test contract deny dist fuzz dev bench bench-fleet profile
+.PHONY: help check fix test contract deny dist fuzz dev bench profile
 .PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-night
 
 SEED ?= 1
@@ -55,13 +55,9 @@ dev: ## Three real nodes on this machine, with keys and a curl to copy
 	cargo build --release --locked
 	"$(TARGET)/release/confman" dev $(ARGS)
 
-bench: ## Confman beside etcd on this machine: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
+bench: ## Confman beside etcd, and under a fleet of clients: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
 	cargo build --profile full --locked
 	@scripts/bench --binary "$(TARGET)/full/confman" $(ARGS)
-
-bench-fleet: ## Files, 8,000 watchers, and requests beside bulk work: make bench-fleet [ARGS="--before OLDER_BINARY"]
-	cargo build --profile full --locked
-	@scripts/bench-fleet --binary "$(TARGET)/full/confman" $(ARGS)
 
 profile: ## Where a leader under load spends its time, as a flame graph: make profile [ARGS="--writes 100"]
 	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
