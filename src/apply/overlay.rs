@@ -418,8 +418,6 @@ impl View for Overlay<'_> {
             while let Some(rows) = self.store.borrow_rows(&range, ROWS_COUNTED_AT_ONCE.get()) {
                 let Some((last, _)) = rows.last() else { break };
                 range.start = [last, &[0][..]].concat().into();
-                // So the processor fetches these rows from memory together, and not one after the other.
-                std::hint::black_box(rows.iter().filter_map(|(_, row)| row.and_then(<[u8]>::first)).max());
                 for (key, row) in rows.into_iter().filter(|(key, _)| !own.contains_key(*key)) {
                     match row {
                         Some(row) => count(row)?,
