@@ -115,7 +115,8 @@ pub(super) async fn answer(state: &HttpState, endpoints: &Router, mut request: R
 
     let matched = context.matched.get();
     let template = matched.map_or("-", |matched| matched.path);
-    let (status, time) = (response.status().as_u16(), state.host().clock.now().since(began));
+    let status = response.status().as_u16();
+    let time = context.progress.without_blocking(state.host().clock.now().since(began));
     let problem = refusal.as_ref().map(|refusal| refusal.slug);
     state.requests().record(matched.and_then(|matched| matched.endpoint), status, problem, time);
     slow::log_if_slow(

@@ -105,8 +105,8 @@ impl Visit {
         self.query.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
-    pub fn into_visitor(self) -> Option<AnyVisitor> {
-        self.visitor
+    pub fn into_rest(self) -> (Arc<Context>, Option<AnyVisitor>) {
+        (self.context, self.visitor)
     }
 
     pub fn caller(&self) -> &Arc<Caller> {

@@ -17,6 +17,8 @@ use crate::wire::Slug;
 pub(super) struct Progress {
     /// How long a read waited until this node was fresh enough, in microseconds.
     waited_us: AtomicU64,
+    /// How long a blocking query waited for a change, in microseconds.
+    blocked_us: AtomicU64,
     /// When a write was passed to the API actor, in microseconds.
     write_began_us: AtomicU64,
     /// The log entry of a write.
@@ -26,6 +28,15 @@ pub(super) struct Progress {
 impl Progress {
     pub fn waited(&self, time: Duration) {
         self.waited_us.fetch_add(time.as_micros() as u64, Ordering::Relaxed);
+    }
+
+    pub fn blocked(&self, time: Duration) {
+        self.blocked_us.store(time.as_micros() as u64, Ordering::Relaxed);
+    }
+
+    /// The part of the whole time that the client has not asked for.
+    pub fn without_blocking(&self, time: Duration) -> Duration {
+        time.saturating_sub(Duration::from_micros(self.blocked_us.load(Ordering::Relaxed)))
     }
 
     pub fn write_begins(&self, now: Monotonic) {

@@ -67,7 +67,7 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     let separator = wants_keys.then(|| visit.query("separator").unwrap_or_default().to_owned());
     let is_list = wants_keys || wants_tree;
     // The rest of the request is freed before a wait, and not when thousands of queries end.
-    let visitor = visit.into_visitor();
+    let (context, visitor) = visit.into_rest();
     let form = Form { name: &name, separator: separator.as_deref(), is_list, is_raw: is_raw && !is_list };
     let scope = Arc::new(if is_list { below(&name, &caller)? } else { one(&name, &caller)? });
 
@@ -85,7 +85,10 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
             watch::stay(visitor.as_ref())?;
             let may_go_on = || state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
-            tree = groups.tree_after(tree, &scope, (deadline, !is_stale), &may_go_on).await?;
+            let began = state.host().clock.now();
+            let woken = groups.tree_after(tree, &scope, (deadline, !is_stale), &may_go_on).await;
+            context.progress.blocked(state.host().clock.now().since(began));
+            tree = woken?;
         }
         match state.cache().find(key, &tree.version).await {
             Ok(kept) => (tree.index, Listed { body: Some(kept.bytes.clone()), has_secrets: false }),

@@ -341,3 +341,13 @@ fn a_ticket_is_good_at_every_node_and_once_in_all() {
     two.node.peers.hang(1);
     assert_eq!(status(&two, &third), 401, "the node that gave it does not answer");
 }
+
+#[test]
+fn the_wait_of_a_blocking_query_is_not_its_duration() {
+    let rest = Rest::node(1);
+    rest.put("/api/v1/config/a/k", r#"{"value":"v"}"#);
+    assert_eq!(rest.get("/v1/kv/a/k?stale&index=1&wait=30s").status, 200);
+    let metrics = rest.get("/metrics").body;
+    let sum = metrics.lines().find(|line| line.contains("duration_seconds_sum") && line.contains("/v1/kv/")).unwrap();
+    assert!(sum.rsplit_once(' ').unwrap().1.parse::<f64>().unwrap() < 1.0, "{sum}");
+}
