@@ -111,8 +111,11 @@ test("an API key signs in, and a revoked one is replaced without losing the page
   await signIn(` ${key} `);
   await page.getByRole("button", { name: "New namespace" }).click({ force: true });
   await page.getByText("Requires the role writer.").first().waitFor();
+  const prod = page.getByRole("treeitem", { name: "prod" });
+  await prod.waitFor();
   await cluster.api("DELETE keys/bob");
-  await page.getByRole("treeitem", { name: "prod" }).click();
+  // A periodic request may be refused first. Then the dialog already covers the tree.
+  await prod.dispatchEvent("click");
   await page.getByRole("dialog", { name: "Sign in again" }).waitFor();
   await signIn(next);
   await page.getByText("db.prod.example.org").waitFor();
