@@ -4,7 +4,11 @@ use std::sync::Arc;
 
 use super::actor::ApiHandle;
 use super::read::{ReadAnswer, ReadError};
-use crate::model::{Grants, Namespace, QuotaState};
+use crate::apply::model_view;
+use crate::base::{Level, Monotonic};
+use crate::host::{Host, Work};
+use crate::keys::StateView;
+use crate::model::{Counted, Grants, Namespace, QuotaState, View};
 
 impl ApiHandle {
     /// The quota that was set for exactly this namespace.
@@ -20,4 +24,21 @@ impl ApiHandle {
         let value = self.look(&view, move |view| Ok(view.quotas(&grants)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
+}
+
+/// Counts the entries below a new quota, so that other writes need not wait while apply does. Without a result, apply
+/// counts them: for that, the write keeps half of its time.
+pub(super) async fn count_ahead(
+    host: &Host,
+    view: StateView,
+    prefix: &Namespace,
+    deadline: Monotonic,
+) -> Option<Counted> {
+    let (upto, prefix) = (view.applied().filter(|_| view.level() >= Level::REVIEWS)?.index, prefix.clone());
+    let count = host.offload(Work::Read, move || {
+        let state = model_view(&view);
+        if state.quota(&prefix).ok()?.is_some() { None } else { state.usage(&prefix).ok() }
+    });
+    let now = host.clock.now();
+    Some(Counted { upto, used: host.until(now.after(deadline.since(now) / 2), count).await?? })
 }

@@ -11,6 +11,7 @@ use super::actor::Identity;
 use super::backend::Backend;
 use super::bulk::Pacing;
 use super::forward::{self, ForwardReply, ForwardRequest};
+use super::quotas::count_ahead;
 use super::schemas::SchemaChecks;
 use super::sealing::Unsealed;
 use super::trace::Tracer;
@@ -20,7 +21,7 @@ use crate::base::limits::limits;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES};
 use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
-use crate::model::{self, Applied, Checked, Command, Denial, Outcome, Write};
+use crate::model::{self, Applied, Checked, Command, Denial, Op, Outcome, Write};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
 
@@ -345,6 +346,11 @@ impl Routing {
         let mut write = self.host.compute(bytes, move || Arc::unwrap_or_clone(write)).await;
         if checked.is_some() {
             write.clearance.get_or_insert_default().checked = checked;
+        }
+        if let Op::SetQuota { prefix, .. } = &write.op
+            && let Some(counted) = Box::pin(count_ahead(&self.host, self.backend.state.view(), prefix, deadline)).await
+        {
+            write.clearance.get_or_insert_default().counted = Some(counted);
         }
         // The Raft actor sets the time.
         let command = Command { stamp: WallTime(0), actor: actor.clone(), request_id: request_id.clone(), write };

@@ -26,6 +26,7 @@ mod scrub;
 mod sweep;
 mod trim;
 mod types;
+mod usage;
 mod waiters;
 
 #[cfg(test)]

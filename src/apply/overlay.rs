@@ -12,17 +12,17 @@ use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
-    Space, StateView, Steps, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
+    Space, StateView, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, space_of, terms,
 };
 use crate::model::{
-    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, CursorKey, Effects, IdempotencyKey, Key, KeyState,
-    Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Usage, View,
+    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, Counted, CursorKey, Effects, IdempotencyKey, Key,
+    KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Usage, View,
 };
 
 limits! {
     /// The number of rows that are read at a time while a usage is counted, or resources are listed.
-    ROWS_COUNTED_AT_ONCE: usize = 64;
+    pub(super) ROWS_COUNTED_AT_ONCE: usize = 64;
 }
 
 /// The state during a batch: the store, overlaid with the rows that the batch has changed so far. Each entry sees the
@@ -30,10 +30,10 @@ limits! {
 pub(super) struct Overlay<'a> {
     pub(super) group: GroupId,
     pub(super) store_name: &'a str,
-    store: &'a dyn StoreView,
+    pub(super) store: &'a dyn StoreView,
     /// All rows that this batch has read or written. The model reads through `&self`, so this needs interior
     /// mutability.
-    rows: RefCell<BTreeMap<Bytes, OverlayRow>>,
+    pub(super) rows: RefCell<BTreeMap<Bytes, OverlayRow>>,
     pub(super) summary: Summary,
     membership: Option<(LogId, Bytes)>,
     /// The new row with the format of the store, if it changes.
@@ -43,7 +43,7 @@ pub(super) struct Overlay<'a> {
 }
 
 /// A row in the overlay.
-enum OverlayRow {
+pub(super) enum OverlayRow {
     /// The row in the store.
     Read(Option<Bytes>),
     /// The row after the batch. The stored value is not kept in memory, because trimming removes many large rows.
@@ -52,7 +52,7 @@ enum OverlayRow {
 
 /// The hash and the size of a row that is replaced.
 #[derive(Clone, Copy)]
-struct RowDigest {
+pub(super) struct RowDigest {
     hash: u128,
     bytes: usize,
 }
@@ -64,7 +64,7 @@ impl RowDigest {
 }
 
 impl OverlayRow {
-    fn now(&self) -> &Option<Bytes> {
+    pub fn now(&self) -> &Option<Bytes> {
         match self {
             OverlayRow::Read(now) | OverlayRow::Written { now, .. } => now,
         }
@@ -405,34 +405,11 @@ impl View for Overlay<'_> {
     }
 
     fn usage(&self, prefix: &Namespace) -> Result<Usage, StoreError> {
-        let mut used = Usage::default();
-        let mut count = |row: &[u8]| {
-            config::value_bytes(row).map_err(|e| e.in_store(self.store_name))?.inspect(|bytes| used.count(*bytes));
-            Ok::<_, StoreError>(())
-        };
-        let own = self.rows.borrow();
-        for mut range in config::ranges_with_below(self.group, prefix) {
-            own.range(range.start.clone()..range.end.clone())
-                .filter_map(|(_, row)| row.now().as_deref())
-                .try_for_each(&mut count)?;
-            while let Some(rows) = self.store.borrow_rows(&range, ROWS_COUNTED_AT_ONCE.get()) {
-                let Some((last, _)) = rows.last() else { break };
-                range.start = [last, &[0][..]].concat().into();
-                for (key, row) in rows.into_iter().filter(|(key, _)| !own.contains_key(*key)) {
-                    match row {
-                        Some(row) => count(row)?,
-                        None => self.store.get(key)?.map_or(Ok(()), |row| count(&row))?,
-                    }
-                }
-            }
-            // If the rows are not in memory.
-            let mut steps = Steps::new(range);
-            while !steps.is_done() {
-                let rows = steps.next(self.store, usize::MAX)?;
-                rows.iter().filter(|(key, _)| !own.contains_key(key)).try_for_each(|(_, row)| count(row))?;
-            }
-        }
-        Ok(used)
+        self.count(prefix)
+    }
+
+    fn usage_since(&self, prefix: &Namespace, counted: Counted) -> Result<Option<Usage>, StoreError> {
+        self.count_since(prefix, counted)
     }
 
     fn floor(&self) -> Option<LogId> {

@@ -15,9 +15,9 @@ use self::quotas::Quotas;
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, CursorKey, Digest, Effects,
-    Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Notes, Op,
-    OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn, TxnOp,
+    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, Counted, CursorKey, Digest,
+    Effects, Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Notes,
+    Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn, TxnOp,
     Usage,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
@@ -43,6 +43,11 @@ pub trait View {
     fn quota(&self, prefix: &Namespace) -> Result<Option<QuotaState>, Self::Error>;
     /// Counts the live entries of a namespace and of all namespaces below it.
     fn usage(&self, prefix: &Namespace) -> Result<Usage, Self::Error>;
+    /// The same result as [`View::usage`], from an earlier count and the changes after it. `None` if these are too many,
+    /// or history does not have them all.
+    fn usage_since(&self, _prefix: &Namespace, _counted: Counted) -> Result<Option<Usage>, Self::Error> {
+        Ok(None)
+    }
     /// The history floor: the state at this revision and at all later ones is kept. `None` if all history is kept.
     fn floor(&self) -> Option<LogId>;
     /// Log time. It never goes back.

@@ -58,7 +58,7 @@ pub use once::{
 pub use policy::{
     Checked, Clearance, NewValues, Policies, Policy, SchemaPolicies, SealedValues, Violation, key_matches,
 };
-pub use quota::{Limits, QuotaState, Usage};
+pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
 pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope, obstacle_to_split};
 pub use routes::{Routes, Slots, Take, slot_of};

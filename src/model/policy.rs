@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Content, HeirPolicies, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View};
+use super::{
+    Content, Counted, HeirPolicies, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View,
+};
 use crate::base::{Level, LogId};
 
 /// See the module.
@@ -123,7 +125,7 @@ pub fn key_matches(pattern: &str, key: &str) -> bool {
     middle.split('*').fold(inner, |rest, part| Some(rest?.split_once(part)?.1)).is_some()
 }
 
-/// How a write deals with policies and secrets.
+/// How a write deals with policies and secrets, and what the leader has prepared for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Clearance {
     /// Why an admin writes without approvals.
@@ -134,6 +136,8 @@ pub struct Clearance {
     /// The entries that the client wants to be plain. The write is refused if one is a secret.
     pub plain: BTreeSet<(Namespace, Key)>,
     pub sealed: Option<SealedValues>,
+    /// The usage of a new quota.
+    pub counted: Option<Counted>,
 }
 
 /// Plain values from the state that a write puts over secrets, as the leader has encrypted them.

@@ -5,13 +5,21 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::Namespace;
-use crate::base::{LogId, WallTime};
+use crate::base::{LogId, LogIndex, WallTime};
 
 /// Entries, and the bytes of their values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Usage {
     pub entries: u64,
     pub bytes: u64,
+}
+
+/// A usage that the leader has counted before its proposal, while other writes went on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counted {
+    /// The last log entry that the count includes.
+    pub upto: LogIndex,
+    pub used: Usage,
 }
 
 /// The maximum usage. `None` is no maximum.
@@ -60,6 +68,11 @@ impl Usage {
     pub fn count(&mut self, value_bytes: usize) {
         self.entries += 1;
         self.bytes += value_bytes as u64;
+    }
+
+    /// After a change of one entry: the sizes of its value before and after, if it existed.
+    pub fn changed(self, before: Option<usize>, after: Option<usize>) -> Usage {
+        self.after(Growth::of(before, after))
     }
 
     fn after(self, growth: Growth) -> Usage {

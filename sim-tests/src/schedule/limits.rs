@@ -70,6 +70,7 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("api::bulk::BYTES_MIN", &[2_000]),
     ("http::cache::BYTES_MAX", &[0, 4_000, 20_000]),
     ("raft::read_index::BUSY_READERS", &[1, 2]),
+    ("apply::usage::CHANGES_SINCE_COUNT_MAX", &[0, 2]),
 ];
 
 /// Half of the seeds use the normal limits. The others have some low ones.
@@ -109,7 +110,7 @@ mod tests {
             let (module, name) = path.rsplit_once("::").unwrap();
             let file = format!("{}/../src/{}", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
             let source = [".rs", "/mod.rs"].iter().find_map(|end| std::fs::read_to_string(file.clone() + end).ok());
-            assert!(source.unwrap().contains(&format!("    {name}: ")), "{path}");
+            assert!(source.unwrap().contains(&format!(" {name}: ")), "{path}");
         }
     }
 

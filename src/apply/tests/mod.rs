@@ -9,6 +9,7 @@ mod scrub;
 mod since;
 mod state;
 mod trim;
+mod usage;
 mod views;
 
 use bytes::Bytes;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::Transition;
 use crate::model::quota::Growth;
-use crate::model::{Action, Change, Digest, Limits, Namespace, Outcome, QuotaState, View};
+use crate::model::{Action, Change, Digest, Limits, Namespace, Outcome, QuotaState, Usage, View};
 
 /// Whether quotas can refuse a command.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -58,7 +58,7 @@ impl<V: View> Transition<'_, V> {
         let before = self.view.quota(prefix)?;
         let used = match &before {
             Some(before) => before.used,
-            None => self.view.usage(prefix)?,
+            None => self.first_usage(prefix)?,
         };
         let quota = QuotaState {
             prefix: prefix.clone(),
@@ -71,6 +71,15 @@ impl<V: View> Transition<'_, V> {
         self.record_quota(Action::QuotaSet, before.as_ref(), Some(&quota));
         self.effects.changes.push(Change::Quota(quota.clone()));
         Ok(Outcome::QuotaSet(Box::new(quota)))
+    }
+
+    fn first_usage(&self, prefix: &Namespace) -> Result<Usage, V::Error> {
+        if let Some(counted) = self.command.write.clearance.as_ref().and_then(|clearance| clearance.counted)
+            && let Some(used) = self.view.usage_since(prefix, counted)?
+        {
+            return Ok(used);
+        }
+        self.view.usage(prefix)
     }
 
     pub(super) fn delete_quota(&mut self, prefix: &Namespace) -> Result<Outcome, V::Error> {
