@@ -111,7 +111,7 @@ test("an API key signs in, and a revoked one is replaced without losing the page
   await signIn(` ${key} `);
   await page.getByRole("button", { name: "New namespace" }).click({ force: true });
   await page.getByText("Requires the role writer.").first().waitFor();
-  const prod = page.getByRole("treeitem", { name: "prod" });
+  const prod = page.getByRole("tree").getByText("prod", { exact: true });
   await prod.waitFor();
   await cluster.api("DELETE keys/bob");
   // A periodic request may be refused first. Then the dialog already covers the tree.
