@@ -51,7 +51,8 @@ impl ApplyHandle {
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
         let time_waiters = Waiters::new(Some(summary.log_time));
         let (state, store) = (machine.state(), Some(machine.store().clone()));
-        let published = Arc::new(Mutex::new(Published { state, store, membership, listener: None }));
+        let published =
+            Arc::new(Mutex::new(Published { state, store, membership: membership.clone(), listener: None }));
         let handle = ApplyHandle {
             group,
             inbox: sender,
@@ -69,6 +70,7 @@ impl ApplyHandle {
             stores_loaded: 0,
             stores,
             machine: Some(machine),
+            membership,
             published,
             status: status_sender,
             waiters,
@@ -184,10 +186,11 @@ impl ApplyHandle {
         self.ask(|reply| Msg::StartOver { reason, reply }).await?
     }
 
-    /// Reports that the rows of `store` are damaged. Raises the alarm, and the next start rebuilds the state.
+    /// Reports that the rows of `store` are damaged. Returns when the alarm is raised and the store is set aside, so
+    /// that the next start rebuilds the state. The caller must have dropped its views: reopening waits for them.
     pub async fn report_damage(&self, store: String, what: String) {
         // If the actor has ended, nobody needs the report.
-        let _ = self.inbox.send(Msg::Damaged { store, what }).await;
+        let _ = self.ask(|reply| Msg::Damaged { store, what, reply }).await;
     }
 
     /// Calls `listener` with the current state, and with each later one before readers can see it. It must be quick, and
@@ -254,6 +257,7 @@ enum Msg {
     Damaged {
         store: String,
         what: String,
+        reply: oneshot::Sender<()>,
     },
     /// The current rows of a store were read. See [`Actor::load_memory`].
     Loaded {
@@ -287,6 +291,8 @@ struct Actor {
     stores: StoreSet,
     /// `None` while it is working in another thread.
     machine: Option<Box<Machine>>,
+    /// The last membership that the machine has applied. It is published together with the state.
+    membership: Option<(LogId, Bytes)>,
     published: Arc<Mutex<Published>>,
     status: watch::Sender<ApplyStatus>,
     waiters: Waiters<LogIndex>,
@@ -323,7 +329,10 @@ impl Actor {
                 }
                 Msg::StartOver { reason, reply } => drop(reply.send(self.start_over(&reason).await)),
                 Msg::Reopen { reply } => drop(reply.send(self.reopen().await)),
-                Msg::Damaged { store, what } => self.damaged(&store, &what).await,
+                Msg::Damaged { store, what, reply } => {
+                    self.damaged(&store, &what).await;
+                    let _ = reply.send(());
+                }
                 Msg::Loaded { of, rows } => self.loaded(of, rows).await,
                 Msg::Scrub { reply } => drop(reply.send(self.scrub().await)),
                 Msg::Fork { group, reply }
@@ -371,7 +380,7 @@ impl Actor {
         // The store may have been replaced or closed.
         if of == self.stores_loaded && self.machine.is_some() && self.failed.is_none() {
             self.work(|machine| machine.set_memory(rows)).await;
-            self.publish(None);
+            self.publish();
         }
     }
 
@@ -398,7 +407,8 @@ impl Actor {
         }
         match self.work(|machine| machine.apply(batch)).await {
             Ok(Committed { applied, membership }) => {
-                self.publish(membership);
+                self.membership = membership.or(self.membership.take());
+                self.publish();
                 Ok(applied)
             }
             Err(Failed::Commit(error)) => Err(self.failed.insert(ApplyError::NotCommitted(error)).clone()),
@@ -458,13 +468,11 @@ impl Actor {
         let Loaded { machine, membership } = self.stores.open_current().await?;
         self.failed = None;
         let applied = machine.summary().applied;
-        self.machine = Some(machine);
+        (self.machine, self.membership) = (Some(machine), membership);
         self.load_memory();
         tracing::info!(group = %self.group, applied = applied.map(|at| at.to_string()), "reopened the store");
-        // The store may have the batch that failed, and with it a new membership.
-        if applied >= self.catching_up_to {
-            self.publish(membership);
-        }
+        // The store may have the batch that failed.
+        self.publish();
         Ok(applied)
     }
 
@@ -513,8 +521,8 @@ impl Actor {
         let state = lock(&self.published).state.clone();
         // A failure belonged to the old store.
         self.failed = None;
-        lock(&self.published).membership = loaded.membership;
-        self.publish(None);
+        self.membership = loaded.membership;
+        self.publish();
         if let Some(old) = old {
             self.retire(old.store().clone());
             // Dropping many rows takes time.
@@ -536,8 +544,8 @@ impl Actor {
         });
     }
 
-    /// Publishes the current state, with a new membership if there is one. Then wakes those who wait for it.
-    fn publish(&mut self, membership: Option<(LogId, Bytes)>) {
+    /// Publishes the current state, unless readers have seen a newer one. Then wakes those who wait for it.
+    fn publish(&mut self) {
         let machine = self.machine.as_ref().expect("it is back after each job");
         let summary = machine.summary();
         if self.catching_up_to > summary.applied {
@@ -546,9 +554,7 @@ impl Actor {
         self.catching_up_to = None;
         let (state, store) = (machine.state(), machine.store().clone());
         let mut published = lock(&self.published);
-        if membership.is_some() {
-            published.membership = membership;
-        }
+        published.membership.clone_from(&self.membership);
         if let Some(listener) = &mut published.listener {
             listener(summary);
         }

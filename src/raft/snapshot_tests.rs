@@ -21,7 +21,7 @@ use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, ApplySetti
 use crate::base::{GroupId, LogId, NodeId, StorageId};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{BoxFuture, Direction};
-use crate::log::{LogEntry, SnapshotFile, Snapshots, Wal, WalSettings};
+use crate::log::{LogEntry, SnapshotFile, SnapshotMeta, Snapshots, Wal, WalSettings};
 use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
 use crate::peer::{FrameKind, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal, RefusalCode};
 
@@ -143,6 +143,30 @@ async fn building_waits_while_the_store_is_reopened() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_snapshot_has_the_membership_that_a_reopened_store_has_replayed() {
+    let fake = fake::host();
+    let storage = storage(&fake).await;
+    fill(&storage, 3).await;
+    let (_, rows, range) = storage.apply.snapshot_view().unwrap();
+    let meta = SnapshotMeta { last: LogId::new(1, 3), membership: storage.apply.membership().unwrap().1 };
+    let older = storage.snapshots.build(meta, rows, range).await.unwrap();
+    let entry = |index, payload| vec![ApplyEntry { id: LogId::new(1, index), payload }];
+    let newer = Bytes::from_static(b"newer");
+    let later = || [entry(4, ApplyPayload::Membership(newer.clone())), entry(5, ApplyPayload::Blank)];
+    for batch in later() {
+        storage.apply.apply(batch).await.unwrap();
+    }
+
+    fake.stores.lose_commits("state-0-1", 3);
+    assert_eq!(storage.apply.reopen().await.unwrap(), None);
+    machine(&fake, &storage).install_rows(&older, &Arc::default()).await.unwrap();
+    for batch in later() {
+        storage.apply.apply(batch).await.unwrap();
+    }
+    assert_eq!(storage.apply.snapshot_view().unwrap().0.membership, newer);
+}
+
+#[tokio::test(start_paused = true)]
 async fn installing_is_retried_if_the_new_store_stops_accepting_commits() {
     let (_other, sent) = of_another_node(9).await;
     let fake = fake::host();
@@ -170,9 +194,12 @@ async fn no_snapshot_is_built_from_a_damaged_store() {
         rot(&fake, &storage).await;
         let built = build(&mut machine).await.map(|file| file.meta().last);
         assert_eq!(built.ok(), has_one.then_some(LogId::new(1, 3)), "only the existing snapshot is valid");
-        let mut status = storage.apply.subscribe();
-        status.wait_for(|status| status.alarm.is_some()).await.unwrap();
+        // An error ends the process at once.
+        assert!(storage.apply.status().alarm.is_some());
         assert!(machine.try_create_snapshot_builder(false).await.is_none());
+        storage.apply.stop().await;
+        let next = ApplyHandle::start(&fake.host, GROUP, ApplySettings::OF_TESTS).await.unwrap();
+        assert_eq!(next.status().applied, None, "the next start rebuilds the state");
     }
 }
 

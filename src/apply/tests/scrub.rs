@@ -67,8 +67,7 @@ async fn no_snapshot_is_built_from_damaged_rows() {
     assert!(view.scan(&range, usize::MAX, crate::host::Direction::Forward).is_err());
     let what = parts.damage.get().unwrap().clone();
     apply.report_damage(parts.store, what).await;
-    let mut status = apply.subscribe();
-    let alarmed = status.wait_for(|status| status.alarm.is_some()).await.unwrap().alarm.clone().unwrap();
+    let alarmed = apply.status().alarm.unwrap();
     assert!(alarmed.contains("state hash") && alarmed.contains("Restart the node"), "{alarmed}");
 }
 
