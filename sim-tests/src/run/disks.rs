@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman::base::{GroupId, LogId};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::calm::polls;
-use super::leaders::{group_now, groups_survive, leads_a_group, who_leads};
+use super::leaders::{group_now, groups_survive, head, leads_a_group, replicas, who_leads};
 use super::{Course, Stopped};
 use crate::clients::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
@@ -139,31 +139,46 @@ impl Steady<'_> {
     async fn with_full_disks(&self) -> Result<(), String> {
         let is_refused = |told: &Option<Answered>| told.as_ref().is_some_and(|told| told.slug() == "storage-full");
         self.set_until("d1", is_set).await?;
+        let before = head(self.cluster, group_now(self.cluster, "calm"));
         // The reserve of the nodes is four segments. With less than two, they would write no new segment.
         let free = 3 * self.course.schedule.knobs.segment_bytes;
         let world = self.cluster.world();
         let disks: Vec<Disk> = self.cluster.members().into_iter().map(|node| world.disk(node)).collect();
         disks.iter().for_each(|disk| disk.disturb(TRIAL, DiskFault::Scarce(free)));
         let refused = self.set_until("d2", is_refused).await;
-        let read = self.reads_the_present().await;
+        let read = self.reads_the_present(before).await;
         disks.iter().for_each(|disk| disk.mend(TRIAL));
         refused.map_err(|what| format!("with {free} bytes of free space, {what}"))?;
         read?;
         self.set_until("d3", is_set).await.map_err(|what| format!("with enough space again, {what}"))
     }
 
-    /// Reads the last write at its own time, on every node. That must wait until log time has passed it.
-    async fn reads_the_present(&self) -> Result<(), String> {
+    /// Reads the last write at its own time, on every node. That must wait until log time has passed it. `before`
+    /// is an entry from before the disks were full.
+    async fn reads_the_present(&self, before: LogId) -> Result<(), String> {
         let get = Plain::get(format!("/api/v1/config/{ENTRY}"));
         let found = self.ask(self.leader, get.clone()).await;
         let Some(updated) = found.as_ref().and_then(|found| found.body["updatedAt"].as_str()) else { return Ok(()) };
         for node in self.cluster.members() {
+            // An earlier fault may have broken an idle connection, which the leader finds out with its next entry.
+            if self.lacks(node, before) {
+                continue;
+            }
             let began = elapsed();
             let outcome = self.ask(node, get.clone().asking("at", [updated])).await;
             let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(outcome.as_ref());
             judged.map_err(|why| format!("with full disks, a read at the time {updated} from node {node}: {why}"))?;
         }
         Ok(())
+    }
+
+    /// Whether a node has a replica of the entry's group, and has not applied it.
+    fn lacks(&self, node: u64, entry: LogId) -> bool {
+        let applied = match group_now(self.cluster, "calm") {
+            GroupId::MAIN => self.cluster.node(node).map(|(_, serving)| serving.observe().applied),
+            group => replicas(self.cluster, group).get(&node).map(|report| report.applied),
+        };
+        applied.is_some_and(|applied| applied < Some(entry))
     }
 
     async fn with_a_hanging_follower(&self, follower: u64) -> Result<(), String> {
@@ -230,6 +245,14 @@ impl Steady<'_> {
     /// A leader hands over after four election timeouts, and checks that at intervals of one. After ten of them,
     /// another node must lead and accept writes.
     async fn with_a_hanging_leader(&self) -> Result<(), String> {
+        // With so few entries in memory, the leader would need its disk to send those that the followers lack.
+        if self.course.schedule.knobs.limits.contains_key("recentEntriesBytes") {
+            let last_log = |node: u64| self.cluster.node(node).map(|(_, serving)| serving.observe().last_log);
+            let give_up_at = elapsed() + PATIENCE;
+            while elapsed() < give_up_at && self.followers.iter().any(|node| last_log(*node) != last_log(self.leader)) {
+                sleep(PAUSE).await;
+            }
+        }
         let until = elapsed() + self.election_timeout() * 10 + Duration::from_secs(1);
         let disk = self.cluster.world().disk(self.leader);
         disk.disturb(TRIAL, DiskFault::Stall(until));
