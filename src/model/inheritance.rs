@@ -113,7 +113,7 @@ pub struct Reach {
 }
 
 impl Reach {
-    /// For each operation, the descendants of its namespace in which nothing overrides its key.
+    /// For each operation, the descendants of its namespace in which nothing overrides its key after all operations.
     pub fn of<V: View>(view: &V, ops: &[TxnOp]) -> Result<Vec<Reach>, V::Error> {
         let mut descendants = BTreeMap::new();
         for namespace in BTreeSet::from_iter(ops.iter().map(|op| op.name().0)) {
@@ -121,10 +121,11 @@ impl Reach {
             descendants.insert(namespace, BTreeSet::from_iter(all.into_iter().skip(1)));
         }
         let checks: usize = ops.iter().map(|op| descendants[op.name().0].len()).sum();
+        let is_set = BTreeMap::from_iter(ops.iter().map(|op| (op.name(), matches!(op, TxnOp::Set { .. }))));
         let reach = |op: &TxnOp| {
             let ((source, key), mut reach) = (op.name(), Reach::default());
             for heir in &descendants[source] {
-                if checks > REACH_CHECKS_MAX || !is_overridden(view, heir, source, key)? {
+                if checks > REACH_CHECKS_MAX || !is_overridden(view, &is_set, heir, (source, key))? {
                     reach.count += 1;
                     reach.named.extend((reach.named.len() < REACHED_NAMED_MAX / ops.len()).then(|| heir.clone()));
                 }
@@ -135,9 +136,19 @@ impl Reach {
     }
 }
 
-fn is_overridden<V: View>(view: &V, heir: &Namespace, source: &Namespace, key: &Key) -> Result<bool, V::Error> {
+/// `is_set` tells for the entries of a change request whether it sets or deletes them.
+fn is_overridden<V: View>(
+    view: &V,
+    is_set: &BTreeMap<(&Namespace, &Key), bool>,
+    heir: &Namespace,
+    (source, key): (&Namespace, &Key),
+) -> Result<bool, V::Error> {
     for earlier in lineage_in(view, std::slice::from_ref(heir))?.iter().take_while(|it| *it != source) {
-        if let Some(KeyState::Live(_)) = view.key(earlier, key)? {
+        let exists = match is_set.get(&(earlier, key)) {
+            Some(is_set) => *is_set,
+            None => matches!(view.key(earlier, key)?, Some(KeyState::Live(_))),
+        };
+        if exists {
             return Ok(true);
         }
     }
