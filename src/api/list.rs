@@ -131,9 +131,10 @@ impl ApiHandle {
         let ListRequest { of, fields, at, page } = request;
         let Selection { namespace, prefix, content, is_effective } = of;
         let query =
-            Query::Entries { namespace, prefix, value_type: content.value_type, fields, at, labels: &content.labels }
-                .encode_with(is_effective, self.view()?.level());
-        let (view, at, after) = match self.open_cursor(page.cursor, &query)? {
+            Query::Entries { namespace, prefix, value_type: content.value_type, fields, at, labels: &content.labels };
+        let cursor = self.open_cursor_of(page.cursor, &query, is_effective.then_some(namespace)).await?;
+        let query = query.encode_with(is_effective, self.view()?.level());
+        let (view, at, after) = match cursor {
             None => {
                 let (view, at) = self.view_at(at, self.read_deadline()).await?;
                 (view, at, None)

@@ -124,8 +124,10 @@ impl ApiHandle {
         page: PageRequest<'_>,
         shape: impl Fn(DiffAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        let query = Query::Diff { namespace, from, to }.encode_with(is_effective, self.view()?.level());
-        let (view, from, to, after) = match self.open_cursor(page.cursor, &query)? {
+        let query = Query::Diff { namespace, from, to };
+        let cursor = self.open_cursor_of(page.cursor, &query, is_effective.then_some(namespace)).await?;
+        let query = query.encode_with(is_effective, self.view()?.level());
+        let (view, from, to, after) = match cursor {
             None => {
                 let deadline = self.read_deadline();
                 let (view, from) = self.as_of(from, deadline).await?;

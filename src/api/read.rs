@@ -8,7 +8,7 @@ use super::Wanted;
 use super::actor::ApiHandle;
 use super::cursor::{Cursor, Position, Query};
 use crate::audit::{AuditError, AuditRecord, Verification};
-use crate::base::{GroupId, LogId, WallTime};
+use crate::base::{GroupId, Level, LogId, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
 use crate::model::{Entry, Grants, Key, Namespace, NamespaceState};
@@ -192,6 +192,26 @@ impl ApiHandle {
         let Some(text) = text else { return Ok(None) };
         let key = self.view()?.cursor_key().ok_or(ReadError::InvalidCursor)?;
         Cursor::open(text, &key, query).map(Some).ok_or(ReadError::InvalidCursor)
+    }
+
+    /// The same for a query that includes what `heir` inherits. An upgrade can finish between two pages, so the cursor
+    /// of the plain query is valid too, if nothing was inherited at its revisions.
+    pub(super) async fn open_cursor_of(
+        &self,
+        text: Option<&str>,
+        query: &Query<'_>,
+        heir: Option<&Namespace>,
+    ) -> Result<Option<Cursor>, ReadError> {
+        let opened = self.open_cursor(text, &query.encode_with(heir.is_some(), Level::ENVIRONMENTS));
+        let Some(heir) = heir.filter(|_| opened.is_err()).cloned() else { return opened };
+        let cursor = self.open_cursor(text, &query.encode())?.ok_or(ReadError::InvalidCursor)?;
+        let (view, last) = (Box::pin(self.view_of_page(&cursor)).await?, cursor.revision);
+        let first = if let Position::AfterDifference { from, .. } = cursor.position { from } else { last };
+        let is_alone = move |view: &StateView| {
+            let lineages = [view.lineage(&heir, Some(first.index))?, view.lineage(&heir, Some(last.index))?];
+            Ok(lineages.into_iter().all(|lineage| lineage.is_some_and(|it| it.namespaces.len() == 1)))
+        };
+        if Box::pin(self.look(&view, is_alone)).await? { Ok(Some(cursor)) } else { Err(ReadError::InvalidCursor) }
     }
 
     /// A view for the next page of a cursor. It includes the revision of the previous page, which must still be kept.

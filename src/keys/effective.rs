@@ -221,6 +221,6 @@ impl StateView {
 }
 
 /// What an inherited entry adds to its JSON.
-fn heir_bytes(heir: &Namespace) -> usize {
+pub(crate) fn heir_bytes(heir: &Namespace) -> usize {
     heir.as_str().len() + 16
 }

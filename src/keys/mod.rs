@@ -66,6 +66,7 @@ mod view;
 pub use api_keys::ApiKeys;
 pub use current::{CurrentRows, MissedChanges};
 pub use effective::Lineage;
+pub(crate) use effective::heir_bytes;
 pub use past::{DiffPage, Difference, HistoryPage};
 pub use record::RowError;
 pub use scan::Steps;

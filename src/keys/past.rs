@@ -45,7 +45,9 @@ impl Difference {
     /// Its maximum length as JSON. A patch is not longer than the value.
     pub fn bytes(&self) -> usize {
         let patch = self.after.as_ref().map_or(0, |entry| entry.content.value.len());
-        patch + [&self.before, &self.after].into_iter().flatten().map(entry_bytes).sum::<usize>()
+        self.key.as_str().len()
+            + patch
+            + [&self.before, &self.after].into_iter().flatten().map(entry_bytes).sum::<usize>()
     }
 }
 

@@ -6,7 +6,9 @@ use super::lists::fitting;
 use super::{EntryPage, EntryQuery, Groups, Wanted};
 use crate::api::cursor::{Cursor, Position, Query};
 use crate::api::{DiffAnswer, Difference, Moment, PageRequest, ReadError};
+use crate::base::Level;
 use crate::base::limits::limits;
+use crate::keys::heir_bytes;
 use crate::model::{Entry, Key, Namespace};
 
 limits! {
@@ -25,7 +27,7 @@ impl Groups {
         wanted: &Wanted,
     ) -> Result<DiffAnswer, ReadError> {
         let (query, [(one, mut from), (other, mut to)]) =
-            (Query::Comparison(sides).encode_with(is_effective, self.level()), sides);
+            (Query::Comparison(sides).encode_with(is_effective, Level::ENVIRONMENTS), sides);
         let mut after = None;
         if let Some(cursor) = self.main.open_cursor(page.cursor, &query)? {
             let Position::AfterDifference { key, from: first } = cursor.position else {
@@ -40,6 +42,7 @@ impl Groups {
                 other => other,
             })
         };
+        let heirs_bytes = if is_effective { heir_bytes(one) + heir_bytes(other) } else { 0 };
         let (mut differences, mut steps) = (Vec::new(), 0);
         loop {
             let later = read(other, to, &after).await?;
@@ -49,7 +52,7 @@ impl Groups {
             (from, to) = (Some(Moment::Revision(revisions.0)), Some(Moment::Revision(revisions.1)));
             after = earlier.next.iter().chain(&later.next).min().cloned();
             differences.extend(between(earlier, later, after.as_ref()));
-            let count = fitting(differences.iter().map(Difference::bytes)).min(page.limit);
+            let count = fitting(differences.iter().map(|it| it.bytes() + heirs_bytes)).min(page.limit);
             let is_full = count < differences.len();
             if is_full {
                 differences.truncate(count);

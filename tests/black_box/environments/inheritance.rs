@@ -210,6 +210,30 @@ fn approvals_and_schemas_hold_for_what_is_inherited() {
     let change = admin.propose(draft(&[set("eu", "k", "1"), set("eu", "other", "1")]));
     assert_eq!(change["diff"][0]["reaches"], json!(["prod/b"]));
     assert_eq!(change["diff"][1]["reaches"], json!(["prod/a", "prod/b"]));
+    // The other operations of a change add and remove overrides.
+    let uncover = json!({ "delete": { "namespace": "prod/a", "key": "k" } });
+    let change = admin.propose(draft(&[set("eu", "k", "1"), set("prod/b", "k", "2"), uncover]));
+    assert_eq!(change["diff"][0]["reaches"], json!(["prod/a"]));
     refused(admin.ask("DELETE namespaces/prod%2Fb"), 403, "change-required");
     admin.ask("DELETE namespaces/prod%2Fb?override=gone").expect(204);
+}
+
+/// Until an upgrade has finished, an effective list has the cursors of the plain one.
+#[test]
+fn a_plain_cursor_continues_an_effective_list_only_if_nothing_was_inherited() {
+    let cluster = Cluster::start(1, "");
+    let admin = User::admin(&cluster);
+    admin.put("base/a", "1");
+    let first = admin.get("config/base/a");
+    admin.put("app/b", "1");
+    admin.put("app/c", "1");
+    let lists = ["config/app?limit=1".to_owned(), format!("diff/app?limit=1&from={}", text(&first["revision"]))];
+    let next =
+        |list: &String| format!("{list}&effective=true&cursor={}", text(&admin.get(list)["pagination"]["nextCursor"]));
+    let before = lists.each_ref().map(next);
+    admin.inherit("app", &["base"]).expect(200);
+    for (before, after) in before.iter().zip(lists.each_ref().map(next)) {
+        assert_eq!(admin.get(before)["items"][0]["key"], "c");
+        refused(admin.ask(&format!("GET {after}")), 400, "invalid-cursor");
+    }
 }
