@@ -14,6 +14,7 @@ use confman::config::{
 };
 use confman::host::{BoxFuture, Host, Receivers, Row, Span};
 use confman::raft::Member;
+use confman::secrets::MasterKeys;
 use sha2::{Digest, Sha256};
 
 use crate::coverage::Point;
@@ -60,6 +61,8 @@ pub trait SimNode: Send + Sync {
     fn spans(&self) -> Vec<Span>;
     /// Replaces the API keys of its settings.
     fn reload_keys(&self, keys: Vec<ApiKey>);
+    /// Replaces its master keys.
+    fn reload_master_keys(&self, keys: MasterKeys);
 }
 
 /// The history of entries that a node keeps.
@@ -168,6 +171,8 @@ struct Inner {
     url_changes: Mutex<BTreeMap<u64, u64>>,
     /// Nodes that run the new version, if the cluster starts with the old one.
     upgraded: Mutex<BTreeSet<u64>>,
+    /// The nodes with other settings than those of the schedule.
+    knobs: Mutex<BTreeMap<u64, schedule::Knobs>>,
     /// The state of stopped nodes, which is dropped later.
     buried: Mutex<Vec<Served>>,
     waits: Waits,
@@ -189,7 +194,8 @@ impl Cluster {
 
     /// Creates a cluster that does not include the nodes of the world.
     pub fn apart(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule, history: History) -> Cluster {
-        let (serving, outages, given_up, ending, moves, url_changes, upgraded, buried, waits) = Default::default();
+        let (serving, outages, given_up, ending, moves, url_changes, upgraded, knobs, buried, waits) =
+            Default::default();
         let members = Mutex::new((1..=schedule.nodes).collect());
         Cluster(Arc::new(Inner {
             world,
@@ -203,6 +209,7 @@ impl Cluster {
             moves,
             url_changes,
             upgraded,
+            knobs,
             buried,
             waits,
             history,
@@ -257,6 +264,12 @@ impl Cluster {
         } else {
             upgraded.remove(&node)
         };
+    }
+
+    /// Gives a node other settings than those of the schedule, from its next start on.
+    pub fn configure(&self, node: u64, change: impl FnOnce(&mut schedule::Knobs)) {
+        let mut own = self.0.knobs.lock().expect("no panic under this lock");
+        change(own.entry(node).or_insert_with(|| self.0.schedule.knobs.clone()));
     }
 
     /// The nodes that run the old version. Nodes that join later start with the new one.
@@ -470,7 +483,8 @@ impl Cluster {
     fn node_config(&self, node: u64) -> NodeConfig {
         let ms = Duration::from_millis;
         let schedule = &self.0.schedule;
-        let knobs = &schedule.knobs;
+        let own = self.0.knobs.lock().expect("no panic under this lock");
+        let knobs = own.get(&node).unwrap_or(&schedule.knobs);
         let peer = |id: u64| self.peer_address(id);
         let member = |id: u64| MemberConfig { id: NodeId(id), peer: peer(id), url: self.url(id) };
         let traces = TracesConfig { endpoint: String::new(), sample_percent: 0 };

@@ -25,13 +25,19 @@ use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode}
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::Frames;
-use crate::laws::plain_text;
 use crate::laws::votes::VoteTap;
+use crate::laws::{plain_text, sizes};
 use crate::runtime::MadRuntime;
 use crate::schedule::Point;
 
 /// Longer messages are not searched for memberships. Those with a membership are short, because it is sent at once.
 const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
+
+/// The master keys with these numbers. A node starts with number 0.
+pub fn master_keys(numbers: &[u8]) -> MasterKeys {
+    let lines = Vec::from_iter(numbers.iter().map(|number| MasterKey::new([7 + number; 32]).line()));
+    MasterKeys::parse(&lines.join("\n")).expect("these are the lines of keys")
+}
 
 /// Starts Confman nodes.
 pub struct RealNodes;
@@ -48,8 +54,7 @@ impl NodeFactory for RealNodes {
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
             let startup = startup.with_receivers(receivers);
-            let master_keys = MasterKeys::parse(&MasterKey::new([7; 32]).line()).expect("it is the line of a key");
-            let startup = startup.with_master_keys(master_keys);
+            let startup = startup.with_master_keys(master_keys(&[0]));
             let node =
                 Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
             let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());
@@ -164,6 +169,10 @@ impl SimNode for RealNode {
 
     fn reload_keys(&self, keys: Vec<ApiKey>) {
         self.node.reload_keys(keys);
+    }
+
+    fn reload_master_keys(&self, keys: MasterKeys) {
+        self.node.reload_master_keys(keys);
     }
 
     fn history(&self, group: GroupId, from: u64) -> Option<KeptHistory> {
@@ -339,7 +348,11 @@ impl FrameTap for Tap {
         if (kind, role) != (FrameKind::Append, FrameRole::Request) {
             return None;
         }
-        if body.len() > MEMBERSHIP_BYTES_MAX || is_heartbeat(&body) {
+        let entries = read::<AppendHead>(&body)?.2 as usize;
+        if let large @ Err(_) = sizes::check_append(from, entries, body.len()) {
+            self.votes.laws().judge(crate::runtime::elapsed(), sizes::NAME, large);
+        }
+        if body.len() > MEMBERSHIP_BYTES_MAX || entries == 0 {
             return None;
         }
         let request: AppendEntriesRequest<Types<MadRuntime>> = read(&body)?;

@@ -16,6 +16,7 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::coverage::Point;
+use crate::host::meter::Cost;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::{cause, elapsed};
 
@@ -133,6 +134,8 @@ impl Trace {
         inner.hash = inner.hash.rotate_left(1) ^ folded;
         if let Actor::Node { node, .. } = event.actor {
             inner.last_of_node.insert(node, number);
+            let is_for_client = matches!(event.members, [(_, Member::Place(FIRST_CLIENT..)), ..]);
+            Cost::of_event(event.kind).filter(|_| !is_for_client).inspect(|cost| cost.add(1));
         }
         if inner.written.contains(&number)
             && let Some(file) = &mut inner.file
@@ -209,12 +212,12 @@ fn write_line(line: &mut String, number: u64, at: Duration, event: &Event<'_>) -
         Actor::Node { node, incarnation } => write!(line, ",\"node\":{node},\"incarnation\":{incarnation}")?,
         Actor::Client(client) => write!(line, ",\"client\":{client}")?,
     }
-    write!(line, ",\"kind\":\"{}\"", event.kind)?;
+    line.extend([",\"kind\":\"", event.kind, "\""]);
     if let Some(cause) = event.cause {
         write!(line, ",\"cause\":{cause}")?;
     }
     for (name, member) in event.members {
-        write!(line, ",\"{name}\":")?;
+        line.extend([",\"", name, "\":"]);
         match member {
             Member::Number(number) => write!(line, "{number}")?,
             Member::Flag(flag) => write!(line, "{flag}")?,
@@ -270,6 +273,9 @@ struct Escape<'a>(&'a mut String);
 
 impl fmt::Write for Escape<'_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
+        if !text.bytes().any(|byte| matches!(byte, b'"' | b'\\' | ..0x20)) {
+            return self.0.write_str(text);
+        }
         for c in text.chars() {
             match c {
                 '"' => self.0.push_str("\\\""),

@@ -21,6 +21,7 @@ use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::entropy::SimEntropy;
 use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
 use crate::host::lifeline::SimLifeline;
+use crate::host::meter::Cost;
 use crate::host::net::{Net, NetSettings, SimNet};
 use crate::host::points::Points;
 use crate::host::receivers::Inbox;
@@ -103,6 +104,8 @@ pub struct World {
     deaths: Mutex<Vec<Death>>,
     /// Each node that has made a group from the rows of group 0, with its log line.
     pub births: Mutex<Vec<(u64, String)>>,
+    /// The log lines of all nodes.
+    lines: Mutex<Vec<String>>,
     /// The first secret whose plain text has left the memory of a node.
     exposed: Mutex<Option<String>>,
     processes: Mutex<BTreeMap<madsim::task::NodeId, Arc<Incarnation>>>,
@@ -139,11 +142,17 @@ impl World {
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
             deaths: Mutex::default(),
             births: Mutex::default(),
+            lines: Mutex::default(),
             exposed: Mutex::default(),
             processes: Mutex::default(),
         });
         WORLD.with(|current| *current.borrow_mut() = Arc::downgrade(&world));
         world
+    }
+
+    /// The number of log lines with these words.
+    pub fn logged(&self, words: &str) -> usize {
+        self.lines.lock().expect("no panic under this lock").iter().filter(|line| line.contains(words)).count()
     }
 
     /// Fails if a node has [exposed](Incarnation::exposes) a secret.
@@ -457,6 +466,10 @@ pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
         process.exposes("a log line", what.as_bytes());
+        Cost::Warnings.add(usize::from(level != "info"));
+        if let Some(world) = process.world.upgrade() {
+            world.lines.lock().expect("no panic under this lock").push(what.to_owned());
+        }
         if what.contains("copying the rows of a new group") {
             process.reach(Point::CopyBegan);
         }

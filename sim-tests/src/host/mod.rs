@@ -4,6 +4,7 @@ pub mod clock;
 pub mod entropy;
 pub mod files;
 pub mod lifeline;
+pub mod meter;
 pub mod net;
 pub mod points;
 pub mod receivers;

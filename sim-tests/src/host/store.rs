@@ -19,6 +19,7 @@ use rand::rngs::StdRng;
 use super::files::{Disk, DiskSettings};
 use super::workers::assert_at_work;
 use crate::coverage;
+use crate::host::meter::Cost;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Point, StoreLoss};
 use crate::trace::Trace;
@@ -446,6 +447,7 @@ struct SimView(Result<Rows, StoreError>);
 
 impl SimView {
     fn rows(&self) -> Result<&Rows, StoreError> {
+        Cost::Searches.add(1);
         assert_at_work();
         self.0.as_ref().map_err(Clone::clone)
     }
@@ -457,7 +459,9 @@ impl StoreView for SimView {
     }
 
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
-        Ok(scan(self.rows()?, range, limit, direction))
+        let rows = scan(self.rows()?, range, limit, direction);
+        Cost::Rows.add(rows.len());
+        Ok(rows)
     }
 }
 

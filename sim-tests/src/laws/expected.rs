@@ -1,8 +1,8 @@
 use super::{
-    audit, clients, clocks, cut_off, damage, deaths, durable, emptied, expiry, failover, handover, hooks, leaders,
-    leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum, read_index, renames,
-    reports, rest, restored, rows, secrets, served, sessions, state, stopped, strangers, tickets, timers, traces,
-    upgrade, votes, waiting,
+    audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, handover, hooks,
+    leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum, read_index,
+    renames, reports, rest, restored, rows, secrets, served, sessions, sizes, state, stopped, storage, strangers,
+    tickets, timers, traces, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -15,6 +15,11 @@ pub fn expected(law: &'static str) -> &'static str {
         cut_off::NAME => "A node without contact to a leader refuses requests for new data.",
         damage::NAME => "A node that reads damaged data repairs it, or stops and names the file.",
         deaths::NAME => "A node stops itself only after an error of its disk.",
+        drills::COSTS => "A load needs no more time, frames, reads and writes than its budget allows.",
+        drills::LIMITS => "A request at a documented limit succeeds, and one beyond it is refused.",
+        drills::MEMBERS => "Members, groups and routes are those that the accepted changes lead to.",
+        drills::PROMISES => "Watches, hooks, cursors and backups go on across splits, moves and restores.",
+        drills::SETTINGS => "Alarms and the use of secrets follow the clocks, the settings and the keys of the nodes.",
         emptied::NAME => "A member whose data was deleted is refused by the others.",
         expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
@@ -43,10 +48,13 @@ pub fn expected(law: &'static str) -> &'static str {
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
         served::NAME => "All members serve requests again within 30 s after the faults.",
         sessions::NAME => "A session continues after the version that it has seen is lost.",
+        sizes::NAME => "Pages and appends keep their limits, and the pages of a list have all its items.",
         state::NAME => "Nodes that have applied the same log entry have the same state hash and audit chain.",
         stopped::NAME => {
             "A stopped node has all its data on disk. With damaged files, it loses nothing or refuses to start."
         }
+        storage::LOG => "The log keeps all that it has confirmed, and refuses damaged files.",
+        storage::SNAPSHOTS => "The newest complete snapshot is the current one, and no other file remains.",
         strangers::NAME => "A node with a copy of the data of a running member is refused.",
         tickets::NAME => "A ticket admits one watch, at any node.",
         timers::NAME => "A timer fires when the clocks of a majority have reached its time, and not before.",

@@ -48,7 +48,11 @@ impl Needs {
         }
         let header = |name| request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let is_linearizable = query.contains("linearizable") || header("x-confman-consistency") == "linearizable";
-        let waits_for_more = query.contains("cursor=") || query.contains(['Z', ',']) || query.contains("%3A");
+        // A comparison can need two groups.
+        let waits_for_more = query.contains("cursor=")
+            || query.contains("against=")
+            || query.contains(['Z', ','])
+            || query.contains("%3A");
         let is_of_entries = path.starts_with("/api/v1/config/") || path.starts_with("/api/v1/diff/");
         if !is_of_entries || is_linearizable || waits_for_more || !header("x-confman-session").is_empty() {
             return None;

@@ -1,4 +1,4 @@
-//! The writes of Consul's KV API. Each is a transaction of one operation, which a node may propose several times.
+//! The requests of Consul's KV API. A write is a transaction of one operation, which a node may propose several times.
 
 use axum::http::{Method, Request as HttpRequest};
 use bytes::Bytes;
@@ -6,13 +6,27 @@ use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::parse::parse;
-use super::request::{Consul, Op, Request, Write};
+use super::request::{Consul, Op, Read, Request, Tree, Write};
 use super::state::{Id, State, revision};
 use crate::cluster::ADMIN_KEY;
 use crate::history::Answered;
 
-/// `None` for a read: [`crate::laws::consul`] checks those.
-pub(super) fn parse_write(request: &HttpRequest<Bytes>, name: &str) -> Option<Request> {
+/// A request for this key, or for the keys that begin with it.
+pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<Request> {
+    if request.method() != Method::GET {
+        return parse_write(request, name);
+    }
+    let has = |switch| request.uri().query().unwrap_or_default().split(['&', '=']).any(|it| it == switch);
+    let tree = Tree { name: name.to_owned(), is_list: has("recurse") || has("keys"), is_of_keys: has("keys") };
+    let any_read = HttpRequest::get("/api/v1/keys").header("x-api-key", request.headers().get("x-consul-token")?);
+    Some(Request {
+        op: Op::Read(Read::Tree(tree)),
+        is_linearizable: !has("stale"),
+        ..parse(&any_read.body(Bytes::new()).ok()?)?
+    })
+}
+
+fn parse_write(request: &HttpRequest<Bytes>, name: &str) -> Option<Request> {
     let (namespace, key) = name.rsplit_once('/')?;
     let value = String::from_utf8_lossy(request.body());
     let op = match *request.method() {

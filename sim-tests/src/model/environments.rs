@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::Expected;
 use super::access::Caller;
 use super::reads::Reading;
-use super::request::{Content, Name, Role};
+use super::request::{Content, Name, Ops, Role};
 use super::state::{Cut, Id, State, text};
 use super::writes::Writing;
 
@@ -33,17 +33,18 @@ impl Caller {
 }
 
 impl State {
-    fn parents(&self, namespace: &str, cut: &Cut) -> Vec<&str> {
+    pub fn parents(&self, namespace: &str, cut: &Cut) -> Vec<&str> {
         let parents = self.row(&Id::Namespace(namespace.to_owned()), cut).and_then(|row| row["parents"].as_array());
         parents.into_iter().flatten().map(text).collect()
     }
 
-    fn children<'a>(&'a self, parent: &str, cut: &'a Cut) -> Vec<&'a str> {
-        let all = self.rows(Id::Namespace(String::new()), cut).map_while(|(id, _)| match id {
-            Id::Namespace(path) => Some(path.as_str()),
-            _ => None,
-        });
-        all.filter(|path| self.parents(path, cut).contains(&parent)).collect()
+    fn children(&self, parent: &str, cut: &Cut) -> Vec<&str> {
+        self.namespaces().filter(|path| self.parents(path, cut).contains(&parent)).collect()
+    }
+
+    /// The namespaces that inherit from this one, also through others.
+    pub fn descendants(&self, ancestor: &str, cut: &Cut) -> Vec<&str> {
+        self.namespaces().filter(|path| self.sources(path, cut)[1..].iter().any(|it| it == ancestor)).collect()
     }
 
     /// A namespace and its ancestors, in the order in which their entries win. One can occur several times.
@@ -80,11 +81,11 @@ fn levels<'a>(from: &'a str, next: &dyn Fn(&'a str) -> Vec<&'a str>) -> usize {
 }
 
 impl Writing<'_> {
-    /// Checks new parents. If they are others than before, returns the detail of the audit event.
-    pub(super) fn reparent(&self, path: &str, parents: &[String]) -> Result<Option<Value>, Expected> {
+    /// Checks new parents. Returns the further members of the audit event.
+    pub(super) fn reparent(&self, path: &str, parents: &[String]) -> Result<Vec<(&'static str, Value)>, Expected> {
         let (state, now) = (&*self.state, &self.now());
         if state.parents(path, now) == parents {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let (before, after) =
             (state.sources(path, now), Vec::from_iter(parents.iter().flat_map(|it| state.sources(it, now))));
@@ -99,11 +100,13 @@ impl Writing<'_> {
         let above = parents.iter().map(|parent| levels(parent, &|it| state.parents(it, now))).max().unwrap_or(0);
         if after.iter().any(|ancestor| ancestor == path)
             || parents.iter().any(|parent| self.existing(&Id::Namespace(parent.clone())).is_err())
+            || parents.iter().any(|parent| self.evades_review(parent, path))
             || above + levels(path, &|it| state.children(it, now)) > LEVELS_MAX
         {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
-        Ok(Some(format!("parents: {}", if parents.is_empty() { "none".to_owned() } else { parents.join(", ") }).into()))
+        let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };
+        Ok(vec![("detail", format!("parents: {names}").into()), ("override", self.obeys_approvals([path])?.into())])
     }
 
     pub(super) fn has_no_children(&self, path: &str) -> Result<(), Expected> {
@@ -111,12 +114,21 @@ impl Writing<'_> {
         if is_free { Ok(()) } else { Err(Expected::problem(409, "inheritance-conflict")) }
     }
 
+    /// The operations of a request as they are stored.
+    pub(super) fn kept_secrets(&self, ops: &[(Name, Option<Content>)]) -> Result<Ops, Expected> {
+        let kept = |name, content: &Option<Content>| content.as_ref().map(|it| self.kept_secret(name, it)).transpose();
+        ops.iter().map(|(name, content)| Ok((name.clone(), kept(name, content)?))).collect()
+    }
+
     /// The content as it is stored. The leader also encrypts the value of a secret that is deleted just before the write.
     pub(super) fn kept_secret(&self, name: &Name, content: &Content) -> Result<Content, Expected> {
         let id = Id::Entry(name.clone());
         let was_secret = self.state.changes(&id).any(|change| change.after.as_deref().is_some_and(is_secret));
         let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
-        let is_sealed = was_secret && self.logs.sealed(self.stamp.at).contains(name);
+        let is_sealed = match self.stamp.is_dry_run {
+            true => is_over_secret,
+            false => was_secret && self.logs.sealed(self.stamp.at).contains(name),
+        };
         match content.secret {
             Some(false) if is_over_secret || is_sealed => Err(Expected::problem(409, "secret-conflict")),
             None if is_sealed => Ok(Content { secret: Some(true), ..content.clone() }),

@@ -30,6 +30,8 @@ pub struct Checked {
     pub policies: BTreeMap<String, LogId>,
     /// The revision of the row that the values are from, if the request does not contain them.
     pub source: Option<LogId>,
+    /// When descendants of these namespaces last added or removed one of the policies.
+    pub heirs: Option<LogId>,
 }
 
 /// See [`Logged`].

@@ -11,14 +11,15 @@
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
-//! | `reads.rs`, `pages.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `environments.rs` | parents and secrets |
-//! | `consul.rs` | the writes of Consul's KV API |
+//! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `reviews/` | change requests, policies and hooks |
 
 mod access;
 mod audit;
 mod consul;
+mod diffs;
 mod environments;
 mod logs;
 mod pages;
@@ -30,9 +31,11 @@ mod replay;
 mod request;
 mod reviews;
 mod rules;
+mod search;
 mod state;
 #[cfg(test)]
 mod tests;
+mod tree;
 mod watch;
 mod writes;
 
@@ -217,6 +220,9 @@ impl Model {
         if request.consul.is_some() {
             return consul::check_response(request, told, self.executions.effect_of(&exchange.id));
         }
+        if let Op::Read(Read::Tree(tree)) = &request.op {
+            return self.check_tree(exchange, tree, told);
+        }
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }
@@ -242,7 +248,12 @@ impl Model {
         if let Some(Bound { version, because }) = bounds.iter().find(is_newer).filter(|_| request.is_dry_run) {
             return Err(format!("it must include {version}, {because}"));
         }
-        let Op::Read(read) = &request.op else { return self.executions.check(exchange, told) };
+        let read = match &request.op {
+            Op::Read(read) => read,
+            Op::Write(write) => {
+                return self.executions.check(exchange, told).and(self.check_no_violation(exchange, caller, write));
+            }
+        };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)
     }

@@ -93,6 +93,10 @@ impl Reading<'_> {
         if copy.is_none() && (found.len() > limit || pagination["limit"] != limit || pagination["hasMore"] != more) {
             return Err(format!("a page with {} items cannot have {pagination}", found.len()));
         }
+        // Only a low limit is worth the time: a drill checks the usual one. The items of a search are always small.
+        if confman::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
+            crate::laws::sizes::check_page(told.items())?;
+        }
         let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);
         let mut withheld = Vec::from_iter(told.body["withheld"].as_array().into_iter().flatten());
         let (is_empty, mut found) = (found.is_empty() && withheld.is_empty(), found.iter().enumerate().peekable());

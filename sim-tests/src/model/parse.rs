@@ -24,7 +24,7 @@ struct Http<'a> {
 /// `None` for a request that the model does not know.
 pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     if let Some(name) = request.uri().path().strip_prefix("/v1/kv/") {
-        return super::consul::parse_write(request, name);
+        return super::consul::parse_request(request, &decoded(name));
     }
     let path = request.uri().path().strip_prefix("/api/v1/")?;
     let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
@@ -177,6 +177,10 @@ impl Http<'_> {
                 }
             }
             ("config", [namespace, key, "history"]) => Read::History(named(namespace, key)),
+            ("search", []) => Read::Search(string("q")?),
+            ("diff", [namespace]) if let Some(other) = string("against") => {
+                Read::Comparison([(other, self.moment("from")), ((*namespace).to_owned(), self.moment("to"))])
+            }
             ("diff", [namespace]) => {
                 Read::Diff { namespace: (*namespace).to_owned(), from: self.moment("from")?, to: self.moment("to") }
             }

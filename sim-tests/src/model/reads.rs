@@ -1,7 +1,6 @@
 //! The responses to reads.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
 use confman::base::{GroupId, LogId};
 use serde_json::{Map, Value, json};
@@ -33,7 +32,7 @@ pub struct Reading<'a> {
     pub bounds: &'a [Bound],
 }
 
-impl<'a> Reading<'a> {
+impl Reading<'_> {
     pub fn check(&mut self, read: &Read) -> Result<(), String> {
         let group = self.request.op.namespaces().first().map_or(GroupId::MAIN, |namespace| self.logs.owner(namespace));
         if self.is_excused(read, group)? {
@@ -55,6 +54,8 @@ impl<'a> Reading<'a> {
         match read {
             Read::Audit(namespace) => self.check_audit(read, namespace.as_deref(), version),
             Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
+            Read::Comparison(sides) => self.check_comparison(read, sides),
+            Read::Search(wanted) => self.check_search(read, wanted),
             Read::Resource(id) => self.check_resource(id, version),
             Read::Resources { .. } => self.check_resources(read, version),
             Read::Violations(prefix) => self.check_violations(prefix, version),
@@ -93,7 +94,12 @@ impl<'a> Reading<'a> {
     fn is_excused(&self, read: &Read, group: GroupId) -> Result<bool, String> {
         let (request, told) = (self.request, self.told);
         let is = |status: u16, slug| told.status == status && (request.is_head || told.slug() == slug);
-        let moments = Vec::from_iter(read.moments().into_iter().map(|moment| self.index_of(group, moment)));
+        let moments = match read {
+            Read::Comparison(sides) => Vec::from_iter(
+                sides.iter().filter_map(|(of, at)| Some(self.index_of(self.logs.owner(of), at.as_ref()?))),
+            ),
+            _ => Vec::from_iter(read.moments().into_iter().map(|moment| self.index_of(group, moment))),
+        };
         if is(409, "version-unknown") {
             let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
@@ -109,6 +115,8 @@ impl<'a> Reading<'a> {
         if is(410, "compacted") {
             let needed = match read {
                 Read::Watch { from, .. } => Some(self.oldest_watched(from)),
+                // It reads in several steps, between which the floor can pass the state that was current.
+                Read::Comparison(sides) if sides.iter().any(|(_, at)| at.is_none()) => Some(0),
                 // A request can also name another group.
                 _ => moments.iter().map(|index| index.unwrap_or(0)).min(),
             };
@@ -141,7 +149,7 @@ impl<'a> Reading<'a> {
     }
 
     /// `None` for a revision of another group.
-    fn index_of(&self, group: GroupId, moment: &Moment) -> Option<u64> {
+    pub(super) fn index_of(&self, group: GroupId, moment: &Moment) -> Option<u64> {
         match moment {
             Moment::Time(time) => Some(self.state.index_at(self.logs, group, *time)),
             Moment::Revisions(all) => {
@@ -172,7 +180,7 @@ impl<'a> Reading<'a> {
                 Position { read: read.clone(), cut, from, next: 0 }
             }
         };
-        let Position { cut, from, next, .. } = &position.clone();
+        let Position { cut, next, .. } = &position.clone();
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
             Read::Entry { name: (namespace, key), is_raw, .. } => {
@@ -211,18 +219,7 @@ impl<'a> Reading<'a> {
             }
             Read::File(filter) => self.check_file(selected(state, filter, &self.sources(&filter.namespace, cut), cut)),
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
-            Read::Diff { namespace, .. } => {
-                self.check_status(200)?;
-                self.check_named("from", group, from)?;
-                self.check_named("to", group, cut)?;
-                let [before, after] = [from, cut].map(|cut| state.winners(&self.sources(namespace, cut), cut));
-                let keys = BTreeSet::from_iter(before.keys().chain(after.keys()));
-                let items = Vec::from_iter(keys.into_iter().enumerate().skip(*next).filter_map(|(number, key)| {
-                    let [old, new] = [&before, &after].map(|all| all.get(key).copied().flatten());
-                    self.difference(number, (namespace, key), old, new)
-                }));
-                self.check_page(position, items.into_iter())
-            }
+            Read::Diff { namespace, .. } => self.check_differences([namespace, namespace], position),
             _ => unreachable!("{read:?}"),
         }
     }
@@ -280,7 +277,7 @@ impl<'a> Reading<'a> {
     }
 
     /// Checks that a member of a page names a revision with this state.
-    fn check_named(&self, member: &str, group: GroupId, cut: &Cut) -> Result<(), String> {
+    pub(super) fn check_named(&self, member: &str, group: GroupId, cut: &Cut) -> Result<(), String> {
         if self.told.body["items"].is_null() {
             return Ok(());
         }
@@ -361,34 +358,6 @@ impl<'a> Reading<'a> {
             Item { is_required: number < least, ..Item::new(number, Cow::Owned(item)) }
         });
         self.check_page(position, items)
-    }
-
-    /// The item of a diff, if there is one.
-    fn difference(
-        &self,
-        number: usize,
-        (namespace, key): (&str, &str),
-        before: Option<&Value>,
-        after: Option<&Value>,
-    ) -> Option<Item<'a>> {
-        let change = match (before, after) {
-            _ if before == after => return None,
-            (None, _) => "added",
-            (_, None) => "removed",
-            (Some(old), Some(new)) if ["value", "type", "labels", "secret"].iter().all(|it| old[it] == new[it]) => {
-                return is_secret(old).then(|| Item::of_key(number, key, Place::Unknown));
-            }
-            _ => "changed",
-        };
-        let is_json = [before, after].iter().all(|entry| entry.is_some_and(|entry| entry["type"] == "json"));
-        let seen =
-            |entry: Option<&Value>| entry.map_or(Some(Value::Null), |it| Some(self.seen(it, namespace)?.into_owned()));
-        let Some((before, after)) = seen(before).zip(seen(after)) else {
-            return Some(Item::of_key(number, key, Place::Withheld));
-        };
-        let item =
-            json!({ "change": change, "key": key, "before": before, "after": after, "patch": is_json.then(any) });
-        Some(Item::new(number, Cow::Owned(item)))
     }
 }
 

@@ -11,7 +11,7 @@ use confman::base::{GroupId, LogId, WallTime};
 
 use super::logs::Logs;
 use super::request::{Op, Read, Request};
-use super::state::State;
+use super::state::{Cut, State};
 use crate::history::{Answered, Exchange, versions};
 
 /// The newest version at each time: by node or of all nodes, and by group.
@@ -51,6 +51,13 @@ impl Shown {
     pub fn before(&self, node: Option<u64>, time: Duration) -> impl Iterator<Item = LogId> {
         let groups = self.0.get(&node).into_iter().flat_map(BTreeMap::values);
         groups.filter_map(move |all| Some(all[..all.partition_point(|(at, _)| *at < time)].last()?.1))
+    }
+
+    /// The states of a namespace that a linearizable read can find during a request, oldest first.
+    pub fn during(&self, state: &State, logs: &Logs, namespace: &str, exchange: &Exchange) -> Vec<Cut> {
+        let group = logs.owner(namespace);
+        let least = self.before(None, exchange.began).filter_map(|version| logs.index_in(group, version)).max();
+        state.states(logs, group, least.unwrap_or(0), exchange.ended())
     }
 
     pub fn bounds(&self, logs: &Logs, exchange: &Exchange, told: &Answered) -> Vec<Bound> {

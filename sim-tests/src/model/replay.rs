@@ -102,6 +102,7 @@ impl Model {
                     actor: String::new(),
                     request: request.to_owned(),
                     is_dry_run: false,
+                    asked: by_id.get(request).map(|exchange| exchange.began).unwrap_or_default(),
                 };
                 let checked = logged.checked.as_deref();
                 if *group == GroupId::MAIN {
@@ -191,7 +192,7 @@ impl<'a> Replay<'a> {
         let Replay { state, logs, audited, splitting, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
-        Writing { state, caller, stamp, floor, took_effect, events, checked, logs, splitting }
+        Writing { state, caller, stamp, floor, took_effect, events, checked, logs, splitting, override_reason: None }
     }
 
     /// `None` if the log entry decides nothing.
@@ -229,8 +230,12 @@ impl<'a> Replay<'a> {
         if let Err(refusal) = self.check_group(request, at, took_effect) {
             return refusal.map(|refusal| (at, refusal));
         }
-        let writing = Writing { took_effect, ..self.writing(&caller, stamp, checked) };
-        let expected = writing.write(write, request.override_reason.as_deref()).unwrap_or_else(|refusal| refusal);
+        let writing = Writing {
+            took_effect,
+            override_reason: request.override_reason.as_deref(),
+            ..self.writing(&caller, stamp, checked)
+        };
+        let expected = writing.write(write).unwrap_or_else(|refusal| refusal);
         if expected.status == Expected::UNCHECKED {
             return None;
         } else if expected.status / 100 == 2 {
@@ -259,8 +264,19 @@ impl<'a> Replay<'a> {
         let next = if request.is_dry_run { LogId { index: at.index.next(), ..at } } else { at };
         let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_tree, next)));
         let is_cut = |prefix: &String| *prefix != namespaces[0] && is_within(prefix, namespaces[0]);
-        if groups.len() > 1 || (is_tree && !took_effect && self.splitting.iter().copied().flatten().any(is_cut)) {
+        let may_be_cut = is_tree
+            && !took_effect
+            && at.group() == GroupId::MAIN
+            && self.splitting.iter().copied().flatten().any(is_cut);
+        if groups.len() > 1 {
             return Err(different());
+        } else if may_be_cut {
+            // The split may have been refused, and a policy can be refused for other reasons.
+            return Err(if let Op::Write(Write::SetPolicy { .. }) = request.op {
+                Some(Expected::unsure())
+            } else {
+                different()
+            });
         }
         let is_here = |group: &GroupId| match request.is_dry_run {
             true => self.logs.index_in(*group, at).is_some(),

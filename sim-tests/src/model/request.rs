@@ -148,6 +148,11 @@ pub enum Read {
         from: Moment,
         to: Option<Moment>,
     },
+    /// A diff of two namespaces, each at a moment or now.
+    Comparison([(String, Option<Moment>); 2]),
+    Search(String),
+    /// A read of Consul's KV API.
+    Tree(Tree),
     /// Without a position, it begins now.
     Watch {
         namespace: Option<String>,
@@ -176,6 +181,16 @@ pub enum Read {
     Violations(String),
 }
 
+/// What a client of Consul reads.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Tree {
+    /// A key, or with `is_list` the beginning of keys.
+    pub name: String,
+    pub is_list: bool,
+    /// It wants no values.
+    pub is_of_keys: bool,
+}
+
 /// A state of the past.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Moment {
@@ -183,6 +198,9 @@ pub enum Moment {
     Revisions(Vec<LogId>),
     Time(WallTime),
 }
+
+/// An operation without a content deletes its entry.
+pub type Ops = Vec<(Name, Option<Content>)>;
 
 /// Namespace and key.
 pub type Name = (String, String);

@@ -19,7 +19,8 @@ impl Request {
 
     /// The format level that a cluster needs for it.
     pub fn level(&self) -> u8 {
-        if self.is_dry_run || self.override_reason.is_some() { 3 } else { self.op.level() }
+        let is_new_read = matches!(self.op, Op::Read(Read::Search(_) | Read::Comparison(_)));
+        if self.is_dry_run || self.override_reason.is_some() || is_new_read { 3 } else { self.op.level() }
     }
 }
 
@@ -47,7 +48,10 @@ impl Op {
         let Op::Read(read) = self else { return false };
         match read {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
-            _ => matches!(read, R::Audit(_) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_)),
+            _ => {
+                matches!(read, R::Audit(_) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
+                    || matches!(read, R::Search(_) | R::Comparison(_))
+            }
         }
     }
 
@@ -82,6 +86,7 @@ impl Op {
             Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
+            Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }
@@ -102,6 +107,7 @@ impl Op {
             | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
             | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter)) => vec![&filter.namespace],
+            Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
             Op::Write(W::SetHook(_, hook)) => hook["namespace"].as_str().into_iter().collect(),
             _ => self.names().into_iter().map(|(path, _)| path.as_str()).collect(),
@@ -152,6 +158,7 @@ impl Op {
             && match self {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
+                Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
             }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
@@ -37,6 +38,8 @@ pub struct Stamp {
     pub request: String,
     /// The time of a dry run is that of a clock, which the model does not know.
     pub is_dry_run: bool,
+    /// When its request has reached a node. Zero if no client has sent it.
+    pub asked: Duration,
 }
 
 #[derive(Clone, Debug)]
@@ -64,6 +67,8 @@ pub struct State {
     rows: BTreeMap<Id, Vec<usize>>,
     /// The numbers of all changes, sorted by time, group and index.
     pub by_time: Vec<usize>,
+    /// For each namespace, the policies whose schemas apply only because of its descendants, and since when.
+    pub heir_policies: BTreeMap<String, (Vec<String>, LogId)>,
 }
 
 impl fmt::Display for Id {
@@ -137,6 +142,14 @@ impl State {
         rows.filter_map(move |(name, row)| Some((name, row.filter(|_| is_within(&name.0, top))?)))
     }
 
+    /// All namespaces that ever existed.
+    pub fn namespaces(&self) -> impl Iterator<Item = &str> {
+        self.rows.range(Id::Namespace(String::new())..).map_while(|(id, _)| match id {
+            Id::Namespace(path) => Some(path.as_str()),
+            _ => None,
+        })
+    }
+
     /// A quota with its usage.
     pub fn quota(&self, path: &str, cut: &Cut) -> Option<Value> {
         let mut quota = self.row(&Id::Quota(path.to_owned()), cut)?.clone();
@@ -183,6 +196,15 @@ impl State {
     /// The same for the lineage of a group. Its part in group 0 also has the changes of other namespaces.
     pub fn lineage(&self, logs: &Logs, group: GroupId, after: u64, until: u64) -> [&[Change]; 2] {
         [self.between(GroupId::MAIN, after, until.min(logs.birth(group))), self.between(group, after, until)]
+    }
+
+    /// The states of a lineage from an index on, as far as clients had asked for them by a time of the run.
+    pub fn states(&self, logs: &Logs, group: GroupId, from: u64, until: Duration) -> Vec<Cut> {
+        let later =
+            self.lineage(logs, group, from, u64::MAX).into_iter().flatten().take_while(|it| it.stamp.asked <= until);
+        let mut indexes = Vec::from_iter([from].into_iter().chain(later.map(|it| it.stamp.at.index.0)));
+        indexes.dedup();
+        indexes.into_iter().map(|index| logs.cut(group, index)).collect()
     }
 
     /// The index of the last change in a lineage at or before a time.

@@ -1,3 +1,4 @@
+mod environments;
 mod reviews;
 
 use std::sync::Arc;

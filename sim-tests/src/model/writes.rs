@@ -27,14 +27,22 @@ pub struct Writing<'a> {
     pub logs: &'a Logs,
     /// The prefixes of each split that was asked for so far.
     pub splitting: &'a [&'a [String]],
+    pub override_reason: Option<&'a str>,
 }
 
 impl Writing<'_> {
-    pub fn write(mut self, write: &Write, override_reason: Option<&str>) -> Result<Expected, Expected> {
-        let (first, overrides) = (self.state.changes.len(), self.obeys_policies(write, override_reason.is_some())?);
+    pub fn write(mut self, write: &Write) -> Result<Expected, Expected> {
+        let (first, overridden) = (self.state.changes.len(), self.obeys_policies(write)?);
         let expected = self.perform(write)?;
-        if overrides {
-            self.state.note(first, "override", json!(override_reason));
+        if let Some(reason) = overridden {
+            self.state.note(first, "override", reason.into());
+        }
+        if let Write::SetNamespace { .. }
+        | Write::DeleteNamespace(..)
+        | Write::SetPolicy { .. }
+        | Write::DeletePolicy(_) = write
+        {
+            self.passes_policies_on(first)?;
         }
         // Not each step of a change request needs a quota.
         if !matches!(write, Write::Step(..)) {
@@ -104,34 +112,34 @@ impl Writing<'_> {
             }
             Write::Txn { compare, ops } => {
                 self.compares(compare)?;
-                let kept = |(name, content): &(Name, Option<Content>)| {
-                    Ok((name.clone(), content.as_ref().map(|content| self.kept_secret(name, content)).transpose()?))
-                };
-                let results = self.perform_all(&ops.iter().map(kept).collect::<Result<Vec<_>, Expected>>()?);
+                let results = self.perform_all(&self.kept_secrets(ops)?);
                 Expected::ok(json!({ "revision": stamp.at.to_string(), "results": results }))
             }
             Write::SetNamespace { path, description, owner, parents, condition } => {
                 self.meets(&Id::Namespace(path.clone()), condition)?;
-                let detail = parents.as_ref().map(|parents| self.reparent(path, parents)).transpose()?.flatten();
+                let notes = parents.as_ref().map_or(Ok(Vec::new()), |parents| self.reparent(path, parents))?;
                 let (first, members) = (
                     self.state.changes.len(),
                     json!({ "description": description, "owner": owner, "parents": parents }),
                 );
                 let expected = self.put_namespace(path, members);
-                detail.into_iter().for_each(|detail| self.state.note(first, "detail", detail));
+                notes.into_iter().for_each(|(member, value)| self.state.note(first, member, value));
                 expected
             }
             Write::DeleteNamespace(path, condition) => {
                 let (id, first) = (Id::Namespace(path.clone()), self.state.changes.len());
                 self.existing(&id)?;
                 self.has_no_children(path)?;
-                let detail = self.reparent(path, &[])?;
+                if !self.state.parents(path, &self.now()).is_empty() && !self.caller.has(Role::Admin, Some(path)) {
+                    return Err(Expected::problem(403, "forbidden"));
+                }
                 if self.state.entries(path, &self.now()).any(|((namespace, _), _)| namespace == path) {
                     return Err(Expected::problem(409, "namespace-not-empty"));
                 }
                 self.meets(&id, condition)?;
+                let notes = self.reparent(path, &[])?;
                 let expected = self.remove("namespace.delete", path, id)?;
-                detail.into_iter().for_each(|detail| self.state.note(first, "detail", detail));
+                notes.into_iter().for_each(|(member, value)| self.state.note(first, member, value));
                 expected
             }
             Write::SetQuota { path, entries, bytes } => {

@@ -11,6 +11,7 @@ use super::leaders::{group_now, head, newest_registry};
 use super::{Course, Stopped, spawn};
 use crate::clients::{Client, Team, Watcher};
 use crate::cluster::Cluster;
+use crate::host::net::{Disturbance, Effect};
 use crate::laws::served;
 use crate::runtime::elapsed;
 
@@ -46,7 +47,16 @@ impl Course {
     pub(super) async fn lets_clients_finish(&self, cluster: &Cluster, working: Working) -> Result<(), Stopped> {
         let clients = try_join_all(working.clients).await?;
         self.converges(cluster, &BTreeSet::new()).await?;
+        let lag = (self.schedule.workload.calm_lag_ms > 0).then(|| {
+            let last = cluster.members().into_iter().rfind(|node| Some(*node) != cluster.leader());
+            let (from, effect) = (
+                cluster.world().nodes().into_iter().collect(),
+                Effect::Delay(self.schedule.workload.calm_lag_ms * 1_000),
+            );
+            cluster.world().net.disturb(Disturbance { from, to: last.into_iter().collect(), effect })
+        });
         try_join_all(clients.into_iter().map(|client| spawn(client.works_calmly()))).await?;
+        lag.into_iter().for_each(|lag| cluster.world().net.calm(lag));
         let watchers = try_join_all(working.watchers).await?;
         self.converges(cluster, &BTreeSet::new()).await?;
         let catch_up = |watcher: Watcher| {

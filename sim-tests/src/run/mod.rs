@@ -2,10 +2,12 @@
 
 mod addresses;
 mod calm;
+mod checks;
 mod clients;
 mod clocks;
 mod consul;
 mod disks;
+mod drills;
 mod ending;
 mod faults;
 mod groups;
@@ -27,6 +29,7 @@ mod reviews;
 mod secrets;
 mod settle;
 mod start;
+mod storage;
 mod trials;
 mod upgrade;
 
@@ -58,7 +61,7 @@ use crate::trace::{FORMAT, Member, Trace};
 use crate::world::{Stop, World};
 
 /// The limit of a run, in virtual time.
-const LONGEST_RUN: Duration = Duration::from_secs(600);
+const LONGEST_RUN: Duration = Duration::from_secs(600).saturating_add(drills::PATIENCE);
 
 /// Runs a schedule. Only once per process: see the documentation of the crate.
 pub fn run(
@@ -172,9 +175,9 @@ impl Course {
         for node in &nodes {
             world.disk(*node).set_tap(Arc::new(durable::Tap::new(*node, self.laws.clone())));
         }
-        let cluster = Cluster::new(world, factory, schedule.clone(), self.history.clone());
-        spawn(Observer::new(cluster.clone(), self.laws.clone(), schedule.nodes).run());
-        retention::watch(&cluster, schedule.knobs.history, &self.laws);
+        let cluster = Cluster::new(world, factory.clone(), schedule.clone(), self.history.clone());
+        let observer = spawn(Observer::new(cluster.clone(), self.laws.clone(), schedule.nodes).run());
+        let retention = retention::watch(&cluster, schedule.knobs.history, &self.laws);
         self.laws.first_members(cluster.members().into_iter().collect());
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
@@ -202,7 +205,7 @@ impl Course {
             self.trace.count(theme.name());
         }
         let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
-        self.reviews_begin(&cluster);
+        let clocks = self.reviews_begin(&cluster);
         let working = self.put_to_work(&cluster, &team);
         let mut consul = self.consul_begins(&cluster);
         let reader = IndexReader::new(cluster.clone(), self.laws.clone());
@@ -290,7 +293,17 @@ impl Course {
 
         self.keeps_nothing_needless(&cluster).await?;
         let events = self.ends(&cluster, faults.restored()).await?;
-        self.checks_one_more_thing(&cluster, &events).await
+        self.checks_one_more_thing(&cluster, &events).await?;
+        if self.checks_all() || schedule.drill.is_some() {
+            [observer, retention].iter().chain(&clocks).for_each(JoinHandle::abort);
+            for node in nodes {
+                cluster.stop(node, Stop::Crash);
+            }
+            self.tries_the_storage(&cluster).await;
+            self.stop_if_violated()?;
+            self.passes_a_drill(factory).await;
+        }
+        self.stop_if_violated()
     }
 
     /// Restarts nodes with damaged disks. A start reads all files that it depends on, and so must detect the damage.

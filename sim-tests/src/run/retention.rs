@@ -18,7 +18,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 const STANDSTILL: Duration = Duration::from_secs(10);
 
 /// Checks the history of all nodes until the end of the run, or until a split, which takes history away from group 0.
-pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) {
+pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) -> madsim::task::JoinHandle<()> {
     let (cluster, laws) = (cluster.clone(), laws.clone());
     let mut law = Retention::new(limits);
     madsim::task::spawn(Caused::new(async move {
@@ -32,7 +32,7 @@ pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) {
             }
             sleep(LOOK_EVERY).await;
         }
-    }));
+    }))
 }
 
 impl Course {

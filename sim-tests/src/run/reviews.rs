@@ -25,14 +25,14 @@ const SOON: Duration = Duration::from_secs(2);
 
 impl Course {
     /// Disturbs the receivers, and follows the clocks until the end of the run.
-    pub(super) fn reviews_begin(&self, cluster: &Cluster) {
+    pub(super) fn reviews_begin(&self, cluster: &Cluster) -> Option<madsim::task::JoinHandle<()>> {
         let workload = &self.schedule.workload;
-        if workload.has_reviews() {
+        workload.has_reviews().then(|| {
             cluster.world().inbox.disturb(workload.shares.get(&Share::FailingReceiver).copied().unwrap_or(0));
             // A majority has at least two clocks, unless the cluster can have a single voter.
             let clocks = if self.schedule.nodes > 1 && !self.schedule.changes_members() { 2 } else { 1 };
-            spawn(follow_clocks(cluster.clone(), self.timeline.clone(), clocks));
-        }
+            spawn(follow_clocks(cluster.clone(), self.timeline.clone(), clocks))
+        })
     }
 
     /// After the faults and the clients: all due timers fire, and the hooks catch up.

@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Wake, Waker};
 
+use crate::host::meter::Cost;
+
 thread_local! {
     /// The number of the event that caused the running code, plus one. 0 if there is none.
     static CURRENT: Cell<u64> = const { Cell::new(0) };
@@ -86,6 +88,7 @@ impl<F: Future> Future for Caused<F> {
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
         // SAFETY: `work` is pinned together with `self` and never moved out; the other fields are `Unpin`.
         let this = unsafe { self.get_unchecked_mut() };
+        Cost::Polls.add(1);
         this.slot.task.get_or_init(|| cx.waker().clone());
         let woken_by = this.slot.woken_by.swap(0, Ordering::Relaxed);
         let before = CURRENT.replace(if woken_by == 0 { this.last } else { woken_by });

@@ -14,9 +14,9 @@ pub const ENVIRONMENT_SEEDS: Range<u64> = 3_000_000_000_000_000..4_000_000_000_0
 const SHARES: [(Share, &[u32]); 3] =
     [(Share::Effective, &[50, 90]), (Share::Sealed, &[5, 20, 50]), (Share::Masked, &[0, 10, 30])];
 
-/// Of the seeds without reviews, those that end in 80 to 99 have them too.
+/// Of the other seeds, those that end in 57 to 99 have them too. Most of these also have reviews.
 pub(super) fn has_environments(seed: u64) -> bool {
-    ENVIRONMENT_SEEDS.contains(&seed) || (seed % 100 >= 80 && !super::REVIEW_SEEDS.contains(&seed))
+    ENVIRONMENT_SEEDS.contains(&seed) || (seed % 100 >= 57 && !super::REVIEW_SEEDS.contains(&seed))
 }
 
 /// Adds the kinds and options to the workload.
@@ -29,8 +29,12 @@ pub(super) fn add(schedule: &mut Schedule) {
     let shares = SHARES.map(|(share, choices)| (share, *pick(rng, choices)));
     workload.shares.extend(shares.into_iter().filter(|(_, percent)| *percent > 0));
     // Namespaces must have keys in common.
-    (workload.namespaces, workload.keys) = (workload.namespaces.max(4), workload.keys.min(50));
+    (workload.namespaces, workload.keys) = (workload.namespaces.max(4), workload.keys.min(*pick(rng, &[3, 10, 50])));
     // The model does not know the smaller limit of secrets.
     workload.value_bytes = workload.value_bytes.min(200_000);
     workload.watchers = workload.watchers.max(2);
+    // Without pauses, requests are cheap.
+    workload.calm_operations = 300 / workload.clients;
+    workload.calm_lag_ms = *pick(rng, &[0, 30, 30]);
+    super::limits::add_those_of_features(rng, &mut schedule.knobs.limits);
 }

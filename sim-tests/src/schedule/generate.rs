@@ -84,6 +84,7 @@ pub fn generate(seed: u64) -> Schedule {
         groups: None,
         lost: None,
         expect,
+        drill: None,
     };
     let mut rng = stream(seed, "schedule/trimming");
     if schedule.knobs.history != History::default() && rng.random_bool(0.5) {
@@ -111,6 +112,7 @@ pub fn generate(seed: u64) -> Schedule {
         super::environments::add(&mut schedule);
     }
     schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
+    schedule.drill = super::drill::draw(&schedule);
     schedule
 }
 

@@ -73,6 +73,28 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("apply::usage::CHANGES_SINCE_COUNT_MAX", &[0, 2]),
 ];
 
+/// Low values for the limits of reviews and environments.
+const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
+    ("pageBytes", &[1_500, 4_000]),
+    ("rowsPassed", &[1, 5]),
+    ("api::groups::compare::STEPS_MAX", &[1, 2]),
+    ("api::groups::hooks::STEP_EVENTS", &[1, 3]),
+    ("api::groups::resources::SKIPPED_BYTES_MAX", &[1, 2_000]),
+    ("api::schemas::COMPILED_MAX", &[1]),
+    ("api::schemas::SMALL_WRITE_BYTES", &[1]),
+    ("keys::search::SEARCHED_ROWS_MAX", &[1, 5]),
+    ("keys::search::SEARCHED_BYTES_MAX", &[500]),
+];
+
+/// Lowers some of [`LOW_OF_FEATURES`], unless a seed has the normal limits.
+pub(super) fn add_those_of_features(rng: &mut StdRng, low: &mut BTreeMap<String, usize>) {
+    for (name, choices) in LOW_OF_FEATURES {
+        if !low.is_empty() && rng.random_bool(0.3) {
+            low.insert((*name).to_owned(), *pick(rng, choices));
+        }
+    }
+}
+
 /// Half of the seeds use the normal limits. The others have some low ones.
 pub(super) fn draw(rng: &mut StdRng) -> BTreeMap<String, usize> {
     let share = *pick(rng, &[0.0, 0.0, 0.2, 0.6]);
@@ -88,7 +110,9 @@ pub(super) fn draw(rng: &mut StdRng) -> BTreeMap<String, usize> {
 
 /// Checks that all limits exist.
 pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
-    let unknown = limits.keys().find(|name| !LOW.iter().chain(LOW_OF_MODULES).any(|(known, _)| known == name));
+    let unknown = limits
+        .keys()
+        .find(|name| !LOW.iter().chain(LOW_OF_MODULES).chain(LOW_OF_FEATURES).any(|(known, _)| known == name));
     unknown.map_or(Ok(()), |name| Err(format!("there is no limit {name}")))
 }
 

@@ -10,6 +10,7 @@
 pub mod atlas;
 mod consul;
 mod draw;
+mod drill;
 mod environments;
 mod fault;
 mod generate;
@@ -28,6 +29,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use consul::CONSUL_SEEDS;
+pub use drill::DrillKind;
 pub use environments::ENVIRONMENT_SEEDS;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
@@ -80,6 +82,9 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,
     pub expect: Expect,
+    /// What follows the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drill: Option<DrillKind>,
 }
 
 fn is_zero(count: &u64) -> bool {
@@ -177,6 +182,7 @@ impl Schedule {
         }
         let schedule: Schedule = serde_json::from_str(text).map_err(not_one)?;
         atlas::check(&schedule)?;
+        drill::check(&schedule)?;
         Ok(schedule)
     }
 

@@ -23,9 +23,9 @@ const SHARES: [(Share, &[u32]); 5] = [
 /// A seed never leaves out these kinds, because most others need them.
 const BASIC: [&str; 3] = ["propose", "approve", "publish"];
 
-/// Of the other seeds, those that end in 50 to 79 have reviews.
+/// Of the other seeds, those that end in 50 to 92 have reviews.
 pub(super) fn has_reviews(seed: u64) -> bool {
-    REVIEW_SEEDS.contains(&seed) || ((50..80).contains(&(seed % 100)) && !super::ENVIRONMENT_SEEDS.contains(&seed))
+    REVIEW_SEEDS.contains(&seed) || ((50..93).contains(&(seed % 100)) && !super::ENVIRONMENT_SEEDS.contains(&seed))
 }
 
 /// Adds the kinds and options to the workload, and faults that concern timers.

@@ -42,6 +42,9 @@ pub struct Workload {
     /// The number of operations of each client after the faults, without pauses.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub calm_operations: u64,
+    /// Meanwhile, one follower gets its frames up to this much later, so that clients know more than it does.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub calm_lag_ms: u64,
     /// The weight of each kind of request.
     pub mix: BTreeMap<String, u32>,
     /// The percentage of the operations that have each option, of those that can have it.
@@ -155,6 +158,7 @@ impl Workload {
             value_bytes: *pick(rng, &[32, 32, 32, 300, 300, 5_000, 40_000]),
             pause_ms: *pick(rng, &[20, 50, 100, 200, 200, 400, 400, 1_000]),
             calm_operations: *pick(rng, &[0, 80, 160]) / clients,
+            calm_lag_ms: 0,
             mix,
             shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
             operations: None,
@@ -196,6 +200,7 @@ impl Workload {
             self.pause_ms = pause_ms(hurry.max(60));
             self.shares.extend([(Share::Hurry, hurry.max(60)), (Share::Together, 70)]);
         }
-        self.calm_operations = self.calm_operations.min(operations_max / 4 / self.clients);
+        let share = if self.has_environments() { 2 } else { 4 };
+        self.calm_operations = self.calm_operations.min(operations_max / share / self.clients);
     }
 }

@@ -282,7 +282,8 @@ fn usual_knobs() -> Knobs {
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
     let usual = usual_knobs();
-    let steps: [&dyn Fn(&mut Schedule); 17] = [
+    let steps: [&dyn Fn(&mut Schedule); 18] = [
+        &|to| to.drill = None,
         &|schedule| schedule.knobs.memory_bytes = None,
         &|to| to.knobs.silent_at_start = None,
         &|to| (to.knobs.heartbeat_ms, to.knobs.election_timeout_ms) = (usual.heartbeat_ms, usual.election_timeout_ms),

@@ -18,6 +18,8 @@ use crate::schedule::{NAMESPACES, Share, Workload};
 
 /// Half of the draws from a list take one of this many last items.
 const RECENT: usize = 4;
+/// The beginning of the paths of Consul's KV API, which has none of these options.
+pub(super) const CONSUL: &str = "/v1/kv/";
 
 /// All that a request is drawn from.
 pub struct Draw<'a> {
@@ -86,6 +88,9 @@ impl Draw<'_> {
 
     /// Adds the credential, the idempotency key, and what the session requires.
     pub fn complete(&mut self, drawn: &Drawn, session: &Session) -> Plain {
+        if drawn.plain.path.starts_with(CONSUL) {
+            return drawn.plain.clone().with("x-consul-token", &drawn.secret);
+        }
         let mut plain = drawn.plain.clone().with_key(&drawn.secret, self.one_in(2));
         if let Some(key) = &drawn.idempotency_key {
             plain = plain.with("idempotency-key", if self.one_in(2) { format!("\"{key}\"") } else { key.clone() });

@@ -142,6 +142,9 @@ impl Draw<'_> {
             if !deletes && self.has(Share::Label) {
                 op["labels"] = self.pick(&[json!({}), json!({ "env": "prod" })]);
             }
+            if !deletes {
+                op = self.with_secrecy(op);
+            }
             (op["namespace"], op["key"]) = (json!(namespace), json!(key));
             json!({ if deletes { "delete" } else { "set" }: op })
         }));

@@ -28,7 +28,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
     ),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
-    ("the model does not know them", &["/api/v1/search", "/api/v1/keyring"]),
+    ("a check at rest replaces the master key", &["/api/v1/keyring"]),
     (
         "they have no replicated state",
         &["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me", "/api/v1/sign-in"],
@@ -39,7 +39,6 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
-    ("against", "the model does not know it"),
     ("duplicates", "only imports use it"),
 ];
 

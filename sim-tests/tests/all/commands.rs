@@ -22,7 +22,7 @@ fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
 /// A second of operations without faults.
 fn short() -> Schedule {
     let expect = Expect::Holds;
-    Schedule { nodes: 1, disturbed_ms: 1_000, faults: Vec::new(), expect, ..generate(4) }
+    Schedule { nodes: 1, disturbed_ms: 1_000, faults: Vec::new(), expect, drill: None, ..generate(4) }
 }
 
 /// No node ever starts an election, so the cluster does not serve requests in time, which violates a law.

@@ -109,6 +109,7 @@ fn calm(faults: Vec<Fault>) -> Schedule {
             value_bytes: 300,
             pause_ms: 40,
             calm_operations: 0,
+            calm_lag_ms: 0,
             mix: [("set", 4), ("delete", 1), ("get", 2), ("list", 1)]
                 .map(|(kind, weight)| (kind.to_owned(), weight))
                 .into(),
@@ -118,6 +119,7 @@ fn calm(faults: Vec<Fault>) -> Schedule {
         disturbed_ms: 7_000,
         faults,
         expect: Expect::Holds,
+        drill: None,
         ..base
     }
 }
@@ -298,7 +300,8 @@ fn by_id(operations: &[Operation]) -> BTreeMap<String, Operation> {
 #[test]
 fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
     let seed = (0..).find(|seed| generate(*seed).faults.len() > 8 && generate(*seed).expect == Expect::Holds);
-    let whole = Schedule { disturbed_ms: 6_000, ..generate(seed.expect("many seeds have so many faults")) };
+    let whole =
+        Schedule { disturbed_ms: 6_000, drill: None, ..generate(seed.expect("many seeds have so many faults")) };
     let mut less = whole.clone();
     less.faults.retain(|fault| fault.id % 2 == 0);
     let (whole, less) = (by_id(&holds(&whole).0), by_id(&holds(&less).0));

@@ -62,7 +62,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     };
     let checked = write.clearance.and_then(|clearance| clearance.checked).map(|checked| {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
-        Box::new(Checked { policies, source: checked.source })
+        Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
     Logged { stamp, does, checked, sealed }
 }

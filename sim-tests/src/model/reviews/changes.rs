@@ -9,15 +9,13 @@ use serde_json::{Value, json};
 use super::items;
 use super::policies::Policies;
 use crate::model::access::Caller;
+use crate::model::environments::is_secret;
 use crate::model::logs::Logs;
 use crate::model::parse::content;
 use crate::model::pattern::any;
-use crate::model::request::{Content, Name};
+use crate::model::request::{Name, Ops};
 use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::writes::content_of;
-
-/// An operation without a content deletes its entry.
-pub type Ops = Vec<(Name, Option<Content>)>;
 
 pub fn name(of: &Value) -> Name {
     (text(&of["namespace"]).to_owned(), text(&of["key"]).to_owned())
@@ -88,14 +86,38 @@ pub fn moved(change: &Value, state: &State, cut: &Cut) -> Vec<Name> {
     expected.into_iter().map(|(name, _)| name).collect()
 }
 
-/// What the API shows for it in a state.
-pub fn shown(change: &Value, state: &State, logs: &Logs, cut: &Cut) -> Value {
+/// The namespaces that inherit one of its entries, once all its operations are performed.
+fn reached<'a>(change: &Value, (source, key): &Name, state: &'a State, cut: &Cut) -> Vec<&'a str> {
+    let mut heirs = state.descendants(source, cut);
+    heirs.retain(|heir| {
+        let mut nearer = state.sources(heir, cut).into_iter().take_while(|it| it != source).map(|it| (it, key.clone()));
+        nearer.all(|nearer| match items(&change["diff"]).iter().find(|it| name(it) == nearer) {
+            Some(item) => item["proposed"].is_null(),
+            None => state.row(&Id::Entry(nearer), cut).is_none(),
+        })
+    });
+    heirs
+}
+
+/// What the API shows of it to a caller in a state.
+pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &Cut) -> Value {
     let moved = if is_in(change, &["draft", "scheduled"]) { moved(change, state, cut) } else { Vec::new() };
     let mut shown = change.clone();
     for item in shown["diff"].as_array_mut().into_iter().flatten() {
         let is_stale = moved.contains(&name(item));
         item["live"] = state.row(&Id::Entry(name(item)), cut).filter(|_| is_stale).cloned().into();
         item["stale"] = is_stale.into();
+        for member in ["base", "live", "proposed"] {
+            if is_secret(&item[member]) {
+                item[member]["value"] = Value::Null;
+            }
+        }
+        if is_open(change) {
+            let (named, others): (Vec<_>, Vec<_>) =
+                reached(change, &name(item), state, cut).into_iter().partition(|it| caller.reads(it));
+            item["reaches"] = json!(Some(named).filter(|named| !named.is_empty()));
+            item["reachesOthers"] = json!(Some(others.len()).filter(|count| *count > 0));
+        }
     }
     // A split may separate a closed one from the policies of its namespaces.
     let is_apart = changed(change).iter().any(|it| logs.owner(it) != logs.owner(text(&change["home"])));

@@ -14,6 +14,7 @@ use crate::host::receivers::{HOST, Message};
 use crate::lookup::Lookup;
 use crate::model::access::Caller;
 use crate::model::audit::Audit;
+use crate::model::environments::is_secret;
 use crate::model::pattern::{any, brief, optional};
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, text};
@@ -116,7 +117,7 @@ impl Model {
         let events = Vec::from_iter(numbers.filter(|number| wants(hook, &changes[*number])).map(|number| {
             let mut event = audit.event(number);
             for (member, row) in [("oldValue", &changes[number].before), ("newValue", &changes[number].after)] {
-                match row.as_ref().and_then(|row| row["value"].as_str()) {
+                match row.as_ref().filter(|row| !is_secret(row)).and_then(|row| row["value"].as_str()) {
                     _ if hook["values"] == false => event[member] = Value::Null,
                     Some(value) => event[member] = optional(value),
                     None => {}

@@ -5,6 +5,7 @@
 //! | `policies.rs` | which policies apply, their schemas, and what they allow a direct write |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
+//! | `violations.rs` | the checks of current values against schemas |
 //! | `hooks.rs` | hooks as rows, and the messages that their receivers must get |
 //! | `reads.rs` | the responses that no log entry decides |
 
@@ -13,6 +14,7 @@ mod hooks;
 mod policies;
 mod reads;
 mod steps;
+mod violations;
 
 pub(super) use changes::check_split;
 

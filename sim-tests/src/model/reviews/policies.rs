@@ -14,13 +14,20 @@ use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::writes::{Writing, with_parents};
 
 /// The rows of all policies above some namespaces, by their prefixes.
-pub struct Policies<'a>(BTreeMap<String, &'a Value>);
+pub struct Policies<'a>(pub BTreeMap<String, &'a Value>);
 
 impl<'a> Policies<'a> {
     pub fn above<'n>(state: &'a State, cut: &Cut, namespaces: impl IntoIterator<Item = &'n str>) -> Policies<'a> {
         let prefixes = BTreeSet::from_iter(namespaces.into_iter().flat_map(with_parents));
         let policy = |prefix: &str| Some((prefix.to_owned(), state.row(&Id::Policy(prefix.to_owned()), cut)?));
         Policies(prefixes.into_iter().filter_map(policy).collect())
+    }
+
+    /// Those whose schemas apply to the values of a namespace: also the policies of its descendants.
+    pub fn checking(state: &'a State, cut: &Cut, namespace: &str) -> Policies<'a> {
+        let mut all = Policies::above(state, cut, state.descendants(namespace, cut).into_iter().chain([namespace]));
+        all.0.retain(|_, policy| schemas(policy).next().is_some());
+        all
     }
 
     pub fn approvals(&self) -> usize {
@@ -31,10 +38,9 @@ impl<'a> Policies<'a> {
         !self.0.is_empty() && self.0.values().all(|policy| policy["selfApproval"] == true)
     }
 
-    /// The revisions of those that have schemas.
-    fn with_schemas(&self) -> BTreeMap<String, LogId> {
-        let all = self.0.iter().filter(|(_, policy)| schemas(policy).next().is_some());
-        all.filter_map(|(prefix, policy)| Some((prefix.clone(), revision(policy)?))).collect()
+    /// How many approvals must be of others than the author.
+    fn approvals_of_others(&self) -> usize {
+        self.approvals().saturating_sub(self.allow_self_approval().into())
     }
 }
 
@@ -83,25 +89,71 @@ impl Writing<'_> {
         deleted
     }
 
-    /// Checks a write against its policies. Returns whether it has overridden their approvals.
-    pub(in crate::model) fn obeys_policies(&self, write: &Write, overrides: bool) -> Result<bool, Expected> {
-        let names = match write {
-            Write::Set(name, ..) | Write::Delete(name, _) | Write::RollBack(name, ..) => vec![name],
-            Write::Txn { ops, .. } => ops.iter().map(|(name, _)| name).collect(),
-            _ => return Ok(false),
-        };
-        let policies = Policies::above(self.state, &self.now(), names.iter().map(|name| name.0.as_str()));
+    /// Whether a change of a parent would need less of a review than one of its child.
+    pub(in crate::model) fn evades_review(&self, parent: &str, child: &str) -> bool {
+        let [parent, child] = [parent, child].map(|it| Policies::above(self.state, &self.now(), [it]));
+        parent.approvals() < child.approvals() || parent.approvals_of_others() < child.approvals_of_others()
+    }
+
+    /// Follows new parents or policies. Undoes the changes from `first` on if a parent would evade a review.
+    pub(in crate::model) fn passes_policies_on(&mut self, first: usize) -> Result<(), Expected> {
+        let (now, at) = (self.now(), self.stamp.at);
+        let own = self.state.namespaces().filter(|it| self.logs.owners(it, false, at) == [at.group()]);
+        let own = Vec::from_iter(own.map(str::to_owned));
+        if own.iter().any(|child| self.state.parents(child, &now).iter().any(|it| self.evades_review(it, child))) {
+            self.state.undo(first);
+            return Err(Expected::problem(409, "inheritance-conflict"));
+        }
+        let parents = BTreeSet::from_iter(own.iter().flat_map(|it| self.state.parents(it, &now)).map(str::to_owned));
+        for namespace in own {
+            let all =
+                parents.contains(&namespace).then(|| Policies::checking(self.state, &now, &namespace).0.into_keys());
+            let prefixes = Vec::from_iter(all.into_iter().flatten().filter(|prefix| !is_within(&namespace, prefix)));
+            if prefixes.is_empty() {
+                self.state.heir_policies.remove(&namespace);
+            } else if self.state.heir_policies.get(&namespace).is_none_or(|(before, _)| *before != prefixes) {
+                self.state.heir_policies.insert(namespace, (prefixes, at));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that these namespaces take a direct write. Returns its reason if it has overridden their approvals.
+    pub(in crate::model) fn obeys_approvals<'n>(
+        &self,
+        namespaces: impl IntoIterator<Item = &'n str>,
+    ) -> Result<Option<String>, Expected> {
+        let policies = Policies::above(self.state, &self.now(), namespaces);
         for (prefix, _) in policies.0.iter().filter(|(_, policy)| policy["approvals"] != 0) {
-            if !overrides {
+            if self.override_reason.is_none() {
                 return Err(Expected::problem(403, "change-required").with("policy", json!(prefix)));
             } else if !self.caller.has(Role::Admin, Some(prefix)) {
                 return Err(Expected::problem(403, "forbidden"));
             }
         }
+        Ok(self.override_reason.filter(|_| policies.approvals() > 0).map(str::to_owned))
+    }
+
+    /// The policies whose schemas apply to a namespace now.
+    fn checking(&self, namespace: &str) -> Policies<'_> {
+        let of_heirs = self.state.heir_policies.get(namespace).into_iter().flat_map(|(prefixes, _)| prefixes);
+        let mut all = Policies::above(self.state, &self.now(), of_heirs.map(String::as_str).chain([namespace]));
+        all.0.retain(|_, policy| schemas(policy).next().is_some());
+        all
+    }
+
+    /// Checks a write of entries against its approvals and schemas. See [`Self::obeys_approvals`].
+    pub(in crate::model) fn obeys_policies(&self, write: &Write) -> Result<Option<String>, Expected> {
+        let names = match write {
+            Write::Set(name, ..) | Write::Delete(name, _) | Write::RollBack(name, ..) => vec![name],
+            Write::Txn { ops, .. } => ops.iter().map(|(name, _)| name).collect(),
+            _ => return Ok(None),
+        };
+        let overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
             Write::Txn { ops, .. } => self.obeys_schemas(&values(ops), None)?,
-            Write::RollBack(name, to, _) if !policies.with_schemas().is_empty() => {
+            Write::RollBack(name, to, _) if !self.checking(&name.0).0.is_empty() => {
                 match self.content_at(&Id::Entry(name.clone()), *to) {
                     Ok(Some(content)) => self.obeys_schemas(&[(name, &content)], Some(*to))?,
                     Err(refusal) if refusal.status == Expected::REFUSED => return Err(Expected::unsure()),
@@ -110,19 +162,31 @@ impl Writing<'_> {
             }
             _ => {}
         }
-        Ok(policies.approvals() > 0)
+        Ok(overridden)
     }
 
     /// `source` is the revision of the row that the values are from, if the request does not contain them.
     pub(super) fn obeys_schemas(&self, values: &[(&Name, &Content)], source: Option<LogId>) -> Result<(), Expected> {
-        let policies = Policies::above(self.state, &self.now(), values.iter().map(|(name, _)| name.0.as_str()));
-        let current = Checked { policies: policies.with_schemas(), source };
+        let mut current = Checked { policies: BTreeMap::new(), source, heirs: None };
+        for ((namespace, key), content) in values {
+            current.heirs = current.heirs.max(self.state.heir_policies.get(namespace).map(|(_, since)| *since));
+            for (prefix, policy) in self.checking(namespace).0 {
+                // The admin of a descendant must not guess a stored secret with one schema after the other.
+                let is_hidden = source.is_some()
+                    && content.secret == Some(true)
+                    && !self.caller.has(Role::Secrets, Some(namespace));
+                if is_hidden && !is_within(namespace, &prefix) && schemas(policy).any(|(it, _)| matches(it, key)) {
+                    return Err(Expected::problem(403, "forbidden"));
+                }
+                current.policies.extend(revision(policy).map(|revision| (prefix, revision)));
+            }
+        }
         if !current.policies.is_empty() && !self.stamp.is_dry_run && self.checked != Some(&current) {
             return Err(Expected { status: Expected::UNCHECKED, ..Expected::absent() });
         }
         let mut violations = Vec::new();
         for ((namespace, key), content) in values {
-            for (prefix, policy) in policies.0.iter().filter(|(prefix, _)| is_within(namespace, prefix)) {
+            for (prefix, policy) in self.checking(namespace).0 {
                 let one =
                     json!({ "namespace": namespace, "key": key, "policy": prefix, "pointer": "", "message": any() });
                 violations.extend(vec![one; refusals(policy, key, content)]);

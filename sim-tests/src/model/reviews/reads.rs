@@ -2,20 +2,19 @@
 //!
 //! These rows have no history: each page of a list shows the current ones.
 
-use std::collections::BTreeSet;
 use std::mem::discriminant;
 
 use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
-use super::{changes, hooks, items, policies};
+use super::{changes, hooks};
 use crate::history::{Answered, Exchange, versions};
 use crate::model::access::Caller;
-use crate::model::pattern::{any, brief};
+use crate::model::pattern::any;
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
-use crate::model::writes::content_of;
+
 use crate::model::{Expected, Logs, Model, Restored};
 
 fn is_visible(id: &Id, row: &Value, caller: &Caller) -> bool {
@@ -45,20 +44,13 @@ fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl Iterator<I
     rows.filter_map(|(id, row)| Some((id, row?)))
 }
 
-/// Whether the entry of a violation has had a value that a policy on this prefix refuses.
-fn is_true(state: &State, prefix: &str, policy: &Value, violation: &Value) -> bool {
-    let name = changes::name(violation);
-    let mut rows = state.changes(&Id::Entry(name.clone())).flat_map(|change| &change.after);
-    is_within(&name.0, prefix) && rows.any(|entry| policies::refusals(policy, &name.1, &content_of(entry)) > 0)
-}
-
 impl Reading<'_> {
     fn show(&self, id: &Id, row: &Value, cut: &Cut) -> Value {
-        if let Id::Change(_) = id { changes::shown(row, self.state, self.logs, cut) } else { row.clone() }
+        if let Id::Change(_) = id { changes::shown(row, self.caller, self.state, self.logs, cut) } else { row.clone() }
     }
 
     /// Checks the status of a read of one row. Returns the state that it shows, unless the row was not found.
-    fn check_found(&mut self, id: &Id, version: LogId) -> Result<Option<Cut>, String> {
+    pub(super) fn check_found(&mut self, id: &Id, version: LogId) -> Result<Option<Cut>, String> {
         let (state, logs, group) = (self.state, self.logs, group_of(self.state, self.logs, id));
         let is_shown = |row: &&Value| is_visible(id, row, self.caller);
         if self.told.status != 404 {
@@ -86,26 +78,6 @@ impl Reading<'_> {
         let Some(cut) = self.check_found(id, version)? else { return Ok(()) };
         let row = self.state.row(id, &cut).expect("it was found");
         self.check_all(&Expected::ok(self.show(id, row, &cut)))
-    }
-
-    /// The entries are read after the policy, in a state that the response does not name.
-    pub(in crate::model) fn check_violations(&mut self, prefix: &str, version: LogId) -> Result<(), String> {
-        let (state, id) = (self.state, Id::Policy(prefix.to_owned()));
-        let Some(cut) = self.check_found(&id, version)? else { return Ok(()) };
-        self.check_status(200)?;
-        let (policy, found) = (state.row(&id, &cut).expect("it was found"), items(&self.told.body["violations"]));
-        if let Some(wrong) = found.iter().find(|violation| !is_true(state, prefix, policy, violation)) {
-            return Err(format!("it must not have {}", brief(wrong)));
-        }
-        let listed = BTreeSet::from_iter(found.iter().map(changes::name));
-        let lacking = state.entries(prefix, &cut).find(|(name, entry)| {
-            let is_final = state.latest(&Id::Entry((*name).clone())) == Some(entry);
-            is_final && !listed.contains(name) && policies::refusals(policy, &name.1, &content_of(entry)) > 0
-        });
-        match lacking.filter(|_| self.told.body["hasMore"] == false) {
-            Some((name, _)) => Err(format!("it lacks {name:?}")),
-            None => Ok(()),
-        }
     }
 
     pub(in crate::model) fn check_resources(&mut self, read: &Read, version: LogId) -> Result<(), String> {
@@ -172,9 +144,8 @@ impl Model {
                 let is_hidden = |row| !is_visible(&id, row, caller) || may_be_removed(&self.logs, &id, row, u64::MAX);
                 rows(&id).is_empty() || rows(&id).into_iter().flatten().any(is_hidden)
             }
-            (Write::SetPolicy { path, policy, is_forced: false }, 422) => {
-                let found = items(&told.body["violations"]);
-                !found.is_empty() && found.iter().all(|violation| is_true(&self.state, path, policy, violation))
+            (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
+                self.may_violate(write, told)
             }
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
                 let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
@@ -188,7 +159,7 @@ impl Model {
     pub(in crate::model) fn check_suspended(&mut self, restored: &Restored, cut: &Cut) -> Result<(), String> {
         let (state, first) = (&self.state, [Id::Change(String::new()), Id::Hook(String::new())]);
         let open = rows_of(state, &first[0], cut).filter(|(_, row)| changes::is_open(row)).map(|(_, row)| {
-            let mut shown = changes::shown(row, state, &self.logs, cut);
+            let mut shown = changes::shown(row, &Caller::leader(), state, &self.logs, cut);
             if changes::due(row).is_some() {
                 (shown["notice"], shown["confirmBy"]) = (any(), Value::Null);
             }

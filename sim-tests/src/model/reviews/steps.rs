@@ -13,7 +13,7 @@ use super::items;
 use super::policies::{Policies, values};
 use crate::model::Expected;
 use crate::model::pattern::variable;
-use crate::model::request::{Draft, Role, Step, is_within};
+use crate::model::request::{Draft, Ops, Role, Step, is_within};
 use crate::model::state::{Id, revision, text};
 use crate::model::writes::Writing;
 
@@ -66,7 +66,9 @@ impl Writing<'_> {
             Step::Edit(draft) => {
                 must_be(&change, &["draft", "scheduled"])?;
                 self.write_draft(&mut change, draft, None)?;
-                if changes::ops(&before) != draft.ops {
+                // Each encryption of a value is another text.
+                let ops = changes::ops(&change);
+                if changes::ops(&before) != ops || values(&ops).iter().any(|(_, content)| content.secret.is_some()) {
                     change["reverts"] = Value::Null;
                 }
                 "change.edit"
@@ -150,9 +152,12 @@ impl Writing<'_> {
 
     /// Records the current entries. The change request is then a draft with a new digest, and without approvals.
     fn write_draft(&self, change: &mut Value, draft: &Draft, source: Option<LogId>) -> Result<(), Expected> {
-        let diff = draft.ops.iter().map(|(name, content)| {
-            let proposed =
-                content.as_ref().map(|it| json!({ "value": it.value, "type": it.value_type, "labels": it.labels }));
+        let ops = self.kept_secrets(&draft.ops);
+        let diff = ops.as_ref().unwrap_or(&draft.ops).iter().map(|(name, content)| {
+            let proposed = content.as_ref().map(|it| {
+                let secret = it.secret.filter(|is_secret| *is_secret);
+                json!({ "value": it.value, "type": it.value_type, "labels": it.labels, "secret": secret })
+            });
             let base = self.state.latest(&Id::Entry(name.clone()));
             json!({ "namespace": name.0, "key": name.1, "base": base, "proposed": proposed })
         });
@@ -164,6 +169,7 @@ impl Writing<'_> {
         self.must_be_together(change, namespaces(change))?;
         self.obeys_schemas(&values(&draft.ops), source)?;
         self.compares(&draft.compare)?;
+        ops?;
         let earlier = self.state.changes(&Id::Change(text(&change["id"]).to_owned()));
         let is_new = |digest: &&Value| earlier.clone().flat_map(|it| &it.after).all(|it| it["digest"] != **digest);
         let digest = self.event("change.create").or(self.event("change.edit")).map(|event| &event["newDigest"]);
@@ -222,7 +228,7 @@ impl Writing<'_> {
     }
 
     /// Writes all entries, or none.
-    fn write_entries(&mut self, change: &Value, ops: &changes::Ops, needs_quota: bool) -> Result<(), Expected> {
+    fn write_entries(&mut self, change: &Value, ops: &Ops, needs_quota: bool) -> Result<(), Expected> {
         let first = self.state.changes.len();
         self.perform_all(ops);
         self.state.note(first, "change", change["id"].clone());
@@ -250,7 +256,7 @@ impl Writing<'_> {
         let ops = changes::undoing(change);
         self.must_be_current(change)?;
         self.obeys_schemas(&values(&ops), revision(change))?;
-        self.write_entries(change, &ops, is_in(change, &["published"]))?;
+        self.write_entries(change, &self.kept_secrets(&ops)?, is_in(change, &["published"]))?;
         enter(change, "reverted");
         Ok("change.revert")
     }
@@ -272,6 +278,6 @@ impl Writing<'_> {
             self.state.note(first, "detail", comment.unwrap_or_else(|| change["reason"].clone()));
         }
         let stored = self.state.latest(&id).expect("a change request has a namespace");
-        Expected::ok(changes::shown(stored, self.state, self.logs, &self.now()))
+        Expected::ok(changes::shown(stored, self.caller, self.state, self.logs, &self.now()))
     }
 }

@@ -2,6 +2,7 @@
 
 mod mistakes;
 mod monitoring;
+mod pages;
 mod preview;
 mod stopped;
 
@@ -59,7 +60,7 @@ impl Course {
                 (reports::CALM, rest.reloads_keys().await),
                 (laws::traces::NAME, rest.traces_a_write().await),
             ]),
-            _ => {}
+            _ => judged.push((laws::sizes::NAME, rest.has_the_same_lists(events).await)),
         }
         // An election changes the responses to all of these.
         if who_leads(cluster) == Some(leads) {

@@ -1,0 +1,12 @@
+//! The laws of the drills, which are in `run/drills/`.
+
+/// Source: "Alarms" in the guide on failures, and "Master keys" in the one on deployment.
+pub const SETTINGS: &str = "alarms and secrets follow the settings of the nodes";
+/// Source: "Changing the cluster" in the guide on operation, and the guide on groups.
+pub const MEMBERS: &str = "a change of members or groups has exactly its effect";
+/// Source: the limits in the guides.
+pub const LIMITS: &str = "a limit admits its value, and no more";
+/// Confman's own law. It detects a cache that is not used, work that is not shared, and a loop without a pause.
+pub const COSTS: &str = "a load stays within its budget";
+/// Source: the guides on groups, backups and monitoring.
+pub const PROMISES: &str = "what has begun goes on across splits, moves and restores";

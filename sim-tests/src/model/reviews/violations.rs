@@ -1,0 +1,145 @@
+//! The checks of current values against schemas: on request, and before new schemas and new parents.
+//!
+//! A node reads these values in states that its response does not name. So it may report each violation that existed at
+//! some time during the request, and must report those that existed all the time.
+
+use std::collections::BTreeSet;
+
+use confman::base::LogId;
+use serde_json::Value;
+
+use super::policies::{Policies, refusals};
+use super::{changes, items};
+use crate::history::{Answered, Exchange};
+use crate::model::Model;
+use crate::model::access::Caller;
+use crate::model::pattern::brief;
+use crate::model::reads::Reading;
+use crate::model::request::{Name, Write, is_within};
+use crate::model::state::{Cut, Id, State, text};
+use crate::model::writes::content_of;
+
+/// A check ends with this many.
+const VIOLATIONS_MAX: usize = 1_000;
+
+/// The entries of these namespaces that a policy refuses.
+fn refused(state: &State, cut: &Cut, namespaces: &BTreeSet<String>, policy: &Value) -> BTreeSet<Name> {
+    let entries = namespaces.iter().flat_map(|of| state.entries(of, cut).filter(move |(name, _)| name.0 == *of));
+    entries
+        .filter(|(name, entry)| refusals(policy, &name.1, &content_of(entry)) > 0)
+        .map(|(name, _)| name.clone())
+        .collect()
+}
+
+/// What a policy refuses below its prefix, and of what is inherited there. It skips inherited secrets without the right.
+fn of_policy(state: &State, cut: &Cut, caller: &Caller, prefix: &str, policy: &Value) -> BTreeSet<Name> {
+    let sources = state.namespaces().filter(|it| is_within(it, prefix)).flat_map(|it| state.sources(it, cut));
+    let mut all = refused(state, cut, &sources.collect(), policy);
+    all.retain(|name| is_within(&name.0, prefix) || may_see(state, cut, caller, name));
+    all
+}
+
+fn may_see(state: &State, cut: &Cut, caller: &Caller, name: &Name) -> bool {
+    state.row(&Id::Entry(name.clone()), cut).is_some_and(|entry| caller.may_see(entry))
+}
+
+/// The current entries because of which a write must be refused.
+fn of_write(state: &State, cut: &Cut, caller: &Caller, write: &Write) -> BTreeSet<Name> {
+    match write {
+        Write::SetPolicy { path, policy, is_forced: false } => {
+            let (before, mut new) = (state.row(&Id::Policy(path.clone()), cut).unwrap_or(&Value::Null), policy.clone());
+            if let Some(schemas) = new["schemas"].as_object_mut() {
+                schemas.retain(|pattern, schema| before["schemas"][pattern] != *schema);
+            }
+            of_policy(state, cut, caller, path, &new)
+        }
+        Write::SetNamespace { path, parents: Some(parents), .. } => {
+            let known = state.sources(path, cut);
+            let new = parents.iter().flat_map(|it| state.sources(it, cut)).filter(|it| !known.contains(it));
+            let all = Policies::checking(state, cut, path).0.into_iter().flat_map(|(prefix, policy)| {
+                refused(state, cut, &new.clone().filter(|it| !is_within(it, &prefix)).collect(), policy)
+            });
+            all.filter(|name| may_see(state, cut, caller, name)).collect()
+        }
+        _ => BTreeSet::new(),
+    }
+}
+
+/// Whether the entry of a violation has had a value that a policy refuses.
+fn is_true(state: &State, policy: &Value, violation: &Value) -> bool {
+    let name = changes::name(violation);
+    let is_parent = |row: &Value| items(&row["parents"]).iter().any(|parent| *parent == name.0);
+    let is_covered = is_within(&name.0, text(&violation["policy"]))
+        || state.changes.iter().flat_map(|it| it.after.as_deref()).any(is_parent);
+    is_covered && has_refused(state, policy, &name)
+}
+
+fn has_refused(state: &State, policy: &Value, name: &Name) -> bool {
+    let mut rows = state.changes(&Id::Entry(name.clone())).flat_map(|change| &change.after);
+    rows.any(|entry| refusals(policy, &name.1, &content_of(entry)) > 0)
+}
+
+/// The names that all states have.
+fn in_all(states: &[Cut], names: impl Fn(&Cut) -> BTreeSet<Name>) -> BTreeSet<Name> {
+    let first = names(&states[0]);
+    states[1..].iter().fold(first, |all, cut| if all.is_empty() { all } else { &all & &names(cut) })
+}
+
+impl Reading<'_> {
+    pub(in crate::model) fn check_violations(&mut self, prefix: &str, version: LogId) -> Result<(), String> {
+        let (state, id) = (self.state, Id::Policy(prefix.to_owned()));
+        let Some(cut) = self.check_found(&id, version)? else { return Ok(()) };
+        self.check_status(200)?;
+        let (policy, found) = (state.row(&id, &cut).expect("it was found"), items(&self.told.body["violations"]));
+        if let Some(wrong) = found.iter().find(|it| it["policy"] != prefix || !is_true(state, policy, it)) {
+            return Err(format!("it must not have {}", brief(wrong)));
+        }
+        let states = self.shown.during(state, self.logs, prefix, self.exchange);
+        let required = in_all(&states, |cut| of_policy(state, cut, self.caller, prefix, policy));
+        match required.difference(&found.iter().map(changes::name).collect()).next() {
+            Some(name) if self.told.body["hasMore"] == false => Err(format!("it lacks {name:?}")),
+            _ if self.told.body["hasMore"] == true && found.len() < VIOLATIONS_MAX => {
+                Err("it must have all violations".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Model {
+    /// Whether the violations that a write is refused for can have existed.
+    pub(super) fn may_violate(&self, write: &Write, told: &Answered) -> bool {
+        let (state, found) = (&self.state, items(&told.body["violations"]));
+        !found.is_empty()
+            && found.iter().all(|violation| match write {
+                Write::SetPolicy { path, policy, .. } => {
+                    violation["policy"] == *path && is_true(state, policy, violation)
+                }
+                _ => {
+                    let mut policies =
+                        state.changes(&Id::Policy(text(&violation["policy"]).to_owned())).flat_map(|it| &it.after);
+                    policies.any(|policy| has_refused(state, policy, &changes::name(violation)))
+                }
+            })
+    }
+
+    /// Checks that new schemas and parents have not taken effect in spite of a violation.
+    pub(in crate::model) fn check_no_violation(
+        &self,
+        exchange: &Exchange,
+        caller: &Caller,
+        write: &Write,
+    ) -> Result<(), String> {
+        let (Write::SetPolicy { path, .. } | Write::SetNamespace { path, .. }, Some(at)) =
+            (write, self.executions.effect_of(&exchange.id))
+        else {
+            return Ok(());
+        };
+        let mut states = self.shown.during(&self.state, &self.logs, path, exchange);
+        states.truncate(states.partition_point(|cut| !cut.has(at)).max(1));
+        match in_all(&states, |cut| of_write(&self.state, cut, caller, write)).first() {
+            Some(name) => Err(format!("it must be refused, because a schema refuses {name:?}")),
+            None => Ok(()),
+        }
+    }
+}

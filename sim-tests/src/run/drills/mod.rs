@@ -1,0 +1,243 @@
+//! The last part of some runs: a new cluster in which nothing happens by chance.
+//!
+//! After random faults, most responses to an operator are allowed, and so is any amount of work. Here only one response
+//! is right, and work can be counted. Heartbeats are slow, so that minutes of virtual time are cheap.
+
+mod costs;
+mod limits;
+mod loads;
+mod members;
+mod promises;
+mod settings;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::Response;
+use bytes::Bytes;
+use rand::rngs::StdRng;
+use rand::seq::IteratorRandom;
+use serde_json::{Value, json};
+
+use super::Course;
+use super::checks::{Checked, guarded, with_steps};
+use crate::clients::{Plain, Reply, call};
+use crate::cluster::{ADMIN_KEY, Cluster, NodeFactory, SimNode};
+use crate::history::Answered;
+use crate::host::files::DiskSettings;
+use crate::host::net::{FIRST_CLIENT, NetSettings, Place};
+use crate::laws::{Laws, deaths, drills, reports};
+use crate::model::shorten;
+use crate::runtime::{elapsed, sleep, sleep_until};
+use crate::schedule::{DrillKind as Kind, FollowerWrites, Knobs, Schedule};
+use crate::seed::stream;
+use crate::trace::{Trace, short};
+use crate::world::{Stop, World};
+
+pub(super) const PATIENCE: Duration = Duration::from_secs(1_200);
+const PLACE: Place = FIRST_CLIENT + 1;
+/// The cause of all faults.
+const CAUSE: u64 = 1;
+const MEMBERS: &str = "/api/v1/cluster/members";
+const SPARES: u64 = 6;
+const SECOND: Duration = Duration::from_secs(1);
+
+struct Drill {
+    cluster: Cluster,
+    rng: StdRng,
+    /// What was done, for the report of a violation.
+    steps: Vec<String>,
+    /// That of the run. It gets the costs.
+    trace: Trace,
+    laws: Laws,
+    /// The loads that are beyond their budgets, each with a message. The drill goes on, so that all are measured.
+    excess: RefCell<BTreeMap<String, String>>,
+}
+
+impl Course {
+    /// No node of the run may be left.
+    pub(super) async fn passes_a_drill(&self, factory: Arc<dyn NodeFactory>) {
+        let Some(kind) = self.schedule.drill else { return };
+        let mut excess = self.drills(kind, factory.clone(), self.schedule.seed).await;
+        // Periodic work can meet a load by chance. A load that has become more expensive is so every time.
+        if !excess.is_empty() && !self.laws.stop_the_run() {
+            let again = self.drills(kind, factory, !self.schedule.seed).await;
+            excess.retain(|load, _| again.contains_key(load));
+        }
+        if !excess.is_empty() {
+            let all = Vec::from_iter(excess.into_values()).join("\n  ");
+            self.laws.judge(elapsed(), drills::COSTS, Err(format!("{all}\n  if that is intended: make sim-budgets")));
+        }
+    }
+
+    /// Returns [`Drill::excess`].
+    async fn drills(&self, kind: Kind, factory: Arc<dyn NodeFactory>, seed: u64) -> BTreeMap<String, String> {
+        self.phase(&format!("drill: {kind:?}"));
+        self.trace.count("drills");
+        let mut drill = Drill::new(self, factory, seed, if let Kind::Limits = kind { 1 } else { 3 });
+        let checked = guarded(PATIENCE, drill.run(kind)).await;
+        let world = drill.cluster.world();
+        let law = match kind {
+            Kind::Settings => drills::SETTINGS,
+            Kind::Members => drills::MEMBERS,
+            Kind::Limits => drills::LIMITS,
+            Kind::Promises => drills::PROMISES,
+            _ => drills::COSTS,
+        };
+        self.laws.judge(
+            elapsed(),
+            law,
+            deaths::check(world).and(checked).map_err(|what| with_steps(&what, &drill.steps)),
+        );
+        for node in world.nodes() {
+            drill.cluster.stop(node, Stop::Crash);
+        }
+        // Its nodes have the numbers of those of the run, so their events are kept apart. Twins still compare them.
+        self.trace.of_run("drill", &[], format_args!("hash {}", short(world.trace.identity().0)));
+        drill.excess.take()
+    }
+}
+
+impl Drill {
+    fn new(course: &Course, factory: Arc<dyn NodeFactory>, seed: u64, nodes: u64) -> Drill {
+        let knobs = Knobs {
+            heartbeat_ms: 250,
+            election_timeout_ms: (750, 1_000),
+            append_entries_max: 300,
+            log_entries_kept: 100,
+            segment_bytes: 256 << 10,
+            snapshot_log_bytes: if nodes == 1 { 1 << 30 } else { 1 << 20 },
+            follower_writes: FollowerWrites::Forward,
+            history: Default::default(),
+            upgrade_after_ms: None,
+            silent_at_start: None,
+            memory_bytes: Some(64 << 20),
+            limits: Default::default(),
+        };
+        let schedule = Schedule { seed, nodes, spares: SPARES, knobs, groups: None, ..course.schedule.clone() };
+        let disk = DiskSettings { sync_us: (300, 310), access_us: (20, 21), ..DiskSettings::default() };
+        let net = NetSettings { delay_us: (100, 110), ..NetSettings::default() };
+        let world = World::new(schedule.seed, Trace::default(), &Vec::from_iter(1..=schedule.machines()), disk, net);
+        let rng = stream(schedule.seed, "drill");
+        Drill {
+            cluster: Cluster::new(world, factory, schedule, Default::default()),
+            rng,
+            steps: Vec::new(),
+            excess: RefCell::default(),
+            laws: course.laws.clone(),
+            trace: course.trace.clone(),
+        }
+    }
+
+    async fn run(&mut self, kind: Kind) -> Checked {
+        sleep_until(Duration::from_secs(elapsed().as_secs() + 1)).await;
+        self.cluster.start_all();
+        sleep(SECOND * 5).await;
+        self.ok(1, lead(1)).await?;
+        match kind {
+            Kind::Settings => Box::pin(settings::check(self)).await,
+            Kind::Members => Box::pin(members::check(self)).await,
+            Kind::Limits => Box::pin(limits::check(self)).await,
+            Kind::Promises => Box::pin(promises::check(self)).await,
+            Kind::Writes => Box::pin(loads::writes(self)).await,
+            Kind::Reads => Box::pin(loads::reads(self)).await,
+            Kind::Watches => Box::pin(loads::watches(self)).await,
+            Kind::Failures => Box::pin(loads::failures(self)).await,
+            Kind::Groups => Box::pin(loads::groups(self)).await,
+        }
+    }
+
+    fn pick<T>(&mut self, choices: impl IntoIterator<Item = T>) -> T {
+        choices.into_iter().choose(&mut self.rng).expect("there are choices")
+    }
+
+    fn node(&self, node: u64) -> Checked<Arc<dyn SimNode>> {
+        Ok(self.cluster.node(node).ok_or(format!("node {node} does not run"))?.1)
+    }
+
+    /// Sends a request, which must get one of these statuses.
+    async fn expect(&self, node: u64, request: Plain, statuses: &[u16]) -> Checked<Answered> {
+        let request = request.within(SECOND * 60);
+
+        match Box::pin(request.send(&self.cluster, PLACE, node, key_for(&request))).await {
+            Some(told) if statuses.contains(&told.status.as_u16()) => Ok(told),
+            told => {
+                let told = told.map_or("nothing".to_owned(), |told| shorten(&format!("{} {}", told.status, told.body)));
+                Err(format!(
+                    "{} {} at node {node} must get {statuses:?}, and gets {told}",
+                    request.method, request.path
+                ))?
+            }
+        }
+    }
+
+    async fn ok(&self, node: u64, request: Plain) -> Checked<Answered> {
+        self.expect(node, request, &[200, 201, 204]).await
+    }
+
+    /// A response with all its headers.
+    async fn raw(&self, node: u64, request: Plain) -> Checked<Response<Bytes>> {
+        match Box::pin(call(&self.cluster, PLACE, node, request.to_http(&request.path, key_for(&request)))).await {
+            Reply::Answer(response) => Ok(response),
+            _ => Err(format!("{} at node {node} has no response", request.path))?,
+        }
+    }
+
+    /// Checks that a response has all that is expected.
+    async fn shows(&self, node: u64, path: &str, expected: Value) -> Checked {
+        let told = self.ok(node, Plain::get(path)).await?;
+        let found = told.body.as_str().map_or(told.body.clone(), reports::samples);
+        Ok(reports::check_has(&expected, &found).map_err(|what| format!("{path} at node {node}: {what}"))?)
+    }
+
+    /// Starts a spare machine. Returns the body of a request that adds it.
+    async fn newcomer(&self, node: u64) -> Value {
+        self.cluster.take_into_service(node);
+        sleep(SECOND).await;
+        json!({ "id": node, "peer": self.cluster.peer_address(node), "url": self.cluster.url(node) })
+    }
+}
+
+/// Empty if the request has a credential of its own.
+fn key_for(request: &Plain) -> &'static str {
+    if request.path.contains("ticket=") || request.path.starts_with("/v1/") { "" } else { ADMIN_KEY }
+}
+
+fn lead(node: u64) -> Plain {
+    Plain::post("/api/v1/cluster/leader", Some(json!({ "node": node })))
+}
+
+fn consul(path: &str) -> Plain {
+    Plain::get(format!("/v1/kv/{path}")).with("x-consul-token", ADMIN_KEY)
+}
+
+fn propose(ops: Value) -> Plain {
+    Plain::post("/api/v1/changes", Some(json!({ "reason": "a drill", "ops": ops })))
+}
+
+/// A step of a change request, which is the body of a response.
+fn step(change: &Value, step: &str) -> Plain {
+    let body = match step {
+        "publish" => Some(json!({ "digest": change["digest"] })),
+        "comments" => Some(json!({ "text": "t" })),
+        _ => None,
+    };
+    Plain::post(format!("/api/v1/changes/{}/{step}", change["id"].as_str().unwrap_or_default()), body)
+}
+
+fn secret(entry: &str, value: &str) -> Plain {
+    Plain::put(format!("/api/v1/config/{entry}"), json!({ "value": value, "secret": true }))
+}
+
+/// The operations that set the keys with these numbers.
+fn sets(namespace: &str, keys: impl IntoIterator<Item = usize>, value: &str) -> Value {
+    keys.into_iter()
+        .map(|n| json!({ "set": { "namespace": namespace, "key": format!("k{n:04}"), "value": value } }))
+        .collect()
+}
+
+fn txn(ops: Value) -> Plain {
+    Plain::post("/api/v1/txn", Some(json!({ "ops": ops })))
+}

@@ -1,0 +1,187 @@
+//! An operator changes the clocks, the settings and the keys of single nodes. A model says what follows from them.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{CAUSE, Drill, SECOND, lead, secret};
+use crate::clients::Plain;
+use crate::cluster::{ADMIN_KEY, admin_key};
+use crate::nodes::master_keys;
+use crate::run::checks::{Checked, same};
+use crate::runtime::sleep;
+
+const STEPS: usize = 24;
+const NODES: [u64; 3] = [1, 2, 3];
+const ENTRY: &str = "vault/password";
+
+#[derive(Clone)]
+struct Node {
+    clock_s: i64,
+    has_more_history: bool,
+    has_more_api_keys: bool,
+    master_keys: &'static [u8],
+    leaders_seen: u64,
+}
+
+struct Model {
+    nodes: BTreeMap<u64, Node>,
+    leader: u64,
+    master_key: u8,
+    data_keys: u64,
+}
+
+pub(super) async fn check(drill: &mut Drill) -> Checked {
+    let usual =
+        Node { clock_s: 0, has_more_history: false, has_more_api_keys: false, master_keys: &[0], leaders_seen: 0 };
+    let mut model =
+        Model { nodes: NODES.map(|node| (node, usual.clone())).into(), leader: 1, master_key: 0, data_keys: 1 };
+    drill.ok(1, secret(ENTRY, "kept")).await?;
+    for _ in 0..STEPS {
+        model.step(drill).await?;
+        sleep(SECOND / 10).await;
+        let node = drill.pick(NODES);
+        let alarms = model.alarms().into_iter().filter(|(_, nodes)| !nodes.is_empty());
+        let alarms = Value::from_iter(alarms.map(|(kind, nodes)| json!({ "kind": kind, "nodes": nodes })));
+        drill.shows(node, "/api/v1/cluster", json!({ "alarms": alarms })).await?;
+        model.uses_secrets(drill, node).await?;
+    }
+    Ok(())
+}
+
+impl Model {
+    async fn step(&mut self, drill: &mut Drill) -> Checked {
+        let (node, step) = (
+            drill.pick(NODES),
+            drill.pick([
+                "clock",
+                "clock",
+                "restart",
+                "API keys",
+                "master keys",
+                "master keys",
+                "rotate",
+                "rotate",
+                "lead",
+                "wait",
+            ]),
+        );
+        drill.steps.push(format!("{step} at node {node}"));
+        let own = self.nodes.get_mut(&node).expect("it has all nodes");
+        match step {
+            "clock" => {
+                own.clock_s = drill.pick([0, 0, 55, 65, -200]);
+                drill.cluster.world().clock(node).mend(CAUSE);
+                drill.cluster.world().clock(node).step(CAUSE, own.clock_s * 1_000);
+            }
+            "restart" if node != self.leader => {
+                (own.has_more_history, own.leaders_seen) = (!own.has_more_history, 1);
+                drill
+                    .cluster
+                    .configure(node, |knobs| knobs.history.bytes = (1 << 30) + u64::from(own.has_more_history));
+                drill.cluster.end(node).await;
+                drill.cluster.start(node);
+                sleep(SECOND * 2).await;
+            }
+            "API keys" => own.has_more_api_keys ^= true,
+            "master keys" => own.master_keys = drill.pick([&[0][..], &[0, 1], &[0, 1], &[1, 0], &[1]]),
+            "rotate" => self.rotate(drill, node).await?,
+            "lead" if node != self.leader => {
+                drill.ok(node, lead(node)).await?;
+                self.leader = node;
+                self.nodes.values_mut().filter(|it| it.leaders_seen > 0).for_each(|it| it.leaders_seen += 1);
+            }
+            "wait" => self.has_metrics(drill).await?,
+            _ => {}
+        }
+        let (own, keys) = (&self.nodes[&node], [admin_key("simulated", ADMIN_KEY), admin_key("second", "second-key")]);
+        drill.node(node)?.reload_keys(keys[..=usize::from(own.has_more_api_keys)].to_vec());
+        drill.node(node)?.reload_master_keys(master_keys(own.master_keys));
+        Ok(())
+    }
+
+    /// Each kind with its nodes.
+    fn alarms(&self) -> [(&'static str, Vec<u64>); 3] {
+        let differ = |setting: fn(&Node) -> bool| {
+            let differs = self.nodes.values().any(|it| setting(it) != setting(&self.nodes[&1]));
+            if differs { NODES.to_vec() } else { Vec::new() }
+        };
+        let mut clocks = NODES.map(|node| self.nodes[&node].clock_s);
+        clocks.sort_unstable();
+        let wrong = Vec::from_iter(NODES.into_iter().filter(|node| self.nodes[node].clock_s.abs_diff(clocks[1]) > 60));
+        [
+            ("api-keys-differ", differ(|it| it.has_more_api_keys)),
+            ("history-differs", differ(|it| it.has_more_history)),
+            ("clocks-differ", if wrong.len() > 1 { NODES.to_vec() } else { wrong }),
+        ]
+    }
+
+    /// The leader compares the nodes every ten seconds, and logs a wrong clock once.
+    async fn has_metrics(&self, drill: &Drill) -> Checked {
+        sleep(SECOND * 11).await;
+        for (node, own) in &self.nodes {
+            let count = |(kind, nodes): (_, Vec<_>)| {
+                (format!("confman_alarms{{kind=\"{kind}\"}}"), u64::from(*node == self.leader && !nodes.is_empty()))
+            };
+            let leaders =
+                (own.leaders_seen > 0).then(|| ("confman_raft_leader_changes_total".to_owned(), own.leaders_seen));
+            drill.shows(*node, "/metrics", self.alarms().map(count).into_iter().chain(leaders).collect()).await?;
+        }
+        if !self.alarms()[2].1.is_empty() {
+            let before = drill.cluster.world().logged("clocks differ");
+            sleep(SECOND * 10).await;
+            same("the number of warnings about clocks", before.max(1), drill.cluster.world().logged("clocks differ"))?;
+        }
+        Ok(())
+    }
+
+    fn has(&self, node: u64, key: u8) -> bool {
+        self.nodes[&node].master_keys.contains(&key)
+    }
+
+    async fn rotate(&mut self, drill: &mut Drill, node: u64) -> Checked {
+        let (is_forced, newest) =
+            (drill.pick([false, true]), *self.nodes[&node].master_keys.last().expect("it has one"));
+        let is_ready = newest != self.master_key && NODES.iter().all(|it| self.has(*it, newest));
+        let status = match self.has(node, self.master_key) {
+            false => 503,
+            true if is_forced || is_ready => 200,
+            true => 409,
+        };
+        drill.expect(node, Plain::post("/api/v1/keyring/rotate", None).asking("force", [is_forced]), &[status]).await?;
+        if status == 200 {
+            (self.master_key, self.data_keys) = (newest, self.data_keys + 1);
+        }
+        Ok(())
+    }
+
+    /// Only a node with the master key reads and writes a secret. It logs the first read of each revision.
+    async fn uses_secrets(&self, drill: &Drill, node: u64) -> Checked {
+        let nodes = self
+            .nodes
+            .iter()
+            .map(|(node, it)| json!({ "node": node, "masterKeys": master_keys(it.master_keys).ids() }));
+        let (nodes, master_key) = (Value::from_iter(nodes), &master_keys(&[self.master_key]).ids()[0]);
+        drill
+            .shows(
+                node,
+                "/api/v1/keyring",
+                json!({ "masterKey": master_key, "dataKeys": self.data_keys, "nodes": nodes }),
+            )
+            .await?;
+
+        let (path, status) =
+            (format!("/api/v1/config/{ENTRY}"), |node| [if self.has(node, self.master_key) { 200 } else { 503 }]);
+        drill.expect(node, Plain::get(&path), &status(node)).await?;
+        // The leader encrypts a plain value that replaces a secret.
+        drill.expect(self.leader, Plain::set(ENTRY, "kept"), &status(self.leader)).await?;
+        let before = drill.cluster.world().logged("secret read");
+        if drill.expect(node, secret(ENTRY, "kept"), &status(node)).await?.status == 503 {
+            return drill.shows(node, "/api/v1/config/vault", json!({ "items": [], "withheld": ["password"] })).await;
+        }
+        for _ in 0..2 {
+            drill.shows(node, &path, json!({ "value": "kept" })).await?;
+        }
+        same("the number of logged reads", before + 1, drill.cluster.world().logged("secret read"))
+    }
+}
