@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .PHONY: help check fix test contract deny dist fuzz dev bench profile
-.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-night
+.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-budgets sim-night
 
 SEED ?= 1
 SEEDS ?= 200
@@ -87,7 +87,11 @@ sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutan
 	@scripts/sim-mutants $(MUTANTS)
 
 sim-score: ## The share of mechanical mutants that seeds detect: make sim-score [ARGS="--sample 2 --seeds 20"]
-	@scripts/sim-score $(ARGS)
+	@scripts/sim-score --profile $(PROFILE) $(ARGS)
+
+sim-budgets: ## Measure the loads of the drills, and write their budgets
+	@$(SIM_BUILD)
+	@scripts/sim-budgets $(SIM) $(ARGS)
 
 sim-night: ## Fresh seeds for as long as said, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
 	@$(SIM_BUILD)

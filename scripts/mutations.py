@@ -187,7 +187,8 @@ class Function:
             begin = partner.get(begin - 1, begin - 1)
         end, word = self.source.find(at, LOOSER | {"{"}), self.words[at]
         story = f"`{OTHER_BOUND[word]}` in `{self.source.quote(begin, end)}`"
-        compare = f")) {{ (a, b) => if SWITCH {{ a {OTHER_BOUND[word]} b }} else {{ a {word} b }} }})"
+        # Only equal operands reach the switch. With all others, the mutant has the same run as the product.
+        compare = f")) {{ (a, b) => (a {word} b) != (a == b && SWITCH) }})"
         whole = self.wrap("bound", begin, end, "(match (&(", compare, story)
         return dataclasses.replace(whole, inner=(*self.source.found[at].span(), "), &("))
 
