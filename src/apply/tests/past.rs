@@ -88,7 +88,7 @@ async fn the_size_of_history_and_difference_pages_is_limited() {
         let page = view.diff(&namespace("n"), (LogIndex(2), LogIndex(5)), None, 99, bytes).unwrap();
         (page.differences.len(), page.next.map(|key| key.to_string()))
     };
-    let one = 2 * entry + 1;
+    let one = "a".len() + 2 * entry + "3".len();
     assert_eq!(differences(2 * one), (2, None));
     assert_eq!([differences(2 * one - 1), differences(1)], [(1, Some("a".to_owned())), (1, Some("a".to_owned()))]);
 }
