@@ -21,7 +21,6 @@ use crate::coverage::Point;
 use crate::history::History;
 use crate::host::net::FrameTap;
 use crate::laws::votes::VoteTap;
-use crate::laws::waiting::Waits;
 use crate::runtime::cause::{Caused, aside};
 use crate::runtime::{Guarded, Panicked, elapsed, within};
 use crate::schedule::{self, Schedule};
@@ -175,7 +174,6 @@ struct Inner {
     knobs: Mutex<BTreeMap<u64, schedule::Knobs>>,
     /// The state of stopped nodes, which is dropped later.
     buried: Mutex<Vec<Served>>,
-    waits: Waits,
     history: History,
 }
 
@@ -194,8 +192,7 @@ impl Cluster {
 
     /// Creates a cluster that does not include the nodes of the world.
     pub fn apart(world: Arc<World>, factory: Arc<dyn NodeFactory>, schedule: Schedule, history: History) -> Cluster {
-        let (serving, outages, given_up, ending, moves, url_changes, upgraded, knobs, buried, waits) =
-            Default::default();
+        let (serving, outages, given_up, ending, moves, url_changes, upgraded, knobs, buried) = Default::default();
         let members = Mutex::new((1..=schedule.nodes).collect());
         Cluster(Arc::new(Inner {
             world,
@@ -211,7 +208,6 @@ impl Cluster {
             upgraded,
             knobs,
             buried,
-            waits,
             history,
         }))
     }
@@ -328,11 +324,6 @@ impl Cluster {
 
     pub fn history(&self) -> &History {
         &self.0.history
-    }
-
-    /// Checks how long the nodes let requests wait.
-    pub fn waits(&self) -> &Waits {
-        &self.0.waits
     }
 
     pub fn world(&self) -> &Arc<World> {

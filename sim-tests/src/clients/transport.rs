@@ -3,19 +3,17 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::base::{GroupId, LogId};
-use confman::model::GroupState;
+use confman::base::LogId;
 use http_body_util::BodyExt;
 use madsim::task::AbortHandle;
 use tokio::sync::oneshot;
 use tower::ServiceExt;
 
 use super::attempt::Attempt;
-use crate::cluster::{ADMIN_KEY, Cluster, SimNode};
+use crate::cluster::{Cluster, SimNode};
 use crate::coverage::Point;
-use crate::history::version_of;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
-use crate::laws::waiting::{self, Needs};
+use crate::laws::waiting::{Streamed, first_change};
 use crate::runtime::cause::{self, Caused};
 use crate::runtime::{Guarded, elapsed, sleep, within};
 use crate::schedule;
@@ -84,7 +82,7 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     let (answer, answered) = oneshot::channel();
     let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {
-        let handled = Guarded::new(respond(&cluster, node, &*sim_node, request)).await;
+        let handled = Guarded::new(respond(&*sim_node, request)).await;
         server.reach(schedule::Point::BeforeReply);
         match handled {
             Ok(response) if server.is_alive() => {
@@ -118,74 +116,25 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     Reply::Answer(response)
 }
 
-/// The complete response of a node, or `None` if its body fails. Tells the laws how long the request has waited.
-async fn respond(
-    cluster: &Cluster,
-    node: u64,
-    sim_node: &dyn SimNode,
-    request: Request<Bytes>,
-) -> Option<Response<Bytes>> {
-    let (head, body) = request.into_parts();
-    let (mut since, asked) = (elapsed(), Request::from_parts(head.clone(), ()));
-    let mut answered = |at: Duration, needs: &dyn Fn() -> Option<Needs>| {
-        if at > since + waiting::WITHIN
-            && let Some(needs) = needs().filter(|needs| is_at_hand(sim_node, &asked, needs.entry()))
-        {
-            cluster.waits().answered(node, (since, at), needs, &format!("{} {}", asked.method(), asked.uri()));
-        }
-        since = at;
-    };
+/// The complete response of a node, or `None` if its body fails.
+async fn respond(sim_node: &dyn SimNode, request: Request<Bytes>) -> Option<Response<Bytes>> {
+    let listens = request.extensions().get().copied();
     // The error type of a router has no values.
-    let Ok(response) = sim_node.router().oneshot(Request::from_parts(head, Body::from(body))).await;
-    let ((parts, body), at) = (response.into_parts(), elapsed());
-    if let Some(Listens(listens)) = asked.extensions().get().filter(|_| parts.status.is_success()) {
-        answered(at, &|| None);
-        let (mut body, mut heard) = (body, Vec::new());
-        while let Some(Some(Ok(frame))) = within((at + *listens).saturating_sub(elapsed()), body.frame()).await {
+    let Ok(response) = sim_node.router().oneshot(request.map(Body::from)).await;
+    let (mut parts, mut body) = response.into_parts();
+    if let Some(Listens(listens)) = listens.filter(|_| parts.status.is_success()) {
+        let (mut streamed, mut heard) = (Streamed { head: elapsed(), parts: Vec::new() }, Vec::new());
+        let until = streamed.head + listens;
+        while let Some(Some(Ok(frame))) = within(until.saturating_sub(elapsed()), body.frame()).await {
             let part = frame.into_data().unwrap_or_default();
-            answered(elapsed(), &|| first_change(&part).map(Needs::Applied));
+            streamed.parts.push((elapsed(), first_change(&part)));
             heard.extend(part);
         }
+        parts.extensions.insert(streamed);
         return Some(Response::from_parts(parts, heard.into()));
     }
     let body = http_body_util::Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?.to_bytes();
-    let response = Response::from_parts(parts, body);
-    let version = version_of(&response);
-    // The group of a response is unknown without a version, and for the first entry of a new group.
-    let is_unclear = |state: &GroupState| version.is_none_or(|version| version == state.birth);
-    let has_no_group = || sim_node.groups().is_some_and(|groups| groups.registry().groups.values().any(is_unclear));
-    answered(at, &|| match asked.uri().path() {
-        _ if has_no_group() => None,
-        "/api/v1/watch" => first_change(response.body()).map(Needs::Applied),
-        _ => Needs::of(&asked, response.status(), version),
-    });
-    Some(response)
-}
-
-/// Whether one replica on this node is enough. After a split, a watch must be a long poll that began in one new
-/// group.
-fn is_at_hand(node: &dyn SimNode, request: &Request<()>, needed: LogId) -> bool {
-    // A node asks the leader about a secret that it does not know yet.
-    if !request.headers().values().any(|value| value.as_bytes().ends_with(ADMIN_KEY.as_bytes())) {
-        return false;
-    }
-    let query = request.uri().query().unwrap_or_default();
-    let names_more = |text: &str| ["linearizable", "minVersion", "x-confman-"].iter().any(|it| text.contains(it));
-    let is_watch = request.uri().path() == "/api/v1/watch";
-    if is_watch && (names_more(query) || request.headers().keys().any(|name| names_more(name.as_str()))) {
-        return false;
-    }
-    let from = query.split('&').find_map(|it| it.strip_prefix("from=")?.replace("%3A", ":").parse::<LogId>().ok());
-    let is_in_new_group = from.is_some_and(|from| from.group() == needed.group() && from.group() != GroupId::MAIN);
-    let has_splits = node.groups().is_some_and(|groups| groups.splits() > 0);
-    !is_watch
-        || !has_splits
-        || (query.contains("namespace=") && is_in_new_group && request.extensions().get::<Listens>().is_none())
-}
-
-/// The revision of the first event in the response to a long poll, or in a part of a stream.
-fn first_change(body: &[u8]) -> Option<LogId> {
-    std::str::from_utf8(body).ok()?.split_once(r#""revision":""#)?.1.split('"').next()?.parse().ok()
+    Some(Response::from_parts(parts, body))
 }
 
 /// One direction of a request or of its response.

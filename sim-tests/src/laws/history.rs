@@ -1,4 +1,4 @@
-//! Checks all responses of a run: against the model, and for linearizability.
+//! Checks all responses of a run: against the model, for delays, and for linearizability.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use confman::model::Registry;
 
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
+use super::waiting::{self, Abilities};
 use super::{Laws, clients, hooks, restored};
 use crate::coverage;
 use crate::history::{Answered, Exchange, History};
@@ -36,6 +37,7 @@ pub struct Ending {
     /// All that the receivers of hooks have got.
     pub messages: Vec<Message>,
     pub timeline: Timeline,
+    pub abilities: Abilities,
     pub restored: Option<Restored>,
 }
 
@@ -73,6 +75,8 @@ impl Laws {
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
                 note(model::NAME, Some(exchange), model.judge(exchange, told));
+                let waits = ending.abilities.check(model, exchange, told);
+                note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
             }
             coverage::of_exchange(trace, exchange, told.as_ref(), model.took_effect(exchange));
         }

@@ -34,6 +34,7 @@ struct Secret {
     text: Option<String>,
     key: String,
     caller: Caller,
+    made: LogId,
     /// The log time from which on it is invalid.
     until: Option<WallTime>,
     /// The first entry of group 0 at which it is invalid.
@@ -95,6 +96,12 @@ impl Secrets {
         self.find(credential)?.ended
     }
 
+    /// Whether a node with this index of group 0 needs no other node to accept a credential, up to a time of the run.
+    pub fn is_accepted(&self, credential: &Credential, index: u64, until: Duration) -> bool {
+        *credential == Credential::Admin
+            || self.find(credential).is_some_and(|it| it.made.index.0 <= index && until < it.is_valid_for)
+    }
+
     /// Ends the secrets whose time has come at an entry of group 0.
     pub fn expire(&mut self, at: LogId, time: WallTime) {
         for secret in self.all.iter_mut().filter(|secret| secret.until.is_some_and(|until| until <= time)) {
@@ -128,6 +135,7 @@ impl Secrets {
                 text: told.and_then(|told| Some(told.body["secret"].as_str()?.to_owned())),
                 key: key.clone(),
                 caller: Caller { principal: text(&row["principal"]).to_owned(), grants: grants.unwrap_or_default() },
+                made: stamp.at,
                 until,
                 ended: None,
                 is_valid_for: if until.is_some() { Duration::ZERO } else { Duration::MAX },

@@ -11,6 +11,7 @@
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
+//! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `environments.rs` | parents and secrets |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
@@ -22,6 +23,7 @@ mod consul;
 mod diffs;
 mod environments;
 mod logs;
+mod needs;
 mod pages;
 mod parse;
 mod pattern;
@@ -44,6 +46,7 @@ use std::collections::BTreeSet;
 use access::Secrets;
 use confman::base::{LogId, WallTime};
 pub use logs::{Checked, Does, Logged, Logs};
+pub use needs::Needs;
 pub use pages::pages_may_end_early;
 use pages::{Copies, Cursors};
 pub use parse::parse;
@@ -58,6 +61,7 @@ use serde_json::{Value, json};
 use state::{Cut, State};
 
 use crate::history::{Answered, Exchange};
+use crate::lookup::Lookup;
 
 pub const NAME: &str = "each response is one that the model allows";
 /// The number of writes that a violation names.
@@ -78,6 +82,8 @@ pub struct Model {
 struct Learned {
     variables: Variables,
     cursors: Cursors,
+    /// The versions of the first response with each cursor.
+    issued: Lookup<String, Vec<LogId>>,
     copies: Copies,
     /// The audit events whose hashes were checked.
     hashed: BTreeSet<usize>,
@@ -166,6 +172,11 @@ impl Model {
             let writes = self.last_writes(exchange, told);
             format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}{writes}", exchange.id, exchange.text)
         });
+        if let Some(cursor) = told.next_cursor() {
+            let session = || told.session.as_deref().map(|text| real_time::session(text).0);
+            let versions = || session().unwrap_or_else(|| Vec::from_iter(told.version));
+            self.learned.issued.entry(cursor.to_owned()).or_insert_with(versions);
+        }
         self.shown.add(&self.logs, exchange, told);
         judged
     }

@@ -1,4 +1,5 @@
 mod environments;
+mod needs;
 mod reviews;
 
 use std::sync::Arc;
@@ -91,10 +92,16 @@ impl Run {
     }
 
     fn judge(&self) -> Result<(), String> {
+        self.judged().map(drop)
+    }
+
+    /// The model after all responses.
+    fn judged(&self) -> Result<Model, String> {
         let of = |group| (group, self.log.iter().filter(|(id, _)| id.group() == group).cloned().collect());
         let logs = Logs::new(Arc::new(self.registry.clone()), self.registry.ids().map(of).collect());
         let mut model = Model::replay(logs, &self.exchanges, &self.audited).map_err(|(_, what)| what)?;
-        self.exchanges.iter().try_for_each(|it| model.judge(it, &Answered::of(1, &it.response.as_ref().unwrap().1)))
+        self.exchanges.iter().try_for_each(|it| model.judge(it, &Answered::of(1, &it.response.as_ref().unwrap().1)))?;
+        Ok(model)
     }
 
     #[track_caller]

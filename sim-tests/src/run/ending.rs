@@ -13,6 +13,7 @@ use super::{Course, Stopped};
 use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::waiting::Abilities;
 use crate::laws::{Ending, audit, damage, plain_text, served};
 use crate::model::Audited;
 use crate::runtime::{elapsed, sleep};
@@ -70,10 +71,12 @@ impl Course {
             .for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
         let (messages, timeline) =
             (cluster.world().inbox.messages(), self.timeline.lock().expect("no panic under this lock").clone());
+        let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
+        let abilities = Abilities { disturbed: cluster.world().net.disturbed(), ..abilities };
         self.laws.judge_history(
             &self.trace,
             &self.history,
-            Ending { registry, heads, audited, messages, timeline, restored },
+            Ending { registry, heads, audited, messages, timeline, abilities, restored },
         );
         self.stop_if_violated().map(|()| events)
     }

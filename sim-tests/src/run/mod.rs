@@ -52,6 +52,7 @@ use crate::cluster::{Cluster, NodeFactory};
 use crate::history::History;
 use crate::host::net::Losses;
 use crate::laws::timers::Timeline;
+use crate::laws::waiting::Abilities;
 use crate::laws::{AfterViolation, Laws, durable, rows, served, votes::VoteTap};
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, remember_panics, sleep};
@@ -91,6 +92,7 @@ pub fn run(
         trace: trace.clone(),
         draws: Mutex::new(stream(schedule.seed, "checks")),
         timeline: Arc::default(),
+        abilities: Arc::default(),
     };
     let (verdict, simulated) = runtime.block_on(Caused::new(async move {
         let verdict = course.run(factory).await;
@@ -115,6 +117,7 @@ struct Course {
     /// For [`Course::sometimes`].
     draws: Mutex<StdRng>,
     timeline: Arc<Mutex<Timeline>>,
+    abilities: Arc<Mutex<Abilities>>,
 }
 
 /// A violation, which [`Laws`] has recorded, or a failure of the simulator.
@@ -176,7 +179,8 @@ impl Course {
             world.disk(*node).set_tap(Arc::new(durable::Tap::new(*node, self.laws.clone())));
         }
         let cluster = Cluster::new(world, factory.clone(), schedule.clone(), self.history.clone());
-        let observer = spawn(Observer::new(cluster.clone(), self.laws.clone(), schedule.nodes).run());
+        let observer = Observer::new(cluster.clone(), self.laws.clone(), self.abilities.clone(), schedule.nodes);
+        let observer = spawn(observer.run());
         let retention = retention::watch(&cluster, schedule.knobs.history, &self.laws);
         self.laws.first_members(cluster.members().into_iter().collect());
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
@@ -271,6 +275,7 @@ impl Course {
         self.reviews_end(&cluster).await?;
 
         self.phase("calm");
+        self.abilities.lock().expect("no panic under this lock").calm_from = elapsed();
         self.sometimes(self.answers_at_once(&cluster)).await?;
         self.sometimes(self.hears_at_once(&cluster)).await?;
         self.reports_the_truth(&cluster).await?;

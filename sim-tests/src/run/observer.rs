@@ -1,7 +1,7 @@
 //! Checks the reports of all nodes periodically, and restarts nodes that stopped themselves.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use confman::api::{Groups, RaftRole};
@@ -10,7 +10,8 @@ use confman::base::{GroupId, LogId};
 use super::notice::Notices;
 use crate::cluster::{Cluster, Observation};
 use crate::coverage;
-use crate::laws::{Laws, damage, deaths, waiting};
+use crate::laws::waiting::{Abilities, Leadership, Progress};
+use crate::laws::{Laws, damage, deaths};
 use crate::runtime::cause::unprompted;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Point;
@@ -23,6 +24,7 @@ const REVIVE_AFTER: Duration = Duration::from_secs(1);
 pub(super) struct Observer {
     cluster: Cluster,
     laws: Laws,
+    abilities: Arc<Mutex<Abilities>>,
     notices: Notices,
     coverage: coverage::Watcher,
     /// The processes that have been ready: nodes and their incarnations.
@@ -32,10 +34,10 @@ pub(super) struct Observer {
 }
 
 impl Observer {
-    pub fn new(cluster: Cluster, laws: Laws, nodes: u64) -> Observer {
+    pub fn new(cluster: Cluster, laws: Laws, abilities: Arc<Mutex<Abilities>>, nodes: u64) -> Observer {
         let coverage = coverage::Watcher::new(cluster.world().trace.clone(), nodes);
         let (notices, started, reached) = Default::default();
-        Observer { cluster, laws, notices, coverage, started, reached }
+        Observer { cluster, laws, abilities, notices, coverage, started, reached }
     }
 
     pub async fn run(mut self) {
@@ -64,7 +66,6 @@ impl Observer {
         world.points.set_leader(claims.map(|(process, _)| process.node));
         self.laws.judge(elapsed(), damage::NAME, damage::check_deaths(&world));
         self.laws.judge(elapsed(), deaths::NAME, deaths::check(&world));
-        self.laws.judge(elapsed(), waiting::NAME, self.cluster.waits().check());
         damage::stopped(&world).into_iter().for_each(|node| self.cluster.give_up(node));
         let look = seen.into_iter().map(|(process, seen)| (process.node, process.number, seen));
         self.coverage.look(elapsed(), &look.collect::<Vec<_>>());
@@ -75,13 +76,16 @@ impl Observer {
             self.started.insert((process.node, process.number));
         }
         if let Some(applied) = seen.applied.filter(|_| self.can_work(process)) {
-            self.note_applied(process, applied, seen.leads.then_some(seen.term));
+            let is_stable = seen.membership.committed && !seen.membership.joint;
+            let voters = || if is_stable { seen.membership.voters.clone() } else { BTreeSet::new() };
+            self.note_applied(process, applied, seen.leads.then(|| Leadership { term: seen.term, voters: voters() }));
         }
     }
 
-    fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<u64>) {
+    fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<Leadership>) {
         let read_for = self.cluster.world().shelf(process.node).read_for();
-        self.cluster.waits().observe(elapsed(), process.node, applied, leads, read_for);
+        let replicas = &mut self.abilities.lock().expect("no panic under this lock").replicas;
+        replicas.observe(elapsed(), process.node, Progress { applied, leads, read_for });
     }
 
     /// Whether a process has recovered, and no fault affects it or its disk.
@@ -104,7 +108,12 @@ impl Observer {
                 self.laws.observe_replica(process.node, report, groups.registry().birth(report.group));
                 let is_local = || groups.local(report.group).is_some() && self.can_work(process);
                 if let Some(applied) = report.applied.filter(|applied| applied.group() == report.group && is_local()) {
-                    let leads = (report.role == RaftRole::Leader).then_some(report.term.0);
+                    let leads = (report.role == RaftRole::Leader).then(|| {
+                        let registry = groups.registry();
+                        let stable = registry.groups.get(&report.group).filter(|it| it.members.nodes == it.target);
+                        let voters = stable.into_iter().flat_map(|it| &it.members.voters).map(|node| node.0);
+                        Leadership { term: report.term.0, voters: voters.collect() }
+                    });
                     self.note_applied(process, applied, leads);
                 }
             }

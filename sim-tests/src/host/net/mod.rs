@@ -1,6 +1,7 @@
 //! Links between nodes that can lose, delay, duplicate, reorder and hold messages, and be cut.
 
 mod conditions;
+mod disturbed;
 mod losses;
 mod lots;
 mod pipe;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use bytes::Bytes;
 pub use conditions::{Conditions, Disturbance, Effect, NetSettings};
 use confman::host::{BoxFuture, Link, PeerNet};
+pub use disturbed::Disturbed;
 pub use losses::{Losses, Lost};
 pub use lots::Lot;
 use lots::Lots;
@@ -68,6 +70,7 @@ struct Inner {
     losses: Losses,
     trace: Trace,
     disturbances: BTreeMap<u64, Disturbance>,
+    disturbed: Disturbed,
     next_disturbance: u64,
     next_pipe: u64,
     /// Frames and links have numbers, so that the order of arrivals at the same time is defined.
@@ -94,6 +97,7 @@ impl Net {
             losses: Losses::default(),
             trace,
             disturbances: BTreeMap::new(),
+            disturbed: Disturbed::default(),
             next_disturbance: 0,
             next_pipe: 0,
             next_item: 0,
@@ -134,6 +138,7 @@ impl Net {
         let mut inner = self.lock();
         inner.next_disturbance += 1;
         let number = inner.next_disturbance;
+        inner.disturbed.begin(number, [disturbance.from.clone(), disturbance.to.clone()], elapsed());
         inner.disturbances.insert(number, disturbance);
         number
     }
@@ -141,17 +146,31 @@ impl Net {
     /// Ends a disturbance. Messages that a cut held are sent.
     pub fn calm(&self, number: u64) {
         self.lock().disturbances.remove(&number);
+        self.lock().disturbed.end(number, elapsed());
         self.release();
     }
 
     /// Ends all disturbances.
     pub fn calm_all(&self) {
-        self.lock().disturbances.clear();
+        let all = std::mem::take(&mut self.lock().disturbances);
+        all.into_keys().for_each(|number| self.lock().disturbed.end(number, elapsed()));
         self.release();
+    }
+
+    /// All disturbances so far.
+    pub fn disturbed(&self) -> Disturbed {
+        self.lock().disturbed.clone()
     }
 
     /// Resets all connections of these nodes. The processes continue, and notice it.
     pub fn reset(&self, nodes: &[Place]) {
+        {
+            let inner = &mut *self.lock();
+            inner.next_disturbance += 1;
+            let ends = [nodes.iter().copied().collect(), inner.addresses.values().copied().collect()];
+            inner.disturbed.begin(inner.next_disturbance, ends, elapsed());
+            inner.disturbed.end(inner.next_disturbance, elapsed());
+        }
         let pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
         pipes
             .iter()

@@ -1,0 +1,164 @@
+//! Whenever a node has all that it needs to answer a waiting request, it answers within a bounded time. This also holds
+//! during faults, unless they affect what the request needs. The time of reads of stores does not count.
+//!
+//! Confman's own law. It detects a waiter that is not woken, even if a later write or a timeout ends its wait. The model
+//! says what a request [needs](Needs), and this file says from when on the node had it.
+
+mod replicas;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use confman::base::{GroupId, LogId};
+pub use replicas::{Leadership, Progress, Replicas};
+use replicas::{REPORTS_WITHIN, Stretch};
+
+use crate::history::{Answered, Exchange};
+use crate::host::net::Disturbed;
+use crate::model::{Model, Needs, Op, Read};
+
+pub const NAME: &str = "a node that can answer does so at once";
+
+/// The limit if the node's own state is enough. In that time, the slowest disk without faults writes a table.
+pub const WITHIN: Duration = Duration::from_millis(250);
+/// The limit if the node must ask leaders. On the slowest network, three rounds of read indexes take a third of it.
+const WITHIN_LEADER: Duration = super::prompt::WITHIN;
+/// The time after a fault in which nodes connect again: an attempt that hangs, the longest pause, and a handshake.
+const RECONNECT: Duration = Duration::from_secs(4);
+
+/// An extension of the response to a stream.
+#[derive(Clone)]
+pub struct Streamed {
+    /// When the node sent the headers.
+    pub head: Duration,
+    /// When it sent each part of the body, with the [first change](first_change) in it.
+    pub parts: Vec<(Duration, Option<LogId>)>,
+}
+
+/// The revision of the first event in the response to a long poll, or in a part of a stream.
+pub fn first_change(body: &[u8]) -> Option<LogId> {
+    std::str::from_utf8(body).ok()?.split_once(r#""revision":""#)?.1.split('"').next()?.parse().ok()
+}
+
+/// What nodes and network could do during a run.
+#[derive(Default)]
+pub struct Abilities {
+    pub replicas: Replicas,
+    pub disturbed: Disturbed,
+    /// From this time on, checks and trials disturb the cluster in ways that are not recorded here.
+    pub calm_from: Duration,
+}
+
+/// The wait for one response, or for one part of a stream.
+#[derive(Clone, Copy)]
+struct Wait {
+    node: u64,
+    /// When the request arrived.
+    began: Duration,
+    since: Duration,
+    until: Duration,
+}
+
+impl Abilities {
+    /// Fails if a response was late. Otherwise returns the kinds of its long waits that this law could judge.
+    pub fn check(&self, model: &Model, exchange: &Exchange, told: &Answered) -> Result<Vec<&'static str>, String> {
+        let (Some(node), Some((ended, response))) = (exchange.node, &exchange.response) else { return Ok(Vec::new()) };
+        let (began, streamed) = (exchange.began, response.extensions().get::<Streamed>());
+        if *ended <= began + WITHIN {
+            return Ok(Vec::new());
+        }
+        let applied = |at| self.replicas.of(node, GroupId::MAIN, at).map(|it| it.at(at).applied.index.0);
+        let known = applied(began).unwrap_or(0);
+        let mut waits = Vec::new();
+        let mut wait = Wait { node, began, since: began, until: streamed.map_or(*ended, |it| it.head) };
+        let mut needs = model.needs(exchange, told, known);
+        if streamed.is_none() && matches!(exchange.request.op, Op::Read(Read::Watch { .. })) {
+            // A long poll without a change waits as long as it was asked to.
+            needs = needs.zip(first_change(response.body())).map(|(needs, change)| needs.with(change));
+        }
+        waits.push((wait, needs));
+        for (at, change) in streamed.into_iter().flat_map(|it| &it.parts) {
+            wait = Wait { since: wait.until, until: *at, ..wait };
+            waits.push((wait, change.map(|change| model.needs_for_change(exchange, change, known))));
+        }
+        let mut judged = Vec::new();
+        for (wait, needs) in waits {
+            // After a split, a request begins again in a group that may not have started.
+            let is_split = applied(wait.until + REPORTS_WITHIN).is_none_or(|last| model.has_split(known, last));
+            if let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN && !is_split) {
+                let late = |what| {
+                    format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status)
+                };
+                judged.extend(self.judge(wait, &needs).map_err(late)?);
+            }
+        }
+        Ok(judged)
+    }
+
+    /// `None` if the node may have lacked something until it responded.
+    fn judge(&self, wait: Wait, needs: &Needs) -> Result<Option<&'static str>, String> {
+        let has_led = needs.proposed.is_some_and(|entry| {
+            let leader = self.replicas.leader(entry.group(), wait.until);
+            leader.is_some_and(|(node, _, leadership)| node == wait.node && leadership.term == entry.term.0)
+        });
+        let leaders = if has_led { &[][..] } else { &needs.leaders };
+        let mut steps = Vec::new();
+        for (group, index) in needs.entries.iter().filter(|(group, _)| !leaders.contains(group)) {
+            let Some(step) = self.applied(wait, *group, *index) else { return Ok(None) };
+            steps.push(step);
+        }
+        for group in leaders {
+            let index = needs.entries.get(group).copied().unwrap_or(0);
+            let Some(of_quorum) = self.confirmed(wait, *group, index) else { return Ok(None) };
+            steps.extend(of_quorum);
+        }
+        let ready = steps.iter().map(|(at, _)| *at).fold(wait.since, Duration::max);
+        let read_for = |it: &Stretch| it.at(wait.until + REPORTS_WITHIN).read_for.saturating_sub(it.at(ready).read_for);
+        let reading = steps.iter().map(|(_, stretch)| read_for(stretch)).max().unwrap_or_default();
+        let (within, kind) = match leaders {
+            [] => (WITHIN, "long waits for the node's own state, checked"),
+            _ => (WITHIN_LEADER, "long waits for a leader, checked"),
+        };
+        let waited = wait.until.saturating_sub(ready);
+        if waited > within + reading {
+            return Err(format!("node {} had {needs} at {ready:.3?}, and responded {waited:.3?} later", wait.node));
+        }
+        Ok(Some(kind))
+    }
+
+    /// From when on the node itself had applied an entry, and could work.
+    fn applied(&self, wait: Wait, group: GroupId, index: u64) -> Option<(Duration, &Stretch)> {
+        let stretch = self.replicas.of(wait.node, group, wait.until)?;
+        // A request that came before the replica has gone to another node.
+        (group == GroupId::MAIN || stretch.began() <= wait.began).then_some((stretch.reached(index)?, stretch))
+    }
+
+    /// When the node and each member of a majority had applied an entry, and all that the leader had at the beginning.
+    /// `None` if the leader changed, or a fault affected these nodes or their links.
+    fn confirmed(&self, wait: Wait, group: GroupId, index: u64) -> Option<Vec<(Duration, &Stretch)>> {
+        let during = wait.began.saturating_sub(RECONNECT)..wait.until;
+        let (leader, of_leader, leadership) = self.replicas.leader(group, wait.until)?;
+        let first = of_leader.at(wait.began);
+        let is_elected = first.leads.as_ref() == Some(leadership) && first.applied.term.0 == leadership.term;
+        if !is_elected || wait.until > self.calm_from {
+            return None;
+        }
+        let reached = |node| {
+            let stretch = self.replicas.of(node, group, wait.until).filter(|it| it.began() <= during.start)?;
+            let is_linked = [leader, wait.node].iter().all(|to| !self.disturbed.between(node, *to, &during));
+            is_linked.then_some((stretch.reached(index.max(first.applied.index.0))?, stretch))
+        };
+        let mut voters = Vec::from_iter(leadership.voters.iter().filter_map(|node| reached(*node)));
+        voters.sort_by_key(|(at, _)| *at);
+        let mut steps = vec![reached(leader)?];
+        if group == GroupId::MAIN || leadership.voters.contains(&wait.node) {
+            steps.push(reached(wait.node)?);
+            steps.extend(voters.get(..=leadership.voters.len() / 2)?);
+        } else {
+            // A node without a replica can ask any voter.
+            steps.extend(Some(voters).filter(|it| !it.is_empty() && it.len() == leadership.voters.len())?);
+        }
+        Some(steps)
+    }
+}

@@ -1,0 +1,64 @@
+use std::ops::Range;
+
+use super::*;
+
+const fn ms(ms: u64) -> Duration {
+    Duration::from_millis(ms)
+}
+
+/// Node 1 leads three nodes, which apply entry 5 after ten seconds. Some cannot work at these times.
+fn cluster(faulty: &[u64], during: Range<u64>) -> Abilities {
+    let mut replicas = Replicas::default();
+    for now in (0..=15_000).step_by(10) {
+        for node in (1..=3).filter(|node| !faulty.contains(node) || !during.contains(&now)) {
+            let applied = LogId::new(1, if now < 10_000 { 4 } else { 5 });
+            let leads = (node == 1).then(|| Leadership { term: 1, voters: [1, 2, 3].into() });
+            replicas.observe(ms(now), node, Progress { applied, leads, read_for: Duration::ZERO });
+        }
+    }
+    Abilities { replicas, calm_from: Duration::MAX, ..Abilities::default() }
+}
+
+/// Whether a response to a request from the ninth second is late. `None` if the law cannot say.
+fn is_late(abilities: &Abilities, node: u64, needs: &Needs, until: u64) -> Option<bool> {
+    let wait = Wait { node, began: ms(9_000), since: ms(9_000), until: ms(until) };
+    abilities.judge(wait, needs).map_or(Some(true), |kind| kind.map(|_| false))
+}
+
+fn entry(index: u64) -> Needs {
+    Needs::default().with(LogId::new(1, index))
+}
+
+fn leader() -> Needs {
+    Needs { leaders: vec![GroupId::MAIN], ..Needs::default() }
+}
+
+#[test]
+fn a_response_is_late_only_after_the_node_had_its_entry_and_could_work() {
+    let alone = cluster(&[1, 3], 0..20_000);
+    assert_eq!(is_late(&alone, 2, &entry(5), 10_200), Some(false));
+    assert_eq!(is_late(&alone, 2, &entry(5), 10_300), Some(true));
+    assert_eq!(is_late(&alone, 2, &entry(6), 14_000), None);
+    assert_eq!(is_late(&cluster(&[2], 10_100..10_900), 2, &entry(5), 11_000), Some(false));
+}
+
+#[test]
+fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
+    assert_eq!(is_late(&cluster(&[3], 0..20_000), 2, &leader(), 9_900), Some(false));
+    assert_eq!(is_late(&cluster(&[3], 0..20_000), 2, &leader(), 10_100), Some(true));
+    assert_eq!(is_late(&cluster(&[2, 3], 0..20_000), 1, &leader(), 14_000), None);
+    assert_eq!(is_late(&cluster(&[1], 0..6_000), 2, &leader(), 14_000), None);
+
+    let mut cut = cluster(&[], 0..0);
+    cut.disturbed.begin(1, [[3].into(), [1].into()], ms(2_000));
+    assert_eq!([2, 3].map(|node| is_late(&cut, node, &leader(), 14_000)), [Some(true), None]);
+    cut.disturbed.end(1, ms(4_000));
+    assert_eq!(is_late(&cut, 3, &leader(), 14_000), Some(true));
+}
+
+#[test]
+fn a_leader_needs_no_majority_to_answer_a_write_that_it_has_applied() {
+    let write = Needs { proposed: Some(LogId::new(1, 5)), ..leader() }.with(LogId::new(1, 5));
+    assert_eq!(is_late(&cluster(&[2, 3], 0..20_000), 1, &write, 10_300), Some(true));
+    assert_eq!([10_900, 11_100].map(|at| is_late(&cluster(&[], 0..0), 2, &write, at)), [Some(false), Some(true)]);
+}
