@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .PHONY: help check fix test contract deny dist fuzz dev bench profile
-.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-budgets sim-night
+.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-budgets sim-night
 
 SEED ?= 1
 SEEDS ?= 200
@@ -88,6 +88,9 @@ sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutan
 
 sim-score: ## The share of mechanical mutants that seeds detect: make sim-score [ARGS="--sample 2 --seeds 20"]
 	@scripts/sim-score --profile $(PROFILE) $(ARGS)
+
+sim-coverage: ## The lines of the product that no seed runs (needs llvm-tools): make sim-coverage [ARGS="--seeds 100"]
+	@scripts/sim-coverage $(ARGS)
 
 sim-budgets: ## Measure the loads of the drills, and write their budgets
 	@$(SIM_BUILD)
