@@ -167,7 +167,8 @@ impl Inner {
             return;
         }
         (contents.old_bytes, contents.in_memory) = (0, 0);
-        self.busy_until = elapsed() + self.disk.sync_cost();
+        let cost = self.disk.sync_cost();
+        (self.busy_until, self.read_for) = (elapsed() + cost, self.read_for + cost);
         self.weigh();
     }
 
@@ -200,7 +201,7 @@ impl Shelf {
         cost
     }
 
-    /// The sum of the times of all reads.
+    /// The sum of the times of all reads, and of the writes of tables, for which reads wait.
     pub fn read_for(&self) -> Duration {
         self.lock().read_for
     }

@@ -7,7 +7,7 @@ use confman::base::{GroupId, LogId};
 
 use super::Model;
 use super::logs::Does;
-use super::request::{Moment, Op, Read, Write};
+use super::request::{Credential, Moment, Op, Read, Write};
 use crate::history::{Answered, Exchange};
 
 /// All that a response can wait for.
@@ -17,6 +17,8 @@ pub struct Needs {
     pub entries: BTreeMap<GroupId, u64>,
     /// The groups whose leaders it may ask.
     pub leaders: Vec<GroupId>,
+    /// Whether one response of a leader is enough: a read index, or the result of a write.
+    pub asks_once: bool,
     /// The entry that decides a write. The leader that has proposed it needs no other node afterwards.
     pub proposed: Option<LogId>,
 }
@@ -64,7 +66,8 @@ impl Model {
         let owner = |namespace| Some(logs.owner(namespace)).filter(|it| born.contains(it)).unwrap_or(GroupId::MAIN);
         let mut groups = Vec::from_iter(request.op.namespaces().into_iter().map(owner));
         let own = Does::Request(exchange.id.clone());
-        let last = logs.entries.values().flatten().rfind(|(_, logged)| logged.does == own).map(|(at, _)| *at);
+        let all = logs.entries.values().filter(|_| request.op.is_write()).flatten();
+        let last = all.rev().find(|(_, logged)| logged.does == own).map(|(at, _)| *at);
         let is_of_namespace = match &request.op {
             Op::Read(Read::Tree(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => return None,
             // A check of current values asks the leader again for each namespace.
@@ -128,6 +131,8 @@ impl Model {
             }
         }
         if asks {
+            let is_read = !request.op.is_write() && request.credential == Credential::Admin;
+            needs.asks_once = needs.proposed.is_some() || (is_read && !is_new);
             // Group 0 has the routes, the API keys and the keys of secrets.
             needs.leaders = born.into_iter().filter(|it| *it == GroupId::MAIN || groups.contains(it)).collect();
         }

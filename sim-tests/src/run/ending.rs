@@ -72,7 +72,8 @@ impl Course {
         let (messages, timeline) =
             (cluster.world().inbox.messages(), self.timeline.lock().expect("no panic under this lock").clone());
         let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
-        let abilities = Abilities { disturbed: cluster.world().net.disturbed(), ..abilities };
+        let frame = Duration::from_micros(self.schedule.network.delay_us.1);
+        let abilities = Abilities { disturbed: cluster.world().net.disturbed(), frame, ..abilities };
         self.laws.judge_history(
             &self.trace,
             &self.history,

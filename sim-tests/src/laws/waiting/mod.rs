@@ -1,5 +1,5 @@
 //! Whenever a node has all that it needs to answer a waiting request, it answers within a bounded time. This also holds
-//! during faults, unless they affect what the request needs. The time of reads of stores does not count.
+//! during faults, unless they affect what the request needs. The time of waits for stores does not count.
 //!
 //! Confman's own law. It detects a waiter that is not woken, even if a later write or a timeout ends its wait. The model
 //! says what a request [needs](Needs), and this file says from when on the node had it.
@@ -20,10 +20,12 @@ use crate::model::{Model, Needs, Op, Read};
 
 pub const NAME: &str = "a node that can answer does so at once";
 
-/// The limit if the node's own state is enough. In that time, the slowest disk without faults writes a table.
-pub const WITHIN: Duration = Duration::from_millis(250);
-/// The limit if the node must ask leaders. On the slowest network, three rounds of read indexes take a third of it.
-const WITHIN_LEADER: Duration = super::prompt::WITHIN;
+/// The limit if the node's own state is enough. The next write often comes soon after it, and would hide a delay.
+const WITHIN: Duration = Duration::from_millis(50);
+/// If a node asks a leader once, each of the two has that time, and this many frames can travel one after the other.
+const FRAMES: u32 = 16;
+/// The limit if a request needs several steps with leaders.
+const WITHIN_STEPS: Duration = super::prompt::WITHIN;
 /// The time after a fault in which nodes connect again: an attempt that hangs, the longest pause, and a handshake.
 const RECONNECT: Duration = Duration::from_secs(4);
 
@@ -46,6 +48,8 @@ pub fn first_change(body: &[u8]) -> Option<LogId> {
 pub struct Abilities {
     pub replicas: Replicas,
     pub disturbed: Disturbed,
+    /// The longest time of a frame without faults.
+    pub frame: Duration,
     /// From this time on, checks and trials disturb the cluster in ways that are not recorded here.
     pub calm_from: Duration,
 }
@@ -118,7 +122,8 @@ impl Abilities {
         let reading = steps.iter().map(|(_, stretch)| read_for(stretch)).max().unwrap_or_default();
         let (within, kind) = match leaders {
             [] => (WITHIN, "long waits for the node's own state, checked"),
-            _ => (WITHIN_LEADER, "long waits for a leader, checked"),
+            [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),
+            _ => (WITHIN_STEPS, "long waits for several steps, checked"),
         };
         let waited = wait.until.saturating_sub(ready);
         if waited > within + reading {

@@ -16,7 +16,7 @@ pub struct Replicas(BTreeMap<(GroupId, u64), Vec<Stretch>>);
 pub struct Progress {
     pub applied: LogId,
     pub leads: Option<Leadership>,
-    /// The time that its node has spent on reads of stores.
+    /// The time that reads of its node have waited for its stores.
     pub read_for: Duration,
 }
 
@@ -77,6 +77,6 @@ impl Stretch {
 
     /// The time of the first report with this log index.
     pub fn reached(&self, index: u64) -> Option<Duration> {
-        Some(self.reports.iter().find(|(_, it)| it.applied.index.0 >= index)?.0)
+        Some(self.reports.get(self.reports.partition_point(|(_, it)| it.applied.index.0 < index))?.0)
     }
 }

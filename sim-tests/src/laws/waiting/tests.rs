@@ -16,7 +16,7 @@ fn cluster(faulty: &[u64], during: Range<u64>) -> Abilities {
             replicas.observe(ms(now), node, Progress { applied, leads, read_for: Duration::ZERO });
         }
     }
-    Abilities { replicas, calm_from: Duration::MAX, ..Abilities::default() }
+    Abilities { replicas, frame: ms(10), calm_from: Duration::MAX, ..Abilities::default() }
 }
 
 /// Whether a response to a request from the ninth second is late. `None` if the law cannot say.
@@ -36,10 +36,10 @@ fn leader() -> Needs {
 #[test]
 fn a_response_is_late_only_after_the_node_had_its_entry_and_could_work() {
     let alone = cluster(&[1, 3], 0..20_000);
-    assert_eq!(is_late(&alone, 2, &entry(5), 10_200), Some(false));
-    assert_eq!(is_late(&alone, 2, &entry(5), 10_300), Some(true));
+    assert_eq!(is_late(&alone, 2, &entry(5), 10_040), Some(false));
+    assert_eq!(is_late(&alone, 2, &entry(5), 10_060), Some(true));
     assert_eq!(is_late(&alone, 2, &entry(6), 14_000), None);
-    assert_eq!(is_late(&cluster(&[2], 10_100..10_900), 2, &entry(5), 11_000), Some(false));
+    assert_eq!(is_late(&cluster(&[2], 10_100..10_900), 2, &entry(5), 10_940), Some(false));
 }
 
 #[test]
@@ -57,8 +57,14 @@ fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
 }
 
 #[test]
+fn the_time_for_one_response_of_the_leader_depends_on_the_network() {
+    let (cluster, once) = (cluster(&[], 0..0), Needs { asks_once: true, ..leader() });
+    assert_eq!([9_250, 9_270].map(|at| is_late(&cluster, 2, &once, at)), [Some(false), Some(true)]);
+}
+
+#[test]
 fn a_leader_needs_no_majority_to_answer_a_write_that_it_has_applied() {
     let write = Needs { proposed: Some(LogId::new(1, 5)), ..leader() }.with(LogId::new(1, 5));
-    assert_eq!(is_late(&cluster(&[2, 3], 0..20_000), 1, &write, 10_300), Some(true));
+    assert_eq!(is_late(&cluster(&[2, 3], 0..20_000), 1, &write, 10_060), Some(true));
     assert_eq!([10_900, 11_100].map(|at| is_late(&cluster(&[], 0..0), 2, &write, at)), [Some(false), Some(true)]);
 }
