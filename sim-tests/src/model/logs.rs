@@ -135,7 +135,8 @@ impl Logs {
     /// Whether an entry is committed. The start of a group has an ID too.
     pub(super) fn has(&self, id: LogId) -> bool {
         let Some(entries) = self.entries.get(&id.group()) else { return false };
-        id.index.0 == self.birth(id.group()) || entries.binary_search_by_key(&id, |(id, _)| *id).is_ok()
+        let is_start = id.term == id.group().base_term() && id.index.0 == self.birth(id.group());
+        is_start || entries.binary_search_by_key(&id, |(id, _)| *id).is_ok()
     }
 
     /// See [`Logged::sealed`].

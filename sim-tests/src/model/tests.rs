@@ -164,6 +164,14 @@ fn a_read_shows_the_state_of_its_version_which_is_as_new_as_required() {
 }
 
 #[test]
+fn the_start_of_a_log_has_only_one_version() {
+    let refused =
+        |version| Run::new().reads(&format!("{ENTRY}?minVersion={version}"), at(7), problem(409, "version-unknown"));
+    refused("1:0").holds();
+    assert!(refused("0:0").judge().is_err());
+}
+
+#[test]
 fn a_repeat_gets_the_first_response_and_another_request_is_refused() {
     let once = |value| set(value).with("idempotency-key", "once");
     let first = Run::new().writes(once("c"), at(9), 200, entry("c", 3, at(9)));
