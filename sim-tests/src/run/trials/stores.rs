@@ -19,6 +19,8 @@ use crate::schedule::{Point, Where};
 
 /// The time in which a node has checked all of its rows after a start.
 const CHECKED_WITHIN: Duration = Duration::from_secs(60);
+/// The same if a low limit lets it check as little as one row in each step.
+const CHECKED_ROW_BY_ROW_WITHIN: Duration = Duration::from_secs(300);
 
 impl Trial<'_> {
     /// The store of the leader fails while clients wait for it. They get their results from the rebuilt state.
@@ -81,7 +83,9 @@ impl Trial<'_> {
     }
 
     async fn detects_damage(&mut self, range: &KeyRange) -> Result<(), String> {
-        let (node, until, asks_for_backups) = (self.follower, elapsed() + CHECKED_WITHIN, self.rng.random_bool(0.5));
+        let is_slow = self.course.schedule.knobs.limits.contains_key("keys::scan::STEP_BYTES");
+        let within = if is_slow { CHECKED_ROW_BY_ROW_WITHIN } else { CHECKED_WITHIN };
+        let (node, until, asks_for_backups) = (self.follower, elapsed() + within, self.rng.random_bool(0.5));
         let get = async |path| Plain::get(path).send(self.cluster, PLACE, node, ADMIN_KEY).await;
         // A snapshot of the leader may replace the store.
         let is_damaged = || self.cluster.world().shelf(node).has_damaged_row(range);
