@@ -173,9 +173,7 @@ impl Model {
             format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}{writes}", exchange.id, exchange.text)
         });
         if let Some(cursor) = told.next_cursor() {
-            let session = || told.session.as_deref().map(|text| real_time::session(text).0);
-            let versions = || session().unwrap_or_else(|| Vec::from_iter(told.version));
-            self.learned.issued.entry(cursor.to_owned()).or_insert_with(versions);
+            self.learned.issued.entry(cursor.to_owned()).or_insert_with(|| needs::shown(told));
         }
         self.shown.add(&self.logs, exchange, told);
         judged

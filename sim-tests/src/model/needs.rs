@@ -7,6 +7,7 @@ use confman::base::{GroupId, LogId};
 
 use super::Model;
 use super::logs::Does;
+use super::real_time::session;
 use super::request::{Credential, Moment, Op, Read, Write};
 use crate::history::{Answered, Exchange};
 
@@ -42,6 +43,13 @@ impl fmt::Display for Needs {
         let leaders = self.leaders.iter().map(|group| format!("a leader with a majority in group {group}"));
         f.write_str(&Vec::from_iter(entries.chain(leaders)).join(" and "))
     }
+}
+
+/// All versions that a page shows. The next page needs them.
+pub(super) fn shown(told: &Answered) -> Vec<LogId> {
+    let of_session = told.session.iter().flat_map(|text| session(text).0);
+    let compared = ["from", "to"].into_iter().filter_map(|side| told.body[side].as_str()?.parse().ok());
+    of_session.chain(told.version).chain(compared).collect()
 }
 
 impl Model {
@@ -130,7 +138,10 @@ impl Model {
                 }
             }
         }
-        if asks {
+        // A comparison asks the leader again for each page of entries that it reads.
+        if asks && matches!(request.op, Op::Read(Read::Comparison(_))) {
+            return None;
+        } else if asks {
             let is_read = !request.op.is_write() && request.credential == Credential::Admin;
             needs.asks_once = needs.proposed.is_some() || (is_read && !is_new);
             // Group 0 has the routes, the API keys and the keys of secrets.
