@@ -289,7 +289,12 @@ impl AddressUpdater {
     /// Finds out where a member is, after a caller has reported a new address. `None` if that must be tried again.
     async fn locate(&self, node: NodeId, member: &Member, claimed: &Addresses) -> Option<ProbeResult> {
         let known_address = self.address_book.moved_to(node).unwrap_or_else(|| member.peer.clone());
-        match probe(&self.host, &self.peers, node, &known_address).await {
+        let mut at_known_address = probe(&self.host, &self.peers, node, &known_address).await;
+        // The usual link can fail for a cause that is over, such as an attempt to connect during a partition.
+        if matches!(&at_known_address, Err(ProbeError::Call(error)) if !matches!(error, PeerError::Refused(_))) {
+            at_known_address = probe_at(&self.host, &self.peers, node, &known_address).await;
+        }
+        match at_known_address {
             // Some nodes have several addresses, so the caller itself may respond at both.
             Ok(response) if response.storage == member.storage && response.peer != claimed.peer => {
                 return Some(ProbeResult::Copy);
@@ -334,7 +339,9 @@ impl AddressUpdater {
                 .map(|(_, at)| (&at.peer, at))
                 .collect();
             for addresses in places.into_values() {
-                if self.is_at(*node, member, &addresses.peer).await {
+                // As in `locate`, only a new connection shows that the member has left its known address.
+                if self.is_at(*node, member, &addresses.peer).await && !self.is_at(*node, member, &known_address).await
+                {
                     log_result(*node, member, addresses, ProbeResult::Moved);
                     self.address_book.set_result(*node, addresses, Some(ProbeResult::Moved));
                 }
