@@ -22,6 +22,8 @@ pub struct Needs {
     pub asks_once: bool,
     /// The entry that decides a write. The leader that has proposed it needs no other node afterwards.
     pub proposed: Option<LogId>,
+    /// Whether it is a watch of all namespaces. That gets a group from other nodes once its replica was cut off.
+    pub avoids_cut_off: bool,
 }
 
 impl Needs {
@@ -60,10 +62,13 @@ impl Model {
 
     /// What a stream that has begun needs to send a change. Changes from before a split are read from both groups.
     pub fn needs_for_change(&self, exchange: &Exchange, change: LogId, known: u64) -> Needs {
-        let from = if let Op::Read(Read::Watch { from, .. }) = &exchange.request.op { &from[..] } else { &[] };
+        let (from, avoids_cut_off) = match &exchange.request.op {
+            Op::Read(Read::Watch { from, namespace, .. }) => (&from[..], namespace.is_none()),
+            _ => (&[][..], false),
+        };
         let first = from.iter().find(|it| it.group() == GroupId::MAIN).map_or(known, |it| it.index.0);
         let crossed = self.logs.groups().filter(|group| (first..=known).contains(&self.logs.birth(*group)));
-        Needs { entries: crossed.map(|group| (group, 0)).collect(), ..Needs::default() }.with(change)
+        Needs { entries: crossed.map(|group| (group, 0)).collect(), avoids_cut_off, ..Needs::default() }.with(change)
     }
 
     /// For a node that had applied the index `known` of group 0 when the request arrived. `None` if the response can wait
@@ -124,6 +129,10 @@ impl Model {
                 }
                 if let Some(cursor) = &request.cursor {
                     named.push(self.learned.issued.get(cursor)?);
+                    // The node of the last page may have known later splits than its page shows.
+                    if !is_of_namespace || matches!(read, Read::Audit { .. }) {
+                        logs.groups().for_each(|group| needs.add(GroupId::MAIN, logs.birth(group)));
+                    }
                 }
             }
         }

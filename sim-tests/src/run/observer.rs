@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use confman::api::{Groups, RaftRole};
+use confman::api::{Groups, RaftRole, Readiness};
 use confman::base::{GroupId, LogId};
 
 use super::notice::Notices;
@@ -78,14 +78,15 @@ impl Observer {
         if let Some(applied) = seen.applied.filter(|_| self.can_work(process)) {
             let is_stable = seen.membership.committed && !seen.membership.joint;
             let voters = || if is_stable { seen.membership.voters.clone() } else { BTreeSet::new() };
-            self.note_applied(process, applied, seen.leads.then(|| Leadership { term: seen.term, voters: voters() }));
+            let leads = seen.leads.then(|| Leadership { term: seen.term, voters: voters() });
+            self.note_applied(process, applied, leads, false);
         }
     }
 
-    fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<Leadership>) {
+    fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<Leadership>, is_cut_off: bool) {
         let read_for = self.cluster.world().shelf(process.node).read_for();
         let replicas = &mut self.abilities.lock().expect("no panic under this lock").replicas;
-        replicas.observe(elapsed(), process.node, Progress { applied, leads, read_for });
+        replicas.observe(elapsed(), process.node, Progress { applied, leads, is_cut_off, read_for });
     }
 
     /// Whether a process has recovered, and no fault affects it or its disk.
@@ -114,7 +115,8 @@ impl Observer {
                         let voters = stable.into_iter().flat_map(|it| &it.members.voters).map(|node| node.0);
                         Leadership { term: report.term.0, voters: voters.collect() }
                     });
-                    self.note_applied(process, applied, leads);
+                    let is_cut_off = groups.local(report.group).is_some_and(|it| it.ready() == Readiness::NoLeader);
+                    self.note_applied(process, applied, leads, is_cut_off);
                 }
             }
         }

@@ -109,7 +109,8 @@ impl Abilities {
         let leaders = if has_led { &[][..] } else { &needs.leaders };
         let mut steps = Vec::new();
         for (group, index) in needs.entries.iter().filter(|(group, _)| !leaders.contains(group)) {
-            let Some(step) = self.applied(wait, *group, *index) else { return Ok(None) };
+            let is_used = |(_, it): &(_, &Stretch)| !needs.avoids_cut_off || !it.was_cut_off(wait.began..wait.until);
+            let Some(step) = self.applied(wait, *group, *index).filter(is_used) else { return Ok(None) };
             steps.push(step);
         }
         for group in leaders {

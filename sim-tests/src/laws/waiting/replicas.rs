@@ -1,6 +1,7 @@
 //! What each replica has applied at each time, and when it could work.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
@@ -13,9 +14,12 @@ pub(super) const REPORTS_WITHIN: Duration = Duration::from_millis(25);
 pub struct Replicas(BTreeMap<(GroupId, u64), Vec<Stretch>>);
 
 /// A report of a replica.
+#[derive(PartialEq, Eq)]
 pub struct Progress {
     pub applied: LogId,
     pub leads: Option<Leadership>,
+    /// Whether it has no contact to a leader. Never in group 0.
+    pub is_cut_off: bool,
     /// The time that reads of its node have waited for its stores.
     pub read_for: Duration,
 }
@@ -42,8 +46,7 @@ impl Replicas {
         let Some(stretch) = all.last_mut().filter(|it| at <= it.until + REPORTS_WITHIN) else {
             return all.push(Stretch { reports: vec![(at, now)], until: at });
         };
-        let last = stretch.at(at);
-        if (last.applied, &last.leads, last.read_for) != (now.applied, &now.leads, now.read_for) {
+        if *stretch.at(at) != now {
             stretch.reports.push((at, now));
         }
         stretch.until = at;
@@ -73,6 +76,11 @@ impl Stretch {
     /// The last report at a time, or else the first one.
     pub fn at(&self, time: Duration) -> &Progress {
         &self.reports[self.reports.partition_point(|(at, _)| *at <= time).saturating_sub(1)].1
+    }
+
+    /// Whether the replica was cut off at any time of this range.
+    pub fn was_cut_off(&self, during: Range<Duration>) -> bool {
+        self.at(during.start).is_cut_off || self.reports.iter().any(|(at, it)| it.is_cut_off && during.contains(at))
     }
 
     /// The time of the first report with this log index.

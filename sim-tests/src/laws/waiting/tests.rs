@@ -12,8 +12,9 @@ fn cluster(faulty: &[u64], during: Range<u64>) -> Abilities {
     for now in (0..=15_000).step_by(10) {
         for node in (1..=3).filter(|node| !faulty.contains(node) || !during.contains(&now)) {
             let applied = LogId::new(1, if now < 10_000 { 4 } else { 5 });
+            let is_cut_off = node == 3 && now == 9_500;
             let leads = (node == 1).then(|| Leadership { term: 1, voters: [1, 2, 3].into() });
-            replicas.observe(ms(now), node, Progress { applied, leads, read_for: Duration::ZERO });
+            replicas.observe(ms(now), node, Progress { applied, leads, is_cut_off, read_for: Duration::ZERO });
         }
     }
     Abilities { replicas, frame: ms(10), calm_from: Duration::MAX, ..Abilities::default() }
@@ -40,6 +41,13 @@ fn a_response_is_late_only_after_the_node_had_its_entry_and_could_work() {
     assert_eq!(is_late(&alone, 2, &entry(5), 10_060), Some(true));
     assert_eq!(is_late(&alone, 2, &entry(6), 14_000), None);
     assert_eq!(is_late(&cluster(&[2], 10_100..10_900), 2, &entry(5), 10_940), Some(false));
+}
+
+#[test]
+fn a_watch_of_all_namespaces_can_wait_for_other_nodes_once_its_replica_was_cut_off() {
+    let (cluster, of_all) = (cluster(&[], 0..0), Needs { avoids_cut_off: true, ..entry(5) });
+    assert_eq!([2, 3].map(|node| is_late(&cluster, node, &of_all, 10_060)), [Some(true), None]);
+    assert_eq!(is_late(&cluster, 3, &entry(5), 10_060), Some(true));
 }
 
 #[test]
