@@ -15,6 +15,11 @@ pub fn any() -> Value {
     OPTIONAL.to_string().into()
 }
 
+/// Any text that is not empty.
+pub fn some_text() -> Value {
+    format!("{OPTIONAL}+").into()
+}
+
 /// This text, or a missing member.
 pub fn optional(text: &str) -> Value {
     format!("{OPTIONAL}={text}").into()
@@ -42,6 +47,7 @@ impl Variables {
         match (expected, found) {
             (Value::String(text), _) if text.starts_with(OPTIONAL) => match text[1..].strip_prefix('=') {
                 Some(text) if !found.is_null() && found != text => differs(&text.into()),
+                None if text.ends_with('+') && found.as_str().is_none_or(str::is_empty) => differs(&"a text".into()),
                 _ => Ok(()),
             },
             (Value::String(name), Value::String(_)) if name.starts_with(VARIABLE) => {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::matches;
 use crate::model::Expected;
 use crate::model::logs::Checked;
-use crate::model::pattern::any;
+use crate::model::pattern::some_text;
 use crate::model::request::{Content, Name, Role, Write, is_within};
 use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::writes::{Writing, with_parents};
@@ -187,8 +187,7 @@ impl Writing<'_> {
         let mut violations = Vec::new();
         for ((namespace, key), content) in values {
             for (prefix, policy) in self.checking(namespace).0 {
-                let one =
-                    json!({ "namespace": namespace, "key": key, "policy": prefix, "pointer": "", "message": any() });
+                let one = json!({ "namespace": namespace, "key": key, "policy": prefix, "pointer": "", "message": some_text() });
                 violations.extend(vec![one; refusals(policy, key, content)]);
             }
         }

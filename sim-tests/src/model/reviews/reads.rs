@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{changes, hooks};
 use crate::history::{Answered, Exchange, versions};
 use crate::model::access::Caller;
-use crate::model::pattern::any;
+use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
@@ -151,6 +151,10 @@ impl Model {
                 let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
                 status == 404 || hooks.any(|hook| hooks::manages(caller, hook))
             }
+            // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
+            (Write::RotateKeyring, 409) => {
+                told.slug() == "secret-conflict" && self.secrets.refusals(&exchange.request).is_empty()
+            }
             _ => false,
         }
     }
@@ -161,7 +165,7 @@ impl Model {
         let open = rows_of(state, &first[0], cut).filter(|(_, row)| changes::is_open(row)).map(|(_, row)| {
             let mut shown = changes::shown(row, &Caller::leader(), state, &self.logs, cut);
             if changes::due(row).is_some() {
-                (shown["notice"], shown["confirmBy"]) = (any(), Value::Null);
+                (shown["notice"], shown["confirmBy"]) = (some_text(), Value::Null);
             }
             if changes::is_in(row, &["scheduled"]) {
                 shown["state"] = "draft".into();
