@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -13,9 +14,11 @@ use confman::config::{
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
 use confman::host::{BoxFuture, Host, Receivers, Row, Span};
+use confman::http::Entrance;
 use confman::raft::Member;
 use confman::secrets::MasterKeys;
 use sha2::{Digest, Sha256};
+use tokio::sync::oneshot;
 
 use crate::coverage::Point;
 use crate::history::History;
@@ -31,6 +34,9 @@ pub const ADMIN_KEY: &str = "simulated-admin-key";
 
 /// The beginning of the reason why a node does not start, if that is a panic.
 pub const PANICKED: &str = "panicked at its start";
+
+/// The free disk space that a node needs, in segments of its log.
+pub const RESERVED_SEGMENTS: u64 = 4;
 
 /// How long a node may take to stop after a request, before its process is killed.
 const ENDS_WITHIN: Duration = Duration::from_secs(10);
@@ -130,12 +136,14 @@ impl Membership {
 
 /// Starts the nodes of a cluster.
 pub trait NodeFactory: Send + Sync {
-    /// Starts a node on this host. Fails with the reason if the node does not start.
+    /// Starts a node on this host. Fails with the reason if the node does not start. `entrance` gets what responds to
+    /// requests in the meantime.
     fn start(
         &self,
         host: Host,
         receivers: Arc<dyn Receivers>,
         config: NodeConfig,
+        entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>>;
 
     /// An observer of the frames between nodes that reports their votes.
@@ -166,6 +174,7 @@ struct Inner {
     ending: Mutex<BTreeSet<u64>>,
     /// The number of times each node has moved.
     moves: Mutex<BTreeMap<u64, u64>>,
+    keeps_first_addresses: AtomicBool,
     /// The number of times each node got another URL.
     url_changes: Mutex<BTreeMap<u64, u64>>,
     /// Nodes that run the new version, if the cluster starts with the old one.
@@ -204,6 +213,7 @@ impl Cluster {
             members,
             ending,
             moves,
+            keeps_first_addresses: AtomicBool::new(false),
             url_changes,
             upgraded,
             knobs,
@@ -239,6 +249,11 @@ impl Cluster {
         self.0.world.net.forget(&peer_address(node, *count));
         *count += 1;
         self.0.world.net.name(&peer_address(node, *count), node);
+    }
+
+    /// Whether nodes that start from now on have the first addresses of the others in their settings instead.
+    pub fn keep_first_addresses(&self, keeps: bool) {
+        self.0.keeps_first_addresses.store(keeps, Ordering::Relaxed);
     }
 
     /// Changes the URL of a stopped node. Its address for other nodes stays the same.
@@ -333,13 +348,15 @@ impl Cluster {
     /// Starts the process of a node, if none runs. The node serves requests after its start has completed.
     pub fn start(&self, node: u64) {
         if self.0.world.running(node).is_none() {
-            aside(|| self.boot(node));
+            aside(|| drop(self.boot(node)));
         }
     }
 
-    fn boot(&self, node: u64) {
+    /// Starts the process of a node that does not run. Its entrance responds before the start has completed.
+    pub fn boot(&self, node: u64) -> (Arc<Incarnation>, oneshot::Receiver<Entrance>) {
         let (process, host) = self.0.world.boot(node);
-        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), self.node_config(node));
+        let (opens, entrance) = oneshot::channel();
+        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), self.node_config(node), opens);
         let (cluster, started) = (self.clone(), process.clone());
         process.tasks().spawn(Caused::new(async move {
             let process = started;
@@ -353,6 +370,7 @@ impl Cluster {
                 Err(Panicked(what)) => process.fatal(&format!("{PANICKED}: {what}")),
             }
         }));
+        (process, entrance)
     }
 
     /// Starts a node that is not part of this cluster, with changed settings of the member `like`. It runs on the
@@ -368,7 +386,7 @@ impl Cluster {
         (config.peer.listen, config.peer.address) = (address.clone(), address);
         change(&mut config);
         let (process, host) = self.0.world.boot(COPIES);
-        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), config);
+        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), config, oneshot::channel().0);
         let starting = process.tasks().spawn(Caused::new(Guarded::new(starting)));
         starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| format!("{PANICKED}: {what}"))?
     }
@@ -476,7 +494,8 @@ impl Cluster {
         let schedule = &self.0.schedule;
         let own = self.0.knobs.lock().expect("no panic under this lock");
         let knobs = own.get(&node).unwrap_or(&schedule.knobs);
-        let peer = |id: u64| self.peer_address(id);
+        let is_outdated = self.0.keeps_first_addresses.load(Ordering::Relaxed);
+        let peer = |id: u64| if is_outdated && id != node { peer_address(id, 0) } else { self.peer_address(id) };
         let member = |id: u64| MemberConfig { id: NodeId(id), peer: peer(id), url: self.url(id) };
         let traces = TracesConfig { endpoint: String::new(), sample_percent: 0 };
         NodeConfig {
@@ -511,7 +530,7 @@ impl Cluster {
             storage: StorageConfig {
                 segment_bytes: knobs.segment_bytes,
                 snapshot_log_bytes: knobs.snapshot_log_bytes,
-                reserve_bytes: 4 * knobs.segment_bytes,
+                reserve_bytes: RESERVED_SEGMENTS * knobs.segment_bytes,
                 memory_bytes: knobs.memory_bytes.unwrap_or(1 << 20),
                 newest: if self.of_old_version().contains(&node) { Level::FIRST } else { Level::NEWEST },
             },

@@ -10,6 +10,7 @@ use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use confman::config::{ApiKey, NodeConfig};
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
+use confman::http::Entrance;
 use confman::keys::{Space, StateView, changes, namespace_changes};
 use confman::metrics::Metrics;
 use confman::node::{Node, Startup};
@@ -20,6 +21,7 @@ use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use serde::de::DeserializeOwned;
+use tokio::sync::oneshot;
 
 use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode};
 use crate::host::net::{FrameTap, Place};
@@ -48,6 +50,7 @@ impl NodeFactory for RealNodes {
         host: Host,
         receivers: Arc<dyn Receivers>,
         config: NodeConfig,
+        entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
         Box::pin(async move {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
@@ -55,6 +58,7 @@ impl NodeFactory for RealNodes {
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
             let startup = startup.with_receivers(receivers);
             let startup = startup.with_master_keys(master_keys(&[0]));
+            entrance.send(startup.service()).ok();
             let node =
                 Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
             let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());

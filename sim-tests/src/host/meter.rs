@@ -11,21 +11,29 @@ pub enum Cost {
     Jobs,
     /// Between nodes.
     Frames,
+    FrameBytes,
     FileReads,
     FileWrites,
+    FileBytes,
+    /// Calls that open, list or name files.
+    FileCalls,
     Syncs,
     /// Gets and scans of stores, and the rows that scans return.
     Searches,
     Rows,
     Commits,
+    LogLines,
     /// Log lines of that level, or a higher one.
     Warnings,
 }
 
 impl Cost {
-    pub const ALL: [Cost; 10] = {
+    pub const ALL: [Cost; 14] = {
         use Cost::*;
-        [Polls, Jobs, Frames, FileReads, FileWrites, Syncs, Searches, Rows, Commits, Warnings]
+        [
+            Polls, Jobs, Frames, FrameBytes, FileReads, FileWrites, FileBytes, FileCalls, Syncs, Searches, Rows,
+            Commits, LogLines, Warnings,
+        ]
     };
 
     pub fn add(self, count: usize) {
@@ -43,6 +51,8 @@ impl Cost {
             "send" => Cost::Frames,
             "read" => Cost::FileReads,
             "write" => Cost::FileWrites,
+            "create" | "create-dir" | "list" | "open" | "remove" | "rename" => Cost::FileCalls,
+            "log" => Cost::LogLines,
             "sync" => Cost::Syncs,
             "commit-batch" => Cost::Commits,
             _ => return None,

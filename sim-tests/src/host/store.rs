@@ -78,6 +78,10 @@ struct Contents {
 }
 
 impl Contents {
+    fn is_in_use(&self) -> bool {
+        self.open.as_ref().and_then(Weak::upgrade).is_some_and(|holder| holder.process.is_alive())
+    }
+
     fn change(&mut self, key: Bytes, value: Option<Bytes>) -> Option<Bytes> {
         let key_bytes = key.len();
         let weigh = |value: &Option<Bytes>| value.as_ref().map_or(0, |value| (key_bytes + value.len()) as u64);
@@ -248,9 +252,14 @@ impl Shelf {
 
     /// Changes the first row of a range in each store. The storage engine does not notice it.
     pub fn damage_row(&self, range: &KeyRange) {
+        self.change_row(range, |_| DAMAGED);
+    }
+
+    /// The same with a value that is made from the old one.
+    pub fn change_row(&self, range: &KeyRange, change: impl Fn(&[u8]) -> Bytes) {
         for contents in self.lock().stores.values_mut() {
-            if let Some((key, _)) = scan(&contents.rows, range, 1, Direction::Forward).pop() {
-                contents.change(key, Some(DAMAGED));
+            if let Some((key, value)) = scan(&contents.rows, range, 1, Direction::Forward).pop() {
+                contents.change(key, Some(change(&value)));
             }
         }
     }
@@ -347,8 +356,7 @@ impl Stores for SimStores {
             if contents.broken {
                 return Err(error(&name, "injected fault: the journal's checksum does not match"));
             }
-            let holder = contents.open.as_ref().and_then(Weak::upgrade);
-            if holder.is_some_and(|holder| holder.process.is_alive()) {
+            if contents.is_in_use() {
                 return Err(error(&name, "locked: it is open already"));
             }
             contents.stuck = false;
@@ -371,6 +379,9 @@ impl Stores for SimStores {
                 return Err(error(&name, "this process is dead"));
             }
             process.event("remove-store", format_args!("{name}"));
+            // A real engine would go on writing files into the folder.
+            let is_in_use = shelf.lock().stores.get(&name).is_some_and(Contents::is_in_use);
+            assert!(!is_in_use, "store {name} is removed while it is in use");
             let mut inner = shelf.lock();
             inner.stores.remove(&name);
             inner.weigh();

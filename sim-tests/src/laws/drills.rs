@@ -10,3 +10,7 @@ pub const LIMITS: &str = "a limit admits its value, and no more";
 pub const COSTS: &str = "a load stays within its budget";
 /// Source: the guides on groups, backups and monitoring.
 pub const PROMISES: &str = "what has begun goes on across splits, moves and restores";
+/// Source: "Alarms", "Full disk" and "Damaged data" in the guide on failures.
+pub const REPAIRS: &str = "a node with a broken disk says so, and recovers";
+/// Source: "Health checks" and "Move a node to another address" in the guide on operation.
+pub const MEETINGS: &str = "nodes find each other";

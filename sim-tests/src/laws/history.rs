@@ -29,6 +29,7 @@ pub struct Broken {
 }
 
 /// The cluster at the end of a run.
+#[derive(Default)]
 pub struct Ending {
     pub registry: Arc<Registry>,
     /// The last entry of each group.

@@ -14,6 +14,21 @@ pub const NAME: &str = "a node removes what it no longer needs";
 const SNAPSHOTS_MAX: usize = 3;
 /// Of each name. A node has some for each connection, and for each group.
 const TASKS_PER_NODE_MAX: usize = 8;
+/// The tasks that a replica starts once.
+const TASKS_OF_A_REPLICA: [&str; 12] = [
+    "api",
+    "apply",
+    "audit",
+    "hooks",
+    "log-flusher",
+    "log-time",
+    "placement",
+    "raft",
+    "raft-disk",
+    "retention",
+    "scrub",
+    "timers",
+];
 
 /// `names` are those of the files and stores of a node. It keeps what is damaged, as evidence.
 pub fn check_files(names: &[String]) -> Result<(), String> {
@@ -54,6 +69,14 @@ pub fn check_memory(metrics: &Value, tasks: &[(&str, usize)], nodes: usize) -> R
     }
 }
 
+/// A replica that has moved away, or was given up, leaves no tasks.
+pub fn check_replicas(tasks: &[(&str, usize)], replicas: usize) -> Result<(), String> {
+    match tasks.iter().find(|(name, count)| TASKS_OF_A_REPLICA.contains(name) && *count > replicas) {
+        Some((name, count)) => Err(format!("it has {replicas} replicas, and runs {count} tasks {name}")),
+        None => Ok(()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use confman::base::LogId;
@@ -78,5 +101,6 @@ mod tests {
         assert!(check_log(&seen, 10).is_ok() && check_log(&seen, 9).is_err());
         let memory = |watchers, tasks| check_memory(&json!({ "confman_watchers": watchers }), &[("any", tasks)], 3);
         assert!(memory(0, 24).is_ok() && memory(1, 24).is_err() && memory(0, 25).is_err());
+        assert!(check_replicas(&[("scrub", 2), ("any", 9)], 2).is_ok() && check_replicas(&[("scrub", 2)], 1).is_err());
     }
 }

@@ -63,22 +63,12 @@ impl Course {
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
         }
 
-        let registry = newest_registry(cluster);
-        let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
-        let mut audited = Audited::new();
-        events
-            .iter()
-            .for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
-        let (messages, timeline) =
-            (cluster.world().inbox.messages(), self.timeline.lock().expect("no panic under this lock").clone());
+        let timeline = self.timeline.lock().expect("no panic under this lock").clone();
         let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
         let frame = Duration::from_micros(self.schedule.network.delay_us.1);
         let abilities = Abilities { disturbed: cluster.world().net.disturbed(), frame, ..abilities };
-        self.laws.judge_history(
-            &self.trace,
-            &self.history,
-            Ending { registry, heads, audited, messages, timeline, abilities, restored },
-        );
+        let ending = Ending { timeline, abilities, restored, ..ending_of(cluster, &events) };
+        self.laws.judge_history(&self.trace, &self.history, ending);
         self.stop_if_violated().map(|()| events)
     }
 
@@ -136,6 +126,14 @@ impl Course {
         self.laws.judge(elapsed(), audit::NAME, audit::check_all(scan.node, &verified, events.len()));
         Ok(events)
     }
+}
+
+/// What the model needs of a cluster at rest with this audit log.
+pub(super) fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
+    let (registry, mut audited) = (newest_registry(cluster), Audited::new());
+    let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
+    events.iter().for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
+    Ending { registry, heads, audited, messages: cluster.world().inbox.messages(), ..Ending::default() }
 }
 
 fn revision(event: &Value) -> Option<LogId> {

@@ -407,12 +407,8 @@ impl Course {
     }
 
     fn judge_rows(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        for group in newest_registry(cluster).ids() {
-            for node in cluster.members() {
-                if let Some(all) = cluster.node(node).and_then(|(_, serving)| serving.rows(group)) {
-                    self.laws.judge(elapsed(), rows::NAME, rows::check(node, group, &all));
-                }
-            }
+        for node in cluster.members() {
+            self.laws.judge(elapsed(), rows::NAME, reports::check_rows(cluster, node));
         }
         self.stop_if_violated()
     }

@@ -8,6 +8,7 @@ use rand::RngExt;
 use super::calm::outlives;
 use super::leaders::newest_registry;
 use super::operator::{Backup, Operator};
+use super::reports::check_rows;
 use super::{Course, Stopped};
 use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
@@ -68,11 +69,7 @@ impl Course {
             let expired = lets_a_day_pass(&onto).await;
             self.laws.judge(elapsed(), expiry::NAME, expired);
         }
-        for group in newest_registry(&onto).ids() {
-            if let Some(all) = onto.node(RESTORED).and_then(|(_, serving)| serving.rows(group)) {
-                self.laws.judge(elapsed(), rows::NAME, rows::check(RESTORED, group, &all));
-            }
-        }
+        self.laws.judge(elapsed(), rows::NAME, check_rows(&onto, RESTORED));
         self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
         self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries, changes, hooks }))

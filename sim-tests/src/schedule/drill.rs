@@ -12,6 +12,8 @@ pub enum DrillKind {
     Members,
     Limits,
     Promises,
+    Repairs,
+    Meetings,
     Writes,
     Reads,
     Watches,
@@ -23,14 +25,16 @@ pub enum DrillKind {
 fn possible(schedule: &Schedule) -> &'static [DrillKind] {
     use DrillKind::*;
     match schedule.knobs.limits.is_empty() {
+        true if schedule.workload.watchers == 0 => &[Repairs, Meetings, Repairs, Meetings, Repairs, Meetings, Repairs],
         true => &[Limits, Writes, Reads, Watches, Failures, Groups, Promises],
         false => &[Settings, Members, Members],
     }
 }
 
-/// Like the other long checks, only in runs with watchers.
+/// Runs without watchers have none of the other long checks, and so have time for two drills of their own.
 pub(super) fn draw(schedule: &Schedule) -> Option<DrillKind> {
-    possible(schedule).get((schedule.seed % 7) as usize).copied().filter(|_| schedule.workload.watchers > 0)
+    let is_due = schedule.workload.watchers > 0 || schedule.knobs.limits.is_empty();
+    possible(schedule).get((schedule.seed % 7) as usize).copied().filter(|_| is_due)
 }
 
 pub(super) fn check(schedule: &Schedule) -> Result<(), String> {

@@ -20,6 +20,7 @@ use inode::{Answer, Inode, Operation, Output};
 pub use tap::{Change, DiskTap, DurableFiles};
 pub use wrongs::DiskFault;
 
+use super::meter::Cost;
 use super::points;
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::Point;
@@ -231,6 +232,7 @@ impl File for SimFile {
 
     fn write_at(&self, offset: u64, data: Bytes) -> BoxFuture<'static, io::Result<()>> {
         self.process.exposes("a file", &data);
+        Cost::FileBytes.add(data.len());
         let call = self.call("write", Operation::Write { offset, data });
         Box::pin(async move { call.await.map(|_| ()) })
     }

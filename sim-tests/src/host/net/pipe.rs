@@ -11,6 +11,7 @@ use confman::host::{BoxFuture, LinkReceiver, LinkSender};
 
 use super::{Lot, Net, Place, arrival};
 use crate::coverage::Point;
+use crate::host::meter::Cost;
 use crate::host::points;
 use crate::runtime::{Sleep, cause, elapsed, sleep_until, within};
 use crate::trace::Member;
@@ -342,6 +343,7 @@ impl LinkSender for PipeSender {
                     ("says", Member::Text(&says)),
                 ];
                 let members = if says.is_empty() { &members[..5] } else { &members[..] };
+                Cost::FrameBytes.add(frame.len());
                 let sent = process.record("send", members, format_args!("{sum:08x}"));
                 let by_content = net.tap_sent(self.pipe.link(), self.pipe.from(), self.pipe.to(), &frame);
                 self.pipe.put(net, Item::Frame(Message { frame, number, sent, again: false }));

@@ -1,11 +1,11 @@
 //! The loads that have a budget. Node 1 leads. A new one is a line here, and `make sim-budgets`.
 
 use confman::base::WallTime;
-use confman::base::limits::{CHANGES_PASSED, Limit, RECENT_ENTRIES_BYTES, ROWS_PASSED, TRIMMED_CHANGES, WATCH_BYTES};
+use confman::base::limits::{CHANGES_PASSED, RECENT_ENTRIES_BYTES, ROWS_PASSED, TRIMMED_CHANGES, WATCH_BYTES};
 use futures_util::future::{try_join, try_join_all};
 use serde_json::{Value, json};
 
-use super::{CAUSE, Drill, MEMBERS, SECOND, consul, lead, propose, secret, sets, step, txn};
+use super::{CAUSE, Drill, MEMBERS, SECOND, consul, lead, propose, secret, sets, step, txn, with_low};
 use crate::clients::Plain;
 
 use crate::host::files::{DiskFault, How};
@@ -62,30 +62,6 @@ fn stream(query: &str) -> Plain {
     Plain::get(format!("/api/v1/watch?{query}")).listening(SECOND / 2)
 }
 
-/// Waits until a node has all that is committed.
-async fn caught_up(d: &Drill, node: u64) -> Checked {
-    let give_up_at = elapsed() + SECOND * 30;
-    while let Err(what) = d.ok(node, get("namespaces?consistency=linearizable")(0)).await {
-        if elapsed() > give_up_at {
-            return Err(what);
-        }
-        sleep(SECOND / 20).await;
-    }
-    Ok(())
-}
-
-async fn start(d: &Drill, node: u64) -> Checked {
-    d.cluster.start(node);
-    caught_up(d, node).await
-}
-
-/// Lowers a limit of all nodes for a while.
-async fn with_low(limit: &Limit, low: usize, work: impl Future<Output = Checked>) -> Checked {
-    let usual = limit.get();
-    limit.set(low);
-    work.await.map(|()| limit.set(usual))
-}
-
 /// Requests that a node cannot serve.
 async fn refused(d: &Drill, node: u64, request: &dyn Fn(usize) -> Plain) -> Checked {
     try_join_all((0..5).map(|n| d.expect(node, request(n), &[503, 504, 507]))).await.map(drop)
@@ -125,6 +101,12 @@ pub(super) async fn writes(d: &Drill) -> Checked {
     d.load("snapshot", 1, (1, 8), &|_| Plain::set("bulk/large", &"v".repeat(100_000))).await?;
     d.load("writes after a snapshot", 1, (1, 20), &set).await?;
 
+    let mut next_pages = Vec::new();
+    for list in ["config/app", "config/app?effective=true", "namespaces", "diff/app?against=none"] {
+        let page = d.ok(2, get(list)(0).asking("limit", [1])).await?;
+        next_pages.push(get(list)(0).asking("cursor", [page.next_cursor().ok_or("no cursor")?]));
+    }
+
     let later = log_time(d).await?.after(SECOND * 4);
     let key = json!({ "name": "short", "grants": [{ "role": "reader" }], "expiresAt": later.to_string() });
     d.ok(1, Plain::post("/api/v1/keys", Some(key))).await?;
@@ -142,11 +124,11 @@ pub(super) async fn writes(d: &Drill) -> Checked {
         d.shows(2, &path, json!({ "state": "published" })).await?;
         d.ok(2, lead(if node == 3 { 1 } else { 3 })).await?;
         d.cluster.configure(node, |knobs| knobs.history.retention_ms = 2_000);
-        d.cluster.end(node).await;
-        start(d, node).await?;
+        d.restart(node).await?;
         d.measure(&format!("short history from node {node} on"), wait(6)).await?;
     }
     d.expect(2, Plain::get(path), &[404]).await?;
+    try_join_all(next_pages.into_iter().map(|page| d.expect(2, page, &[410]))).await?;
     d.shows(2, "/metrics", json!({ "confman_history_bytes": 0 })).await?;
     d.ok(1, txn(sets("bulk", 0..100, ""))).await?;
     with_low(&TRIMMED_CHANGES, 1, d.measure("trimming in steps", wait(6))).await?;
@@ -156,7 +138,8 @@ pub(super) async fn writes(d: &Drill) -> Checked {
     }
     d.ok(1, set(0)).await?;
     d.measure("removal of closed changes", wait(6)).await?;
-    d.shows(2, "/api/v1/changes", json!({ "items": [] })).await
+    d.shows(2, "/api/v1/changes", json!({ "items": [] })).await?;
+    d.obeys_the_laws(1..=3).await
 }
 
 pub(super) async fn reads(d: &Drill) -> Checked {
@@ -195,20 +178,6 @@ pub(super) async fn reads(d: &Drill) -> Checked {
     ] {
         d.load(name, 2, (1, each), &get(&path)).await?;
     }
-    // A page ends after it has skipped many rows.
-    for path in [
-        "config/app?label=none",
-        "config/heir?label=none&effective=true",
-        &format!("diff/app?from={second}"),
-        &format!("diff/heir?from={second}&effective=true"),
-    ] {
-        with_low(
-            &ROWS_PASSED,
-            20,
-            d.shows(2, &format!("/api/v1/{path}"), json!({ "pagination": { "hasMore": true } })),
-        )
-        .await?;
-    }
     for (name, limit) in [("small steps of a watch", &WATCH_BYTES), ("short steps of a watch", &CHANGES_PASSED)] {
         with_low(limit, 5, d.load(name, 3, (1, 1), &get(&format!("watch?from={second}&prefix=k02&wait=0s")))).await?;
     }
@@ -228,12 +197,24 @@ pub(super) async fn reads(d: &Drill) -> Checked {
     // What exceeds the memory of a node is read from its store, whether it was loaded or written.
     for (node, kilobytes) in [(2, 5), (3, 200)] {
         d.cluster.configure(node, |knobs| knobs.memory_bytes = Some(kilobytes << 10));
-        d.cluster.end(node).await;
-        start(d, node).await?;
+        d.restart(node).await?;
         d.ok(node, txn(sets("app", 0..kilobytes as usize + 20, &"v".repeat(900)))).await?;
         let before = Cost::Searches.total();
         d.load(&format!("entries beyond {kilobytes} kB"), node, (1, 30), &get("config/app/k0001")).await?;
         require(Cost::Searches.total() >= before + 30, "a node keeps more rows than its memory allows")?;
+    }
+    d.obeys_the_laws(1..=3).await?;
+
+    // A page ends after it has skipped many rows.
+    let last = written(d, set(0)).await?;
+    for path in [
+        "config/app?label=none",
+        "config/heir?label=none&effective=true",
+        &format!("diff/app?from={last}"),
+        &format!("diff/heir?from={last}&effective=true"),
+    ] {
+        let (path, page) = (format!("/api/v1/{path}"), json!({ "pagination": { "hasMore": true } }));
+        with_low(&ROWS_PASSED, 20, d.shows(1, &path, page)).await?;
     }
     Ok(())
 }
@@ -280,25 +261,22 @@ pub(super) async fn watches(d: &Drill) -> Checked {
     let sizes = inbox.messages().into_iter().map(|it| it.body["data"]["events"].as_array().map_or(0, Vec::len));
     same("the number of events in each message", [[1; 31].as_slice(), &[60; 12]].concat(), sizes.collect())?;
     d.ok(1, Plain::delete(hook)).await?;
-    d.load("writes after all watches", 1, (1, 30), &set).await
+    d.load("writes after all watches", 1, (1, 30), &set).await?;
+    d.obeys_the_laws(1..=3).await
 }
 
 pub(super) async fn failures(d: &Drill) -> Checked {
     let (cluster, world) = (&d.cluster, d.cluster.world());
     d.clients(1, (10, 10), &set).await?;
-    d.measure("restart", async {
-        cluster.end(2).await;
-        start(d, 2).await
-    })
-    .await?;
+    d.measure("restart", d.restart(2)).await?;
     d.load("entries after a restart", 2, (1, 30), &get("config/app/k0001")).await?;
     cluster.stop(3, Stop::Crash);
     d.load("writes without a follower", 1, (1, 40), &set).await?;
     d.measure("idle without a follower", wait(4)).await?;
-    d.measure("start after a crash", start(d, 3)).await?;
+    d.measure("start after a crash", d.start(3)).await?;
     cluster.stop(3, Stop::Crash);
     d.clients(1, (10, 12), &|n| Plain::set(&format!("large/k{n}"), &"v".repeat(9_000))).await?;
-    d.measure("start with a snapshot", start(d, 3)).await?;
+    d.measure("start with a snapshot", d.start(3)).await?;
     d.load("entries after a snapshot", 3, (1, 30), &get("config/app/k0001")).await?;
     world.shelf(2).break_stores();
     d.load("rebuild", 2, (1, 1), &set).await?;
@@ -315,7 +293,7 @@ pub(super) async fn failures(d: &Drill) -> Checked {
     cluster.start(3);
     d.measure("start without space", wait(3)).await?;
     world.disk(3).mend(CAUSE);
-    d.measure("space again", caught_up(d, 3)).await?;
+    d.measure("space again", d.caught_up(3)).await?;
     wait(2).await?;
     for node in [2, 1] {
         world.disk(node).disturb(CAUSE, DiskFault::Scarce(0));
@@ -334,7 +312,7 @@ pub(super) async fn failures(d: &Drill) -> Checked {
         Ok(())
     };
     d.measure("stop of the leader", async { try_join(d.clients(2, (1, 20), &once), stop).await.map(drop) }).await?;
-    start(d, 1).await?;
+    d.start(1).await?;
     d.ok(2, lead(1)).await?;
 
     world.disk(1).disturb(CAUSE, DiskFault::Stall(elapsed() + SECOND * 12));
@@ -352,14 +330,15 @@ pub(super) async fn failures(d: &Drill) -> Checked {
     wait(4).await?;
     d.measure("writes without a majority", refused(d, 2, &set)).await?;
     d.measure("reads without a majority", refused(d, 2, &get("config/app?consistency=linearizable"))).await?;
+    d.cluster.start(1);
+    d.start(3).await?;
+    d.obeys_the_laws(1..=3).await?;
     damaged_snapshot(d).await
 }
 
 /// A leader stops if a new node refuses its snapshot because the file is damaged.
 async fn damaged_snapshot(d: &Drill) -> Checked {
     let world = d.cluster.world();
-    d.cluster.start(1);
-    start(d, 3).await?;
     d.ok(3, lead(2)).await?;
     let flip = &mut crate::seed::stream(world.seed, "drill/damage");
     world.disk(2).damage(Damaged::Snapshot, How::FlippedBit, world.incarnation(2), flip).ok_or("no snapshot")?;
@@ -385,7 +364,6 @@ pub(super) async fn groups(d: &Drill) -> Checked {
         let session = d.ok(node, set(0)).await?.session.ok_or("no session")?;
         d.load(&format!("sessions at a {place}"), node, (1, 10), &|n| set(n).with("x-confman-session", &session))
             .await?;
-        d.expect(node, set(0).with("x-confman-session", format!("{first}@4000000000000")), &[400]).await?;
         for (name, each, path) in [
             ("entries", 30, "config/app/k0001"),
             ("secrets", 20, "config/app/secret"),
@@ -407,8 +385,7 @@ pub(super) async fn groups(d: &Drill) -> Checked {
     d.measure("restart with groups", async {
         let stop = async {
             wait(1).await?;
-            d.cluster.end(3).await;
-            start(d, 3).await
+            d.restart(3).await
         };
         try_join(d.ok(3, stream("namespace=app").listening(SECOND * 30)), stop).await.map(drop)
     })
@@ -423,6 +400,10 @@ pub(super) async fn groups(d: &Drill) -> Checked {
     d.cluster.world().disk(3).mend(CAUSE);
     d.measure("end of that split", wait(5)).await?;
     d.shows(3, "/metrics", json!({ "confman_group_has_leader{group=\"2\"}": 1 })).await?;
+    d.obeys_the_laws(1..=4).await?;
+    for node in [2, 4] {
+        d.expect(node, set(0).with("x-confman-session", format!("{first}@4000000000000")), &[400]).await?;
+    }
     for node in [1, 3, 4] {
         d.cluster.stop(node, Stop::Crash);
     }

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{CAUSE, Drill, MEMBERS, SECOND, SPARES, lead};
+use super::{CAUSE, Drill, MEMBERS, SECOND, SPARES, lead, soon};
 use crate::clients::Plain;
 
 use crate::host::files::DiskFault;
+use crate::laws::reports::check_has;
 use crate::model::is_within;
 use crate::run::checks::{Checked, require, same};
 use crate::runtime::{elapsed, sleep};
@@ -56,7 +57,8 @@ pub(super) async fn check(drill: &mut Drill) -> Checked {
             model.serves(drill).await?;
         }
     }
-    Ok(())
+    model.down.iter().for_each(|node| drill.cluster.start(*node));
+    drill.obeys_the_laws(model.members()).await
 }
 
 impl Group {
@@ -164,7 +166,11 @@ impl Model {
                 let request =
                     Plain::post(format!("/api/v1/groups/{}/move", number + 1), Some(json!({ "voters": voters })));
                 // Each step waits for the nodes that are down.
-                drill.expect(asked, request, if self.down.is_empty() { &[200] } else { &[200, 202] }).await?;
+                let told =
+                    drill.expect(asked, request, if self.down.is_empty() { &[200] } else { &[200, 202] }).await?;
+                if told.status == 200 {
+                    check_has(&json!({ "voters": voters, "learners": [], "target": null }), &told.body)?;
+                }
                 (self.groups[number].voters, self.groups[number].size) = (voters, 3);
             }
             _ => self.add(drill, asked, step == "learner", (step == "replace").then_some(node)).await?,
@@ -298,15 +304,4 @@ async fn is_outside(drill: &Drill, node: u64) -> Checked {
     soon(async || drill.shows(node, "/metrics", json!({ "confman_alarms{kind=\"not-a-member\"}": 1 })).await).await?;
     drill.expect(node, Plain::get("/health/ready"), &[503]).await?;
     drill.shows(node, "/api/v1/cluster", json!({ "alarms": [{ "kind": "not-a-member", "nodes": [node] }] })).await
-}
-
-/// Repeats a check while elections and moves may be going on.
-async fn soon<T>(check: impl AsyncFn() -> Checked<T>) -> Checked<T> {
-    let give_up_at = elapsed() + SECOND * 30;
-    loop {
-        match check().await {
-            Err(_) if elapsed() < give_up_at => sleep(SECOND / 2).await,
-            checked => return checked,
-        }
-    }
 }

@@ -4,10 +4,13 @@
 //! is right, and work can be counted. Heartbeats are slow, so that minutes of virtual time are cheap.
 
 mod costs;
+mod judge;
 mod limits;
 mod loads;
+mod meetings;
 mod members;
 mod promises;
+mod repairs;
 mod settings;
 
 use std::cell::RefCell;
@@ -17,6 +20,7 @@ use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
+use confman::base::limits::Limit;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use serde_json::{Value, json};
@@ -24,8 +28,8 @@ use serde_json::{Value, json};
 use super::Course;
 use super::checks::{Checked, guarded, with_steps};
 use crate::clients::{Plain, Reply, call};
-use crate::cluster::{ADMIN_KEY, Cluster, NodeFactory, SimNode};
-use crate::history::Answered;
+use crate::cluster::{ADMIN_KEY, Cluster, NodeFactory, RESERVED_SEGMENTS, SimNode};
+use crate::history::{Answered, History};
 use crate::host::files::DiskSettings;
 use crate::host::net::{FIRST_CLIENT, NetSettings, Place};
 use crate::laws::{Laws, deaths, drills, reports};
@@ -43,6 +47,9 @@ const CAUSE: u64 = 1;
 const MEMBERS: &str = "/api/v1/cluster/members";
 const SPARES: u64 = 6;
 const SECOND: Duration = Duration::from_secs(1);
+const LOG_ENTRIES_KEPT: u64 = 100;
+const SEGMENT_BYTES: u64 = 256 << 10;
+const RESERVE_BYTES: u64 = RESERVED_SEGMENTS * SEGMENT_BYTES;
 
 struct Drill {
     cluster: Cluster,
@@ -52,6 +59,8 @@ struct Drill {
     /// That of the run. It gets the costs.
     trace: Trace,
     laws: Laws,
+    /// See [`judge::laws_of`].
+    own_laws: Laws,
     /// The loads that are beyond their budgets, each with a message. The drill goes on, so that all are measured.
     excess: RefCell<BTreeMap<String, String>>,
 }
@@ -84,6 +93,8 @@ impl Course {
             Kind::Members => drills::MEMBERS,
             Kind::Limits => drills::LIMITS,
             Kind::Promises => drills::PROMISES,
+            Kind::Repairs => drills::REPAIRS,
+            Kind::Meetings => drills::MEETINGS,
             _ => drills::COSTS,
         };
         self.laws.judge(
@@ -106,8 +117,8 @@ impl Drill {
             heartbeat_ms: 250,
             election_timeout_ms: (750, 1_000),
             append_entries_max: 300,
-            log_entries_kept: 100,
-            segment_bytes: 256 << 10,
+            log_entries_kept: LOG_ENTRIES_KEPT,
+            segment_bytes: SEGMENT_BYTES,
             snapshot_log_bytes: if nodes == 1 { 1 << 30 } else { 1 << 20 },
             follower_writes: FollowerWrites::Forward,
             history: Default::default(),
@@ -120,9 +131,10 @@ impl Drill {
         let disk = DiskSettings { sync_us: (300, 310), access_us: (20, 21), ..DiskSettings::default() };
         let net = NetSettings { delay_us: (100, 110), ..NetSettings::default() };
         let world = World::new(schedule.seed, Trace::default(), &Vec::from_iter(1..=schedule.machines()), disk, net);
-        let rng = stream(schedule.seed, "drill");
+        let (rng, own_laws) = (stream(schedule.seed, "drill"), judge::laws_of(&world, &schedule.knobs));
         Drill {
-            cluster: Cluster::new(world, factory, schedule, Default::default()),
+            cluster: Cluster::new(world, factory, schedule, History::judged_by(own_laws.clone())),
+            own_laws,
             rng,
             steps: Vec::new(),
             excess: RefCell::default(),
@@ -133,6 +145,9 @@ impl Drill {
 
     async fn run(&mut self, kind: Kind) -> Checked {
         sleep_until(Duration::from_secs(elapsed().as_secs() + 1)).await;
+        if kind == Kind::Meetings {
+            Box::pin(meetings::form(self)).await?;
+        }
         self.cluster.start_all();
         sleep(SECOND * 5).await;
         self.ok(1, lead(1)).await?;
@@ -141,6 +156,8 @@ impl Drill {
             Kind::Members => Box::pin(members::check(self)).await,
             Kind::Limits => Box::pin(limits::check(self)).await,
             Kind::Promises => Box::pin(promises::check(self)).await,
+            Kind::Repairs => Box::pin(repairs::check(self)).await,
+            Kind::Meetings => Box::pin(meetings::check(self)).await,
             Kind::Writes => Box::pin(loads::writes(self)).await,
             Kind::Reads => Box::pin(loads::reads(self)).await,
             Kind::Watches => Box::pin(loads::watches(self)).await,
@@ -192,12 +209,52 @@ impl Drill {
         Ok(reports::check_has(&expected, &found).map_err(|what| format!("{path} at node {node}: {what}"))?)
     }
 
+    /// Waits until a node has all that is committed.
+    async fn caught_up(&self, node: u64) -> Checked {
+        let read = Plain::get("/api/v1/namespaces?consistency=linearizable");
+        repeat(SECOND / 20, async || self.ok(node, read.clone()).await).await.map(drop)
+    }
+
+    async fn start(&self, node: u64) -> Checked {
+        self.cluster.start(node);
+        self.caught_up(node).await
+    }
+
+    async fn restart(&self, node: u64) -> Checked {
+        self.cluster.end(node).await;
+        self.start(node).await
+    }
+
     /// Starts a spare machine. Returns the body of a request that adds it.
     async fn newcomer(&self, node: u64) -> Value {
         self.cluster.take_into_service(node);
         sleep(SECOND).await;
         json!({ "id": node, "peer": self.cluster.peer_address(node), "url": self.cluster.url(node) })
     }
+}
+
+/// Repeats a check while elections and moves may be going on.
+async fn soon<T>(check: impl AsyncFn() -> Checked<T>) -> Checked<T> {
+    repeat(SECOND / 2, check).await
+}
+
+async fn repeat<T>(pause: Duration, check: impl AsyncFn() -> Checked<T>) -> Checked<T> {
+    let give_up_at = elapsed() + SECOND * 30;
+    loop {
+        match check().await {
+            Err(_) if elapsed() < give_up_at => sleep(pause).await,
+            checked => return checked,
+        }
+    }
+}
+
+/// Lowers a limit of all nodes for a while.
+async fn with_low(limit: &Limit, low: usize, work: impl Future<Output = Checked>) -> Checked {
+    let usual = limit.get();
+    limit.set(low);
+    let done = work.await;
+    limit.set(usual);
+    done
 }
 
 /// Empty if the request has a credential of its own.

@@ -1,12 +1,13 @@
 //! What clients have begun, and what they know, when a group is split off, moves away, or is restored.
 
 use axum::body::Body;
+use confman::api::TREE_BYTES_MAX;
 use futures_util::future::{try_join, try_join_all};
 use http_body_util::BodyExt;
 use serde_json::json;
 use tower::ServiceExt;
 
-use super::{Drill, MEMBERS, SECOND, consul, propose, secret, sets, step, txn};
+use super::{Drill, MEMBERS, SECOND, consul, propose, secret, sets, step, txn, with_low};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::host::net::{Disturbance, Effect};
@@ -36,6 +37,8 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
     watches_go_on(d, Plain::post("/api/v1/groups/1/move", Some(json!({ "voters": [1, 3, 4] })))).await?;
     d.steps.push("slow backups".to_owned());
     slow_backups(d).await?;
+    d.obeys_the_laws([1, 3, 4]).await?;
+    large_tree(d).await?;
     d.steps.push("restore".to_owned());
     across_a_restore(d).await
 }
@@ -173,6 +176,18 @@ async fn slow_backups(d: &Drill) -> Checked {
         d.ok(node, backup.clone()).await?;
     }
     Ok(())
+}
+
+/// The limit of a tree is for all groups together.
+async fn large_tree(d: &Drill) -> Checked {
+    d.ok(1, txn(sets("stays", [0], &"v".repeat(400_000)))).await?;
+    with_low(&TREE_BYTES_MAX, 1_400_000, async {
+        for (tree, status) in [("app/", 200), ("stays/", 200), ("", 400)] {
+            d.expect(1, consul(&format!("{tree}?recurse")), &[status]).await?;
+        }
+        Ok(())
+    })
+    .await
 }
 
 /// The restored cluster replaces that of the drill.

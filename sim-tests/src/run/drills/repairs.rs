@@ -1,0 +1,294 @@
+//! One follower after the other has a broken disk. It says so, and does what the guide on failures promises.
+
+use axum::body::Body;
+use confman::base::GroupId;
+use confman::base::limits::SNAPSHOT_ENTRIES;
+use confman::host::KeyRange;
+use confman::keys::{Space, meta};
+use http_body_util::BodyExt;
+use rand::seq::SliceRandom;
+use serde_json::{Value, json};
+use tower::ServiceExt;
+
+use super::{CAUSE, Drill, LOG_ENTRIES_KEPT, RESERVE_BYTES, SECOND, lead, soon, with_low};
+use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
+use crate::host::files::{DiskFault, How};
+use crate::laws::reports::samples;
+use crate::run::checks::{Checked, require, same};
+use crate::runtime::cause::Caused;
+use crate::runtime::{elapsed, sleep};
+use crate::schedule::{Damaged, Point, Where};
+use crate::seed::stream;
+use crate::world::Stop;
+
+const NODES: [u64; 3] = [1, 2, 3];
+const ENTRIES_PER_SNAPSHOT: usize = 60;
+const CLUSTER: &str = "/api/v1/cluster";
+
+/// One of each kind.
+const READS: &[&str] = &[
+    "config/app/k0",
+    "config/app/k0?consistency=linearizable",
+    "config/app/k0/history",
+    "config/app",
+    "config/app?format=json",
+    "config/app?effective=true",
+    "diff/app?against=none",
+    "namespaces",
+    "namespaces/app",
+    "search?q=k",
+    "watch?wait=0s",
+    "audit",
+    "audit/verify",
+    "backup",
+    "quotas",
+    "policies",
+    "changes",
+    "hooks",
+];
+
+/// What a node does when it meets its damage, or its lack of space.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Work {
+    Scrub,
+    Apply,
+    Backup,
+    BuildSnapshot,
+    ReceiveSnapshot,
+    InstallSnapshot,
+    Split,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Case {
+    DamagedRow(Work),
+    NoSpace(Work),
+    OtherState,
+    FailingTables,
+    SlowStart,
+}
+
+pub(super) async fn check(d: &mut Drill) -> Checked {
+    use Work::*;
+    let mut cases = vec![Case::OtherState, Case::FailingTables, Case::SlowStart];
+    cases.extend([Scrub, Backup, BuildSnapshot].map(Case::DamagedRow));
+    cases.extend([Apply, BuildSnapshot, ReceiveSnapshot, InstallSnapshot].map(Case::NoSpace));
+    cases.shuffle(&mut d.rng);
+    // The others expect one store on each node.
+    cases.extend([Case::DamagedRow(Split), Case::NoSpace(Split)]);
+    with_low(&SNAPSHOT_ENTRIES, ENTRIES_PER_SNAPSHOT, async {
+        outgrow_the_log(d).await?;
+        for case in cases {
+            let node = d.pick([2, 3]);
+            d.steps.push(format!("{case:?} at node {node}"));
+            match case {
+                Case::DamagedRow(work) => damaged_row(d, node, work).await?,
+                Case::NoSpace(work) => no_space(d, node, work).await?,
+                Case::OtherState => other_state(d, node).await?,
+                Case::FailingTables => failing_tables(d, node).await?,
+                Case::SlowStart => slow_start(d, node).await?,
+            }
+            d.caught_up(node).await?;
+            d.ok(node, Plain::set("app/k0", &format!("{case:?}"))).await?;
+            d.shows(node, CLUSTER, json!({ "alarms": [] })).await?;
+        }
+        d.obeys_the_laws(NODES).await?;
+        lost_state(d, 3).await
+    })
+    .await
+}
+
+/// Afterwards each node that runs has a new snapshot, and its log no longer has the earlier entries.
+async fn outgrow_the_log(d: &Drill) -> Checked {
+    let each = (ENTRIES_PER_SNAPSHOT + LOG_ENTRIES_KEPT as usize) / 10 + 1;
+    d.clients(1, (10, each), &|n| Plain::set(&format!("app/k{}", n % 10), "")).await?;
+    sleep(SECOND).await;
+    Ok(())
+}
+
+async fn split(d: &Drill) -> Checked {
+    let take = json!({ "take": [format!("moved{}", d.steps.len())] });
+    d.expect(1, Plain::post("/api/v1/groups", Some(take)), &[201, 202]).await.map(drop)
+}
+
+fn snapshots(d: &Drill, node: u64) -> Vec<String> {
+    d.cluster.world().disk(node).paths().into_iter().filter(|path| path.ends_with(".snap")).collect()
+}
+
+/// Each node shows the alarm. The damaged one serves no reads and builds no snapshot, until a restart repairs it.
+async fn damaged_row(d: &Drill, node: u64, work: Work) -> Checked {
+    const WORDS: &str = "alarm=\"the stored state is damaged";
+    let (world, alarms) = (d.cluster.world(), json!({ "alarms": [{ "kind": "state-damaged", "nodes": [node] }] }));
+    let logged = world.logged(WORDS);
+    d.cluster.end(node).await;
+    // Applying entries reads none of these rows.
+    world.shelf(node).damage_row(&Space::AuditByNamespace.range(GroupId::MAIN));
+    d.cluster.start(node);
+    sleep(SECOND / 2).await;
+    match work {
+        Work::Scrub => soon(async || d.shows(1, CLUSTER, alarms.clone()).await).await?,
+        Work::Backup => {
+            let told = d.raw(node, Plain::get("/api/v1/backup")).await;
+            require(!told.is_ok_and(|told| told.status().is_success()), "a backup has a damaged row")?;
+        }
+        Work::Split => split(d).await?,
+        _ => outgrow_the_log(d).await?,
+    }
+    for asked in NODES {
+        d.shows(asked, CLUSTER, alarms.clone()).await?;
+    }
+    d.shows(node, "/metrics", json!({ "confman_alarms{kind=\"state-damaged\"}": 1, "confman_ready": 0 })).await?;
+    for path in READS {
+        d.expect(node, Plain::get(format!("/api/v1/{path}")), &[500]).await?;
+    }
+    let before = snapshots(d, node);
+    outgrow_the_log(d).await?;
+    same("the snapshots of a damaged node", before, snapshots(d, node))?;
+    same("the number of log lines about the damage", logged + 1, world.logged(WORDS))?;
+    d.restart(node).await
+}
+
+/// The node writes neither a store nor a snapshot. It logs once that it waits, and continues by itself.
+async fn no_space(d: &Drill, node: u64, work: Work) -> Checked {
+    let (world, floor) = (d.cluster.world(), RESERVE_BYTES / 8);
+    let (free, who) = match work {
+        Work::Apply => (floor - 1, "the store"),
+        Work::BuildSnapshot => (floor, "building a snapshot"),
+        Work::ReceiveSnapshot => (floor, "receiving a snapshot"),
+        Work::InstallSnapshot => (floor, "installing a snapshot"),
+        _ => (RESERVE_BYTES, "the copy for a new group"),
+    };
+    let logged = || [format!("{who} waits for space"), format!("{who} continues")].map(|words| world.logged(&words));
+    sleep(SECOND).await;
+    let (before, files, applied) = (logged(), snapshots(d, node), d.node(node)?.observe().applied);
+    world.disk(node).disturb(CAUSE, DiskFault::Scarce(free));
+    match work {
+        Work::Apply => d.ok(1, Plain::set("app/k1", "")).await.map(drop)?,
+        Work::BuildSnapshot => outgrow_the_log(d).await?,
+        Work::Split => split(d).await?,
+        _ => {
+            d.cluster.end(node).await;
+            match work {
+                Work::ReceiveSnapshot => outgrow_the_log(d).await?,
+                _ => world.shelf(node).break_stores(),
+            }
+            d.cluster.start(node);
+        }
+    }
+    sleep(SECOND * 3).await;
+    same("the log lines about a wait and its end", [before[0] + 1, before[1]], logged())?;
+    same("the snapshots of a node without space", files, snapshots(d, node))?;
+    if work == Work::Apply {
+        same("the last applied entry", applied, d.node(node)?.observe().applied)?;
+    }
+    world.disk(node).mend(CAUSE);
+    sleep(SECOND).await;
+    same("the log lines about a wait and its end", before.map(|count| count + 1), logged())
+}
+
+/// A node that has seen two states at one revision logs that once, and has the alarm until it restarts.
+async fn other_state(d: &Drill, node: u64) -> Checked {
+    let (world, key, witness) = (d.cluster.world(), meta::summary_key(GroupId::MAIN), 5 - node);
+    d.cluster.end(node).await;
+    world.shelf(node).change_row(&KeyRange { end: [&key[..], &[0]].concat().into(), start: key }, |row| {
+        let mut summary = meta::decode_summary(row).expect("the node has written it");
+        summary.state_hash ^= 1;
+        meta::encode_summary(&summary)
+    });
+    d.start(node).await?;
+    let alarms = [[1, node], [2, 3]].map(|nodes| json!({ "kind": "state-hash-mismatch", "nodes": nodes }));
+    d.shows(witness, CLUSTER, json!({ "alarms": alarms })).await?;
+    let logged = world.logged("have different states");
+    d.shows(witness, CLUSTER, json!({ "alarms": alarms })).await?;
+    require(logged >= 2 && world.logged("have different states") <= logged, "a mismatch is not logged once")?;
+    soon(async || d.shows(node, "/metrics", json!({ "confman_alarms{kind=\"state-damaged\"}": 1 })).await).await?;
+    d.restart(node).await?;
+    d.shows(witness, CLUSTER, json!({ "alarms": alarms })).await?;
+    d.restart(witness).await?;
+    d.restart(1).await?;
+    d.ok(1, lead(1)).await.map(drop)
+}
+
+/// The node starts without a usable store. `strike` comes when it begins to fill a new one from its snapshot.
+async fn rebuild(d: &Drill, node: u64, strike: impl FnOnce() + Send + 'static) {
+    let world = d.cluster.world();
+    d.cluster.end(node).await;
+    world.shelf(node).break_stores();
+    // The first store is empty.
+    world.points.arm(Point::StoreOpened, Where::Node(node), 2, Box::new(move |_| strike()));
+    d.cluster.start(node);
+}
+
+/// While there is space, a node tries a store again after a pause. If that never helps, it stops.
+async fn failing_tables(d: &Drill, node: u64) -> Checked {
+    let (world, causes) = (d.cluster.world(), |count| CAUSE + 1..=CAUSE + count);
+    let fail = |count| {
+        let disk = world.disk(node);
+        move || causes(count).for_each(|cause| disk.disturb(cause, DiskFault::FailTable))
+    };
+    rebuild(d, node, fail(8)).await;
+    sleep(SECOND).await;
+    require(d.node(node).is_err(), "a node repeats a failed write without a pause")?;
+    d.caught_up(node).await?;
+    rebuild(d, node, fail(30)).await;
+    world.disk(node).hurt(world.incarnation(node));
+    sleep(SECOND * 5).await;
+    require(world.running(node).is_none(), "a node tries a failing store for ever")?;
+    causes(30).for_each(|cause| world.disk(node).mend(cause));
+    d.start(node).await
+}
+
+/// A node that starts is healthy and not ready, has metrics, and names each stage and a lack of space.
+async fn slow_start(d: &mut Drill, node: u64) -> Checked {
+    const STAGES: [&str; 4] = ["opening its store", "verifying its snapshot", "reading its log", "applied log entry"];
+    let (free, world) = (RESERVE_BYTES - d.pick([0, 1]), d.cluster.world());
+    d.cluster.stop(node, Stop::Crash);
+    world.shelf(node).break_stores();
+    world.disk(node).disturb(CAUSE, DiskFault::LateReads(SECOND / 10));
+    world.disk(node).disturb(CAUSE, DiskFault::Scarce(free));
+    let (process, entrance) = d.cluster.boot(node);
+    let entrance = entrance.await?;
+    let get = async |path: &str, key: &str| -> Checked<(u16, String)> {
+        let response = entrance.clone().oneshot(Plain::get(path).to_http(path, key).map(Body::from));
+        let Ok(response) = process.tasks().spawn(Caused::new(response)).await?;
+        Ok((response.status().as_u16(), String::from_utf8(response.collect().await?.to_bytes().into())?))
+    };
+    let (mut stages, give_up_at) = (Vec::new(), elapsed() + SECOND * 60);
+    while elapsed() < give_up_at {
+        sleep(SECOND / 25).await;
+        let (health, ready) = (get("/health", "").await?, get("/health/ready", "").await?);
+        let (metrics, without_key) = (get("/metrics", ADMIN_KEY).await?, get("/metrics", "").await?);
+        if d.node(node).is_ok() {
+            break;
+        }
+        same("the statuses", [200, 503, 200, 503], [health.0, ready.0, metrics.0, without_key.0])?;
+        same("confman_starting", &Value::from(1), &samples(&metrics.1)["confman_starting"])?;
+        same("whether a start names a full disk", free < RESERVE_BYTES, ready.1.contains("bytes free"))?;
+        stages.extend(STAGES.into_iter().find(|stage| ready.1.contains(stage)));
+    }
+    world.disk(node).mend(CAUSE);
+    stages.dedup();
+    same("the stages of a start", &STAGES[..], &stages)
+}
+
+/// A node without a store finds its snapshot damaged. It keeps the file as evidence, and each start names it.
+async fn lost_state(d: &Drill, node: u64) -> Checked {
+    let (world, mut flip) = (d.cluster.world().clone(), stream(d.cluster.world().seed, "drill/damage"));
+    let (disk, incarnation) = (world.disk(node), world.incarnation(node) + 1);
+    // Other groups would open stores too. They start later, and have snapshots of their own.
+    let is_of_main = |path: &String| path.starts_with("snapshot/0-") && path.ends_with(".snap");
+    rebuild(d, node, move || {
+        let mut damage = || disk.damage(Damaged::Snapshot, How::FlippedBit, incarnation, &mut flip);
+        while damage().is_some_and(|damage| !is_of_main(&damage.path) || damage.offset < 1_024) {}
+    })
+    .await;
+    for named in ["", ".snap.bad is damaged"] {
+        sleep(SECOND * 2).await;
+        let death = world.deaths().pop().filter(|it| it.node == node && it.incarnation == world.incarnation(node));
+        let reason = death.ok_or("a node starts without its state")?.reason;
+        require(reason.contains(named), &format!("a node does not name its damaged snapshot: {reason}"))?;
+        d.cluster.start(node);
+    }
+    Ok(())
+}
