@@ -42,6 +42,8 @@ pub struct Audit<'a> {
     pub logs: &'a Logs,
     /// The state that the values are from, if that is known.
     pub version: Option<LogId>,
+    /// A restored cluster removes history by itself, and may have done so up to this index. Otherwise 0.
+    pub own_floor: u64,
 }
 
 impl Audit<'_> {
@@ -92,7 +94,7 @@ impl Audit<'_> {
         let floor = self.logs.floor(self.logs.owner(&change.namespace), self.version.map_or(u64::MAX, |it| it.index.0));
         match (&change.id, row) {
             (Id::Entry(_), Some(entry)) if is_secret(entry) => Value::Null,
-            (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most) => {
+            (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most.max(self.own_floor)) => {
                 entry["value"].clone()
             }
             (Id::Entry(_), Some(entry)) => optional(text(&entry["value"])),
@@ -155,8 +157,10 @@ impl Reading<'_> {
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
             }
         };
-        let (audit, cut) =
-            (Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()) }, position.cut.clone());
+        let (audit, cut) = (
+            Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor: 0 },
+            position.cut.clone(),
+        );
         let is_listed = |(_, number): &(usize, usize)| {
             cut.has(state.changes[*number].stamp.at) && is_shown(&state.changes[*number])
         };

@@ -95,6 +95,8 @@ pub struct Restored {
     pub revision: LogId,
     /// Whether the backup had no warning.
     pub is_one_moment: bool,
+    /// The highest index up to which one of its groups had removed history, after all was read.
+    pub floor: u64,
     /// The whole audit log.
     pub events: Vec<Value>,
     /// Sorted by namespace and key.
@@ -215,7 +217,7 @@ impl Model {
         if restored.is_one_moment {
             self.state.check_moment(&cut, |_| true)?;
         }
-        let audit = audit::Audit { state: &self.state, logs: &self.logs, version: None };
+        let audit = audit::Audit { state: &self.state, logs: &self.logs, version: None, own_floor: restored.floor };
         let events = audit.newest_first(0).filter(|(_, number)| cut.has(self.state.changes[*number].stamp.at));
         let events = Value::from_iter(events.map(|(_, number)| audit.event(number)));
         self.learned.variables.check("its audit log", &events, &shown.into())?;

@@ -62,6 +62,8 @@ impl Course {
         }
         let (changes, hooks) = self.scans_reviews(scan).await?;
         let events = self.scans_audit(scan).await?;
+        let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
+        let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
         if !has_groups && rng.random_bool(DAY_SHARE) {
@@ -72,7 +74,8 @@ impl Course {
         self.laws.judge(elapsed(), rows::NAME, check_rows(&onto, RESTORED));
         self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
-        self.stop_if_violated().map(|()| Some(Restored { revision, is_one_moment, events, entries, changes, hooks }))
+        self.stop_if_violated()
+            .map(|()| Some(Restored { revision, is_one_moment, floor, events, entries, changes, hooks }))
     }
 
     /// Writes in each group, and reads with the versions of the old cluster.

@@ -111,7 +111,8 @@ impl Model {
 
     /// The body of the message about a revision. Values may be left out, as in the audit log.
     fn message(&self, hook: &Value, at: LogId) -> Result<Value, String> {
-        let (changes, audit) = (&self.state.changes, Audit { state: &self.state, logs: &self.logs, version: None });
+        let (changes, audit) =
+            (&self.state.changes, Audit { state: &self.state, logs: &self.logs, version: None, own_floor: 0 });
         let first = changes.partition_point(|it| (it.stamp.at.group(), it.stamp.at.index) < (at.group(), at.index));
         let numbers = (first..changes.len()).take_while(|number| changes[*number].stamp.at == at);
         let events = Vec::from_iter(numbers.filter(|number| wants(hook, &changes[*number])).map(|number| {

@@ -91,7 +91,7 @@ fn a_hook_gets_each_revision_after_it_has_accepted_the_one_before() {
     let judge = |messages: &[(u64, &str, bool)]| {
         let mut model = run.model();
         let messages = Vec::from_iter(messages.iter().map(|&(index, id, is_accepted)| {
-            let audit = audit::Audit { state: &model.state, logs: &model.logs, version: None };
+            let audit = audit::Audit { state: &model.state, logs: &model.logs, version: None, own_floor: 0 };
             let mut event = audit.event(model.state.changes.iter().position(|it| it.stamp.at == at(index)).unwrap());
             (event["oldValue"], event["newValue"]) = (Value::Null, Value::Null);
             let data = json!({ "revision": at(index).to_string(), "events": [event] });
