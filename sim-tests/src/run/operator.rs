@@ -23,7 +23,7 @@ use crate::laws::{Laws, renames};
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep, within};
 use crate::trace::{Member, Trace};
-use crate::world::{RESTORED, Stop};
+use crate::world::{RESTORED, Stop, World};
 
 const HOPS_MAX: usize = 4;
 /// The place of the operator on the network.
@@ -198,11 +198,8 @@ impl Operator {
         let members = [("revision", Member::Text(&revision.to_string())), ("bytes", Member::Number(bytes))];
         self.trace().of_run("backup", &members, format_args!("from node {from}"));
         let world = onto.world();
-        let (process, host) = world.boot(RESTORED);
-        let laying = async move { restore::stage(&*host.files, Arc::new(Held(backup))).await };
-        let laid = process.tasks().spawn(Caused::new(Guarded::new(laying))).await;
-        if !matches!(laid, Ok(Ok(Ok(())))) {
-            let what = format!("the backup at {revision} of node {from} could not be laid down: {laid:?}");
+        if let Err(why) = stage(world, backup).await {
+            let what = format!("the backup at {revision} of node {from} could not be laid down: {why}");
             self.laws.judge(elapsed(), crate::laws::restored::NAME, Err(what));
             return None;
         }
@@ -216,6 +213,14 @@ impl Operator {
         onto.start(RESTORED);
         Some(taken)
     }
+}
+
+/// Does what `confman restore` does, on the machine [`RESTORED`]. The caller stops that process.
+pub(super) async fn stage(world: &Arc<World>, backup: Bytes) -> Result<(), String> {
+    let (process, host) = world.boot(RESTORED);
+    let laying = async move { restore::stage(&*host.files, Arc::new(Held(backup))).await };
+    let laid = process.tasks().spawn(Caused::new(Guarded::new(laying))).await.map_err(|error| error.to_string())?;
+    laid.map_err(|panicked| panicked.0)?.map_err(|error| error.to_string())
 }
 
 fn read(answer: &axum::http::Response<Bytes>) -> Told {

@@ -47,7 +47,7 @@ pub(super) async fn check(drill: &mut Drill) -> Checked {
     while drill.steps.len() < STEPS {
         let steps = [
             "stop", "stop", "stop", "start", "add", "learner", "promote", "remove", "remove", "replace", "lead",
-            "split", "move",
+            "split", "move", "give up",
         ];
         let (step, node) = (first.pop().unwrap_or_else(|| drill.pick(steps)), drill.pick(model.members()));
         if model.is_decided(drill, step, node) {
@@ -118,6 +118,7 @@ impl Model {
                     && self.members().len() < 6
                     && (step != "replace" || (self.voters.contains(&node) && self.voters.len() > 1))
             }
+            "give up" => self.last_node < 3 + SPARES,
             "promote" => self.learners.contains(&node) && is_up,
             "split" => self.groups.len() < GROUPS_MAX,
             "move" => !self.groups.is_empty() && self.up().len() >= 3,
@@ -158,6 +159,7 @@ impl Model {
                 }
             }
             "split" => self.split(drill, asked).await?,
+            "give up" => self.give_up(drill, asked).await?,
             "move" => {
                 let (number, mut voters) = (drill.pick(0..self.groups.len()), self.up());
                 while voters.len() > 3 {
@@ -227,6 +229,26 @@ impl Model {
         self.is_shown(drill).await?;
         // A repeat finds the change done.
         drill.ok(drill.cluster.leader().unwrap_or(asked), request).await.map(drop)
+    }
+
+    /// A new node does not catch up. Its change blocks others, until it is cancelled or has made no progress for a
+    /// minute. Then the node can be removed.
+    async fn give_up(&mut self, drill: &mut Drill, asked: u64) -> Checked {
+        self.last_node += 1;
+        let (node, body, leader) = (self.last_node, drill.newcomer(self.last_node).await, drill.cluster.leader());
+        drill.cluster.world().disk(node).disturb(CAUSE, DiskFault::Stall(elapsed() + SECOND * 600));
+        drill.expect(asked, Plain::post(MEMBERS, Some(body)), &[202]).await?;
+        drill.cluster.stop(node, Stop::Crash);
+        // Without that change, this one would have nothing to do.
+        let other = Plain::put(format!("{MEMBERS}/{}", leader.ok_or("no leader")?), json!({ "voter": true }));
+        drill.expect(asked, other.clone(), &[409]).await?;
+        if drill.pick([false, true]) {
+            sleep(SECOND * 61).await;
+            drill.ok(asked, other).await?;
+        }
+        let began = elapsed();
+        drill.ok(asked, Plain::delete(format!("{MEMBERS}/{node}"))).await?;
+        require(elapsed() < began + SECOND * 10, "the removal waits for the change that it cancels")
     }
 
     async fn split(&mut self, drill: &mut Drill, asked: u64) -> Checked {

@@ -3,6 +3,7 @@
 //! After random faults, most responses to an operator are allowed, and so is any amount of work. Here only one response
 //! is right, and work can be counted. Heartbeats are slow, so that minutes of virtual time are cheap.
 
+mod backups;
 mod costs;
 mod judge;
 mod limits;
@@ -71,9 +72,11 @@ impl Course {
         let Some(kind) = self.schedule.drill else { return };
         let mut excess = self.drills(kind, factory.clone(), self.schedule.seed).await;
         // Periodic work can meet a load by chance. A load that has become more expensive is so every time.
-        if !excess.is_empty() && !self.laws.stop_the_run() {
-            let again = self.drills(kind, factory, !self.schedule.seed).await;
-            excess.retain(|load, _| again.contains_key(load));
+        for seed in [!self.schedule.seed, !self.schedule.seed ^ (1 << 62)] {
+            if !excess.is_empty() && !self.laws.stop_the_run() {
+                let again = self.drills(kind, factory.clone(), seed).await;
+                excess.retain(|load, _| again.contains_key(load));
+            }
         }
         if !excess.is_empty() {
             let all = Vec::from_iter(excess.into_values()).join("\n  ");

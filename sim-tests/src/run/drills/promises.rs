@@ -7,8 +7,9 @@ use http_body_util::BodyExt;
 use serde_json::json;
 use tower::ServiceExt;
 
+use super::backups::{backup, wrong_backups};
 use super::{Drill, MEMBERS, SECOND, consul, propose, secret, sets, step, txn, with_low};
-use crate::clients::Plain;
+use crate::clients::{Plain, Scan};
 use crate::cluster::ADMIN_KEY;
 use crate::host::net::{Disturbance, Effect};
 use crate::host::receivers::HOST;
@@ -28,11 +29,16 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
     d.ok(1, set_hook()).await?;
     d.ok(1, txn(sets("app", 0..5, ""))).await?;
     at_a_late_node(d, 3).await?;
+    let before_the_split = backup(d).await?;
     d.steps.push("split".to_owned());
     across_a_split(d).await?;
     let leader = d.ok(1, Plain::get("/api/v1/groups/1")).await?.body["leader"].take();
     at_a_late_node(d, if leader == 3 { 2 } else { 3 }).await?;
     at_a_late_node(d, 4).await?;
+    d.steps.push("lists".to_owned());
+    lists_of_two_groups(d).await?;
+    d.steps.push("repeats".to_owned());
+    repeats_around_a_secret(d).await?;
     d.steps.push("move".to_owned());
     watches_go_on(d, Plain::post("/api/v1/groups/1/move", Some(json!({ "voters": [1, 3, 4] })))).await?;
     d.steps.push("slow backups".to_owned());
@@ -40,6 +46,7 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
     d.obeys_the_laws([1, 3, 4]).await?;
     large_tree(d).await?;
     d.steps.push("restore".to_owned());
+    wrong_backups(d, before_the_split).await?;
     across_a_restore(d).await
 }
 
@@ -118,6 +125,7 @@ async fn at_a_late_node(d: &Drill, node: u64) -> Checked {
     ];
     for list in [
         "config/app",
+        "config/app?effective=true",
         "config/app/k0000/history",
         &format!("diff/app?from={first}"),
         "diff/app?against=none",
@@ -145,6 +153,43 @@ async fn at_a_late_node(d: &Drill, node: u64) -> Checked {
     };
     try_join(try_join_all(reads.into_iter().map(&compare)), mend).await?;
     sleep(SECOND).await;
+    Ok(())
+}
+
+/// The names in the two groups alternate. The model checks each page, and that a tree follows the writes in both.
+async fn lists_of_two_groups(d: &Drill) -> Checked {
+    for namespace in ["ant", "app/one", "apt", "app/two", "bee"] {
+        d.ok(1, txn(sets(namespace, 0..2, "listed"))).await?;
+        d.ok(1, propose(sets(namespace, [0], ""))).await?;
+        let prefix = namespace.replace('/', "%2F");
+        d.ok(1, Plain::put(format!("/api/v1/quotas/{prefix}"), json!({ "maxEntries": 9 }))).await?;
+        let schemas = json!({ "schemas": { "none": { "type": "string" } } });
+        d.ok(1, Plain::put(format!("/api/v1/policies/{prefix}"), schemas)).await?;
+        for node in [2, 4] {
+            d.ok(node, consul("a?recurse")).await?;
+        }
+    }
+    for (node, limit) in [(2, 1), (4, 2), (1, 3)] {
+        for list in ["namespaces?", "search?q=k000&", "changes?", "policies?", "audit/app?"] {
+            Scan { cluster: &d.cluster, node }.items(&format!("/api/v1/{list}limit={limit}")).await?;
+        }
+        d.ok(node, Plain::get("/api/v1/quotas")).await?;
+    }
+    Ok(())
+}
+
+/// A repeated write gets its first response, also if its entry has become a secret since, or is none any more.
+async fn repeats_around_a_secret(d: &Drill) -> Checked {
+    for (node, entry) in [(2, "stays/repeated"), (4, "app/repeated")] {
+        for (n, between) in
+            [secret(entry, "s"), Plain::delete(format!("/api/v1/config/{entry}"))].into_iter().enumerate()
+        {
+            let write = Plain::set(entry, "plain").with("idempotency-key", format!("{node}-{n}"));
+            let first = d.ok(node, write.clone()).await?;
+            d.ok(node, between).await?;
+            same("the version of a repeated write", first.version, d.ok(node, write).await?.version)?;
+        }
+    }
     Ok(())
 }
 
