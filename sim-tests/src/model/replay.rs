@@ -221,11 +221,11 @@ impl<'a> Replay<'a> {
         if let Some((first, same, expected)) = earlier.rfind(|it| self.logs.index_in(at.group(), it.0).is_some()) {
             let is_same = (&same.op, &same.override_reason) == (&request.op, &request.override_reason);
             let mismatch = (at, Expected::problem(422, "idempotency-mismatch"));
-            return Some(if is_same || expected.status == Expected::UNSURE {
-                (*first, expected.clone())
-            } else {
-                mismatch
-            });
+            let mut again = expected.clone();
+            if same.credential != request.credential {
+                reviews::show_again(&mut again.body, &caller);
+            }
+            return Some(if is_same || expected.status == Expected::UNSURE { (*first, again) } else { mismatch });
         }
         if let Err(refusal) = self.check_group(request, at, took_effect) {
             return refusal.map(|refusal| (at, refusal));

@@ -99,6 +99,25 @@ fn reached<'a>(change: &Value, (source, key): &Name, state: &'a State, cut: &Cut
     heirs
 }
 
+/// A caller gets the names of the namespaces that it may read, and the number of the others.
+fn show_reach(item: &mut Value, all: Vec<&str>, caller: &Caller) {
+    let (named, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| caller.reads(it));
+    item["reaches"] = json!(Some(named).filter(|named| !named.is_empty()));
+    item["reachesOthers"] = json!(Some(others.len()).filter(|count| *count > 0));
+}
+
+/// Changes a response for a caller who repeats its request with another API key of the same principal.
+pub fn show_again(body: &mut Value, caller: &Caller) {
+    for item in body.get_mut("diff").and_then(Value::as_array_mut).into_iter().flatten() {
+        if item["reachesOthers"].is_null() {
+            let all = item["reaches"].take();
+            show_reach(item, items(&all).iter().map(text).collect(), caller);
+        } else {
+            (item["reaches"], item["reachesOthers"]) = (any(), any());
+        }
+    }
+}
+
 /// What the API shows of it to a caller in a state.
 pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &Cut) -> Value {
     let moved = if is_in(change, &["draft", "scheduled"]) { moved(change, state, cut) } else { Vec::new() };
@@ -113,10 +132,8 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
             }
         }
         if is_open(change) {
-            let (named, others): (Vec<_>, Vec<_>) =
-                reached(change, &name(item), state, cut).into_iter().partition(|it| caller.reads(it));
-            item["reaches"] = json!(Some(named).filter(|named| !named.is_empty()));
-            item["reachesOthers"] = json!(Some(others.len()).filter(|count| *count > 0));
+            let all = reached(change, &name(item), state, cut);
+            show_reach(item, all, caller);
         }
     }
     // A split may separate a closed one from the policies of its namespaces.

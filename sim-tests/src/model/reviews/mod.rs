@@ -16,7 +16,7 @@ mod reads;
 mod steps;
 mod violations;
 
-pub(super) use changes::check_split;
+pub(super) use changes::{check_split, show_again};
 
 /// Whether a text matches a pattern, in which `*` stands for any characters.
 fn matches(pattern: &str, text: &str) -> bool {
