@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -69,6 +69,7 @@ impl ApplyHandle {
             memory_bytes_max: settings.memory_bytes_max,
             stores_loaded: 0,
             stores,
+            let_go: Vec::new(),
             machine: Some(machine),
             membership,
             published,
@@ -289,6 +290,8 @@ struct Actor {
     /// The number of stores whose rows were or are being loaded.
     stores_loaded: u64,
     stores: StoreSet,
+    /// The stores that were replaced or closed. Readers may still use them.
+    let_go: Vec<Weak<OpenStore>>,
     /// `None` while it is working in another thread.
     machine: Option<Box<Machine>>,
     /// The last membership that the machine has applied. It is published together with the state.
@@ -447,7 +450,7 @@ impl Actor {
         Ok(())
     }
 
-    /// Closes the store, and waits until it is no longer in use.
+    /// Closes the store, and waits until neither it nor an earlier one is in use. All of them may be removed next.
     async fn release_store(&mut self) {
         // `None` if an earlier attempt has closed the store and could not open it.
         if let Some(machine) = self.machine.take() {
@@ -455,9 +458,9 @@ impl Actor {
             drop(machine);
             self.close();
             // Readers end soon, and so does a snapshot that is being written.
-            let gone = Arc::downgrade(&store);
+            self.let_go.push(Arc::downgrade(&store));
             drop(store);
-            while gone.strong_count() > 0 {
+            while self.let_go.iter().any(|store| store.strong_count() > 0) {
                 self.host.sleep(REOPEN_PAUSE.get()).await;
             }
         }
@@ -531,7 +534,9 @@ impl Actor {
     }
 
     /// Removes a store when it is no longer in use.
-    fn retire(&self, old: Arc<OpenStore>) {
+    fn retire(&mut self, old: Arc<OpenStore>) {
+        self.let_go.retain(|store| store.strong_count() > 0);
+        self.let_go.push(Arc::downgrade(&old));
         let host = self.host.clone();
         self.host.spawn("retire-store", async move {
             // The store is no longer published, so there are no new references.
