@@ -6,7 +6,7 @@ mod losses;
 mod lots;
 mod pipe;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -162,15 +162,18 @@ impl Net {
         self.lock().disturbed.clone()
     }
 
+    /// Records a fault of this moment on the links between two sets of places.
+    fn note_disturbed(&self, ends: [BTreeSet<Place>; 2]) {
+        let inner = &mut *self.lock();
+        inner.next_disturbance += 1;
+        inner.disturbed.begin(inner.next_disturbance, ends, elapsed());
+        inner.disturbed.end(inner.next_disturbance, elapsed());
+    }
+
     /// Resets all connections of these nodes. The processes continue, and notice it.
     pub fn reset(&self, nodes: &[Place]) {
-        {
-            let inner = &mut *self.lock();
-            inner.next_disturbance += 1;
-            let ends = [nodes.iter().copied().collect(), inner.addresses.values().copied().collect()];
-            inner.disturbed.begin(inner.next_disturbance, ends, elapsed());
-            inner.disturbed.end(inner.next_disturbance, elapsed());
-        }
+        let all = self.lock().addresses.values().copied().collect();
+        self.note_disturbed([nodes.iter().copied().collect(), all]);
         let pipes: Vec<Arc<Pipe>> = self.lock().pipes.values().filter_map(Weak::upgrade).collect();
         pipes
             .iter()

@@ -139,6 +139,10 @@ impl Pipe {
         if !self.to.is_alive() {
             self.note("lost", &item, Some("dead"));
             net.sometimes(Point::FrameToDeadProcess);
+            // An idle connection can outlive a power loss of its other end for any time.
+            if net.listens(to) == Some(true) {
+                net.note_disturbed([[from].into(), [to].into()]);
+            }
             self.refuse(net);
             return;
         }

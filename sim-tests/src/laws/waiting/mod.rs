@@ -153,7 +153,9 @@ impl Abilities {
         let reached = |node| {
             let stretch = self.replicas.of(node, group, wait.until).filter(|it| it.began() <= during.start)?;
             let is_linked = [leader, wait.node].iter().all(|to| !self.disturbed.between(node, *to, &during));
-            is_linked.then_some((stretch.reached(index.max(first.applied.index.0))?, stretch))
+            // A removed node can believe that it leads, and has no links to those that know better.
+            let follows = stretch.at(wait.until).applied.term.0 <= leadership.term;
+            (is_linked && follows).then_some((stretch.reached(index.max(first.applied.index.0))?, stretch))
         };
         let mut voters = Vec::from_iter(leadership.voters.iter().filter_map(|node| reached(*node)));
         voters.sort_by_key(|(at, _)| *at);

@@ -65,6 +65,16 @@ fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
 }
 
 #[test]
+fn a_leader_of_an_older_term_does_not_count() {
+    let mut cluster = cluster(&[2], 0..20_000);
+    for now in (0..=15_000).step_by(10) {
+        let progress = Progress { applied: LogId::new(2, 9), leads: None, is_cut_off: false, read_for: Duration::ZERO };
+        cluster.replicas.observe(ms(now), 2, progress);
+    }
+    assert_eq!([2, 3].map(|node| is_late(&cluster, node, &leader(), 14_000)), [None, Some(true)]);
+}
+
+#[test]
 fn the_time_for_one_response_of_the_leader_depends_on_the_network() {
     let (cluster, once) = (cluster(&[], 0..0), Needs { asks_once: true, ..leader() });
     assert_eq!([9_250, 9_270].map(|at| is_late(&cluster, 2, &once, at)), [Some(false), Some(true)]);
