@@ -379,7 +379,7 @@ impl Stores for SimStores {
                 return Err(error(&name, "this process is dead"));
             }
             process.event("remove-store", format_args!("{name}"));
-            // A real engine would go on writing files into the folder.
+            // `Stores::remove` requires that no handle is in use.
             let is_in_use = shelf.lock().stores.get(&name).is_some_and(Contents::is_in_use);
             assert!(!is_in_use, "store {name} is removed while it is in use");
             let mut inner = shelf.lock();

@@ -31,7 +31,7 @@ fn possible(schedule: &Schedule) -> &'static [DrillKind] {
     }
 }
 
-/// Runs without watchers have none of the other long checks, and so have time for two drills of their own.
+/// Runs without watchers have none of the other long checks, so they have time for `Repairs` or `Meetings`.
 pub(super) fn draw(schedule: &Schedule) -> Option<DrillKind> {
     let is_due = schedule.workload.watchers > 0 || schedule.knobs.limits.is_empty();
     possible(schedule).get((schedule.seed % 7) as usize).copied().filter(|_| is_due)

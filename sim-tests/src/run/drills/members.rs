@@ -239,7 +239,7 @@ impl Model {
         drill.cluster.world().disk(node).disturb(CAUSE, DiskFault::Stall(elapsed() + SECOND * 600));
         drill.expect(asked, Plain::post(MEMBERS, Some(body)), &[202]).await?;
         drill.cluster.stop(node, Stop::Crash);
-        // Without that change, this one would have nothing to do.
+        // The leader is a voter already, so only the running change can cause a refusal.
         let other = Plain::put(format!("{MEMBERS}/{}", leader.ok_or("no leader")?), json!({ "voter": true }));
         drill.expect(asked, other.clone(), &[409]).await?;
         if drill.pick([false, true]) {

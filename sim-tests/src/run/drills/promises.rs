@@ -178,7 +178,7 @@ async fn lists_of_two_groups(d: &Drill) -> Checked {
     Ok(())
 }
 
-/// A repeated write gets its first response, also if its entry has become a secret since, or is none any more.
+/// A repeated write gets its first response, even if its entry became a secret or was deleted in between.
 async fn repeats_around_a_secret(d: &Drill) -> Checked {
     for (node, entry) in [(2, "stays/repeated"), (4, "app/repeated")] {
         for (n, between) in

@@ -75,7 +75,7 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
     cases.extend([Scrub, Backup, BuildSnapshot].map(Case::DamagedRow));
     cases.extend([Apply, BuildSnapshot, ReceiveSnapshot, InstallSnapshot].map(Case::NoSpace));
     cases.shuffle(&mut d.rng);
-    // The others expect one store on each node.
+    // Splits come last, because the other cases expect one store on each node.
     cases.extend([Case::DamagedRow(Split), Case::NoSpace(Split)]);
     with_low(&SNAPSHOT_ENTRIES, ENTRIES_PER_SNAPSHOT, async {
         outgrow_the_log(d).await?;
@@ -149,7 +149,7 @@ async fn damaged_row(d: &Drill, node: u64, work: Work) -> Checked {
     d.restart(node).await
 }
 
-/// The node writes neither a store nor a snapshot. It logs once that it waits, and continues by itself.
+/// The node logs once that it waits for space, and writes no snapshot. With space, it continues by itself.
 async fn no_space(d: &Drill, node: u64, work: Work) -> Checked {
     let (world, floor) = (d.cluster.world(), RESERVE_BYTES / 8);
     let (free, who) = match work {
