@@ -62,6 +62,20 @@ async fn a_snapshot_replaces_the_state_and_old_views_remain_valid() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn reopening_waits_until_a_replaced_store_is_no_longer_in_use() {
+    let host = fake::host();
+    let apply = applied(&host, "old=1", 9).await;
+    let before = apply.view();
+    apply.install(LAST, Bytes::from_static(b"first"), Rows::of(snapshot().await, 3)).await.unwrap();
+    let mut reopening = std::pin::pin!(apply.reopen());
+    assert!(tokio::time::timeout(Duration::from_secs(60), &mut reopening).await.is_err());
+    assert_eq!(store_names(&host).await, ["state-0-1", "state-0-2"]);
+    drop(before);
+    assert_eq!(reopening.await.unwrap(), Some(LAST));
+    assert_eq!(store_names(&host).await, ["state-0-2"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_store_that_lost_the_end_of_its_installation_is_not_used() {
     let host = fake::host();
     // The last commits contain rows that a start does not read: old descriptions of a namespace.
