@@ -154,13 +154,15 @@ impl Plain {
     }
 }
 
-/// Checks that a node serves requests: it acknowledges a write.
+/// Checks that a node serves requests: it acknowledges a write, and knows the leader of group 0. The write can be in
+/// another group, but a node that has restarted refuses all reads until it hears from that leader.
 pub async fn probe(cluster: &Cluster, node: u64) -> Result<(), String> {
     let write = Plain::set(&format!("probe/node.{node}"), "").within(Duration::from_secs(3));
     let write = write.with_key(ADMIN_KEY, node.is_multiple_of(2));
     match write.try_send(cluster, PROBES + node, node, "").await {
-        Ok(told) if told.status.is_success() => Ok(()),
-        Ok(told) => Err(format!("{} {}", told.status, told.body["detail"])),
+        Ok(told) if !told.status.is_success() => Err(format!("{} {}", told.status, told.body["detail"])),
+        Ok(_) if cluster.node(node).is_some_and(|(_, it)| it.observe().leader.is_some()) => Ok(()),
+        Ok(_) => Err("it knows no leader of group 0".to_owned()),
         Err(silence) => Err(format!("no response: {silence:?}")),
     }
 }

@@ -26,7 +26,12 @@ impl Prompt {
     /// `None` if there was no response.
     pub fn judge(&self, told: Option<&Answered>) -> Result<(), String> {
         let is_outcome = |status: &StatusCode| [StatusCode::NOT_FOUND, StatusCode::GONE].contains(status);
-        self.judge_status(told.map(|told| Some(told.status).filter(|it| !is_outcome(it)).unwrap_or(StatusCode::OK)))
+        match told {
+            Some(told) if !told.status.is_success() && !is_outcome(&told.status) => {
+                Err(format!("it was told {} after {:?}: {}", told.status, self.took, told.body["detail"]))
+            }
+            _ => self.judge_status(told.map(|_| StatusCode::OK)),
+        }
     }
 
     /// The same for a request that must succeed. `None` if there was no response.

@@ -8,7 +8,7 @@ use confman::base::{GroupId, LogId};
 use super::Model;
 use super::logs::Does;
 use super::real_time::session;
-use super::request::{Credential, Moment, Op, Read, Write};
+use super::request::{Credential, Moment, Op, Read, Request, Write};
 use crate::history::{Answered, Exchange};
 
 /// All that a response can wait for.
@@ -30,6 +30,12 @@ impl Needs {
     /// Adds an entry.
     pub fn with(mut self, entry: LogId) -> Needs {
         self.add(entry.group(), entry.index.0);
+        self
+    }
+
+    /// Adds all entries that something else needs.
+    pub fn with_entries_of(mut self, other: &Needs) -> Needs {
+        other.entries.iter().for_each(|(group, index)| self.add(*group, *index));
         self
     }
 
@@ -60,7 +66,7 @@ impl Model {
         self.logs.groups().any(|group| (after + 1..=until).contains(&self.logs.birth(group)))
     }
 
-    /// What a stream that has begun needs to send a change. Changes from before a split are read from both groups.
+    /// What a watch that has begun needs to send a change. Changes from before a split are read from both groups.
     pub fn needs_for_change(&self, exchange: &Exchange, change: LogId, known: u64) -> Needs {
         let (from, avoids_cut_off) = match &exchange.request.op {
             Op::Read(Read::Watch { from, namespace, .. }) => (&from[..], namespace.is_none()),
@@ -74,88 +80,129 @@ impl Model {
     /// For a node that had applied the index `known` of group 0 when the request arrived. `None` if the response can wait
     /// for something else, such as a time that never came.
     pub fn needs(&self, exchange: &Exchange, told: &Answered, known: u64) -> Option<Needs> {
-        let (request, logs) = (&exchange.request, &self.logs);
-        let born = Vec::from_iter(logs.groups().filter(|group| logs.birth(*group) <= known));
-        let owner = |namespace| Some(logs.owner(namespace)).filter(|it| born.contains(it)).unwrap_or(GroupId::MAIN);
-        let mut groups = Vec::from_iter(request.op.namespaces().into_iter().map(owner));
-        let own = Does::Request(exchange.id.clone());
-        let all = logs.entries.values().filter(|_| request.op.is_write()).flatten();
-        let last = all.rev().find(|(_, logged)| logged.does == own).map(|(at, _)| *at);
-        let is_of_namespace = match &request.op {
-            Op::Read(Read::Tree(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => return None,
-            // A check of current values asks the leader again for each namespace.
-            Op::Read(Read::Violations(_)) => return None,
-            Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) if last.is_none() => {
+        let request = &exchange.request;
+        let last = self.last_entry_of(exchange);
+        if has_many_steps(&request.op, last.is_some()) {
+            return None;
+        }
+        let scope = self.scope(&request.op, known);
+        let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
+        let Op::Read(read) = &request.op else {
+            let is_done = !told.status.is_server_error() && request.consul.is_none();
+            let proposed = last.filter(|last| is_done && told.version.is_some_and(|it| it.group() == last.group()));
+            if proposed.is_some() {
+                needs = Needs { proposed, asks_once: true, ..Needs::default() };
+            }
+            return Some(Needs { leaders: scope.leaders(), ..last.into_iter().fold(needs, Needs::with) });
+        };
+
+        // The upgrade may have been finished without this node.
+        let is_new = request.level() > 1 || matches!(read, Read::Resource(_) | Read::Resources { .. });
+        let mut asks = is_new && self.executions.level_raised.is_none_or(|raised| raised.index.0 > known);
+        // A read over several groups waits until the log time of each has passed a common time.
+        asks |= request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);
+        asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());
+        for versions in self.versions_named(request, read)?.into_iter().filter(|versions| !versions.is_empty()) {
+            // Only the leader knows what a client can have seen in a group that it does not name.
+            asks |= scope.groups.iter().any(|group| versions.iter().all(|it| it.group() != *group));
+            if versions.iter().any(|it| !scope.born.contains(&it.group())) {
                 return None;
             }
-            Op::Read(Read::Watch { namespace, .. }) => namespace.is_some(),
-            Op::Read(_) => !request.op.spans_groups() && !groups.is_empty(),
-            Op::Write(_) => !request.op.names().is_empty(),
-        };
-        if !is_of_namespace {
-            groups.clone_from(&born);
+            needs = versions.iter().copied().filter(|it| scope.uses(it.group())).fold(needs, Needs::with);
         }
-        let mut needs = Needs { entries: groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
-        // A read over several groups waits until the log time of each has passed a common time.
-        let mut asks = request.is_linearizable || (born.len() > 1 && !is_of_namespace);
-        asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());
-        // The upgrade may have been finished without this node.
-        let is_new = request.level() > 1 || matches!(request.op, Op::Read(Read::Resource(_) | Read::Resources { .. }));
-        asks |= is_new && self.executions.level_raised.is_none_or(|raised| raised.index.0 > known);
-        let mut named = vec![&request.versions[..]];
-        match &request.op {
-            Op::Write(_) => {
-                let is_decided = told.version.is_some_and(|it| last.is_some_and(|last| last.group() == it.group()));
-                let is_done = is_decided && !told.status.is_server_error() && request.consul.is_none();
-                if let Some(last) = last.filter(|_| is_done) {
-                    needs = Needs { proposed: Some(last), ..Needs::default() }.with(last);
-                }
-                (needs, asks, named) = (last.into_iter().fold(needs, Needs::with), true, Vec::new());
-            }
-            Op::Read(read) => {
-                let sides = if let Read::Comparison(sides) = read { &sides[..] } else { &[] };
-                for moment in read.moments().into_iter().chain(sides.iter().filter_map(|(_, at)| at.as_ref())) {
-                    match moment {
-                        Moment::Revisions(revisions) => named.push(revisions),
-                        Moment::Time(time) => {
-                            for group in &groups {
-                                needs = needs.with(logs.entries[group].iter().find(|(_, it)| it.stamp > *time)?.0);
-                            }
-                        }
-                    }
-                }
-                if let Read::Watch { from, .. } = read {
-                    named.push(from);
-                }
-                if let Some(cursor) = &request.cursor {
-                    named.push(self.learned.issued.get(cursor)?);
-                    // The node of the last page may have known later splits than its page shows.
-                    if !is_of_namespace || matches!(read, Read::Audit { .. }) {
-                        logs.groups().for_each(|group| needs.add(GroupId::MAIN, logs.birth(group)));
-                    }
-                }
+        for moment in moments(read) {
+            let Moment::Time(time) = moment else { continue };
+            for group in &scope.groups {
+                needs = needs.with(self.logs.entries[group].iter().find(|(_, it)| it.stamp > *time)?.0);
             }
         }
-        for versions in named.into_iter().filter(|versions| !versions.is_empty()) {
-            // Only the leader knows what a client can have seen in a group that it does not name.
-            asks |= groups.iter().any(|group| versions.iter().all(|it| it.group() != *group));
-            for version in versions {
-                match version.group() {
-                    group if !born.contains(&group) => return None,
-                    group if group == GroupId::MAIN || groups.contains(&group) => needs.add(group, version.index.0),
-                    _ => {}
-                }
+        // The node of the last page may have known later splits than its page shows.
+        if request.cursor.is_some() && (!scope.is_of_namespace || matches!(read, Read::Audit { .. })) {
+            self.logs.groups().for_each(|group| needs.add(GroupId::MAIN, self.logs.birth(group)));
+        }
+        match read {
+            _ if !asks => Some(needs),
+            // A comparison asks the leader again for each page of entries that it reads.
+            Read::Comparison(_) => None,
+            _ => {
+                let asks_once = request.credential == Credential::Admin && !is_new;
+                Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
             }
         }
-        // A comparison asks the leader again for each page of entries that it reads.
-        if asks && matches!(request.op, Op::Read(Read::Comparison(_))) {
-            return None;
-        } else if asks {
-            let is_read = !request.op.is_write() && request.credential == Credential::Admin;
-            needs.asks_once = needs.proposed.is_some() || (is_read && !is_new);
-            // Group 0 has the routes, the API keys and the keys of secrets.
-            needs.leaders = born.into_iter().filter(|it| *it == GroupId::MAIN || groups.contains(it)).collect();
-        }
-        Some(needs)
     }
+
+    /// The last log entry of a write.
+    fn last_entry_of(&self, exchange: &Exchange) -> Option<LogId> {
+        let own = Does::Request(exchange.id.clone());
+        let all = self.logs.entries.values().filter(|_| exchange.request.op.is_write()).flatten();
+        all.rev().find(|(_, logged)| logged.does == own).map(|(at, _)| *at)
+    }
+
+    fn scope(&self, op: &Op, known: u64) -> Scope {
+        let logs = &self.logs;
+        let born = Vec::from_iter(logs.groups().filter(|group| logs.birth(*group) <= known));
+        let owner = |namespace| Some(logs.owner(namespace)).filter(|it| born.contains(it)).unwrap_or(GroupId::MAIN);
+        let owners = Vec::from_iter(op.namespaces().into_iter().map(owner));
+        let is_of_namespace = match op {
+            Op::Read(Read::Watch { namespace, .. }) => namespace.is_some(),
+            Op::Read(_) => !op.spans_groups() && !owners.is_empty(),
+            Op::Write(_) => !op.names().is_empty(),
+        };
+        Scope { groups: if is_of_namespace { owners } else { born.clone() }, born, is_of_namespace }
+    }
+
+    /// The lists of versions in the headers, the parameters and the cursor of a read. `None` for an unknown cursor.
+    fn versions_named<'a>(&'a self, request: &'a Request, read: &'a Read) -> Option<Vec<&'a [LogId]>> {
+        let mut named = vec![&request.versions[..]];
+        for moment in moments(read) {
+            if let Moment::Revisions(revisions) = moment {
+                named.push(revisions);
+            }
+        }
+        if let Read::Watch { from, .. } = read {
+            named.push(from);
+        }
+        if let Some(cursor) = &request.cursor {
+            named.push(self.learned.issued.get(cursor)?);
+        }
+        Some(named)
+    }
+}
+
+/// The groups of a request, as far as its node knows the splits.
+struct Scope {
+    /// All groups that the node knows.
+    born: Vec<GroupId>,
+    /// Those that the request reads or writes.
+    groups: Vec<GroupId>,
+    /// Whether the request names its namespaces. If not, it is for all groups.
+    is_of_namespace: bool,
+}
+
+impl Scope {
+    /// Each request uses group 0, which has the routes, the API keys and the keys of secrets.
+    fn uses(&self, group: GroupId) -> bool {
+        group == GroupId::MAIN || self.groups.contains(&group)
+    }
+
+    fn leaders(&self) -> Vec<GroupId> {
+        self.born.iter().copied().filter(|group| self.uses(*group)).collect()
+    }
+}
+
+/// Whether the request takes a number of steps that the model does not know.
+fn has_many_steps(op: &Op, is_logged: bool) -> bool {
+    match op {
+        Op::Read(Read::Tree(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
+        // A check of current values asks the leader again for each namespace.
+        Op::Read(Read::Violations(_)) => true,
+        Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
+        _ => false,
+    }
+}
+
+/// All revisions and times at which the read looks.
+fn moments(read: &Read) -> impl Iterator<Item = &Moment> {
+    let sides = if let Read::Comparison(sides) = read { &sides[..] } else { &[] };
+    read.moments().into_iter().chain(sides.iter().filter_map(|(_, at)| at.as_ref()))
 }

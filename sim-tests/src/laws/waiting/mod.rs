@@ -79,7 +79,8 @@ impl Abilities {
         let mut needs = model.needs(exchange, told, known);
         if streamed.is_none() && matches!(exchange.request.op, Op::Read(Read::Watch { .. })) {
             // A long poll without a change waits as long as it was asked to.
-            needs = needs.zip(first_change(response.body())).map(|(needs, change)| needs.with(change));
+            let change = first_change(response.body()).map(|change| model.needs_for_change(exchange, change, known));
+            needs = needs.zip(change).map(|(needs, change)| needs.with_entries_of(&change));
         }
         waits.push((wait, needs));
         for (at, change) in streamed.into_iter().flat_map(|it| &it.parts) {
