@@ -41,7 +41,7 @@ impl Scan<'_> {
 
     /// The items of all pages. Begins again after an error, because a node may not know yet that it is up to date.
     pub async fn items(self, path: &str) -> Result<Vec<Value>, String> {
-        let (first, give_up_at) = (Plain::get(path), elapsed() + served::WITHIN);
+        let (mut first, give_up_at) = (Plain::get(path), elapsed() + served::WITHIN);
         let (mut items, mut cursor) = (Vec::new(), None);
         for _ in 0..PAGES_MAX {
             let page = first.clone().asking("consistency", cursor.is_none().then_some("linearizable"));
@@ -56,7 +56,9 @@ impl Scan<'_> {
                 told if elapsed() > give_up_at => {
                     return Err(format!("node {} does not serve {path}: {told:?}", self.node));
                 }
-                _ => {
+                told => {
+                    // A large page takes long on a slow network with small buffers.
+                    first.patience *= if told.is_none() { 2 } else { 1 };
                     (items, cursor) = (Vec::new(), None);
                     sleep(Duration::from_millis(20)).await;
                 }

@@ -84,9 +84,10 @@ impl Observer {
     }
 
     fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<Leadership>, is_cut_off: bool) {
-        let read_for = self.cluster.world().shelf(process.node).read_for();
+        let world = self.cluster.world();
+        let (read_for, busy_for) = (world.shelf(process.node).read_for(), world.disk(process.node).busy_for());
         let replicas = &mut self.abilities.lock().expect("no panic under this lock").replicas;
-        replicas.observe(elapsed(), process.node, Progress { applied, leads, is_cut_off, read_for });
+        replicas.observe(elapsed(), process.node, Progress { applied, leads, is_cut_off, read_for, busy_for });
     }
 
     /// Whether a process has recovered, and no fault affects it or its disk.

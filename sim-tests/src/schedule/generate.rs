@@ -19,6 +19,8 @@ const SILENT_AT_START_EVERY: u64 = 17;
 
 /// About this many operations of the clients at most, during the faults.
 const OPERATIONS_MAX: u64 = 800;
+/// The longest delay of a frame in a network that counts as fast.
+const FAST_DELAY_US_MAX: u64 = 1_500;
 
 /// Generates the schedule of a seed. Each part has its own random stream, so that changing one does not affect the
 /// others.
@@ -110,6 +112,12 @@ pub fn generate(seed: u64) -> Schedule {
     }
     if super::environments::has_environments(seed) && !has_consul {
         super::environments::add(&mut schedule);
+    }
+    // A node without a replica needs a round trip for each piece of a page. Large pages in small pieces would take
+    // longer on a slow network than the laws allow.
+    if has_groups && schedule.network.delay_us.1 > FAST_DELAY_US_MAX && !schedule.knobs.limits.contains_key("pageBytes")
+    {
+        schedule.knobs.limits.remove("sendBytes");
     }
     schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
     schedule.drill = super::drill::draw(&schedule);

@@ -59,6 +59,9 @@ struct Inner {
     tap: Option<Arc<dyn DiskTap>>,
     /// The end of the last call that a fault has delayed.
     slow_until: Duration,
+    /// The end of the last call, and the time in which any call was in progress.
+    busy_until: Duration,
+    busy_for: Duration,
     /// The first file that got this name before its content was synced.
     renamed_early: Option<String>,
 }
@@ -182,6 +185,8 @@ impl Disk {
             store_bytes: 0,
             tap: None,
             slow_until: Duration::ZERO,
+            busy_until: Duration::ZERO,
+            busy_for: Duration::ZERO,
             renamed_early: None,
         })))
     }
@@ -269,6 +274,11 @@ impl Disk {
     pub fn is_disturbed(&self) -> bool {
         let inner = self.lock();
         inner.wrongs.is_any() || elapsed() < inner.slow_until
+    }
+
+    /// The time in which any call was in progress, including the rest of those that have begun.
+    pub fn busy_for(&self) -> Duration {
+        self.lock().busy_for
     }
 
     /// Sets the observer of the durable data.
@@ -509,9 +519,12 @@ impl Disk {
 impl Inner {
     /// Notes the time of a call that begins now.
     fn takes(&mut self, cost: Duration) -> Duration {
+        let end = elapsed() + cost;
         if self.wrongs.is_any() {
-            self.slow_until = self.slow_until.max(elapsed() + cost);
+            self.slow_until = self.slow_until.max(end);
         }
+        self.busy_for += end.saturating_sub(self.busy_until).min(cost);
+        self.busy_until = self.busy_until.max(end);
         cost
     }
 

@@ -1,5 +1,6 @@
 //! Whenever a node has all that it needs to answer a waiting request, it answers within a bounded time. This also holds
-//! during faults, unless they affect what the request needs. The time of waits for stores does not count.
+//! during faults, unless they affect what the request needs. The time of waits for stores does not count, nor that of
+//! disks in a wait for a leader.
 //!
 //! Confman's own law. It detects a waiter that is not woken, even if a later write or a timeout ends its wait. The model
 //! says what a request [needs](Needs), and this file says from when on the node had it.
@@ -120,15 +121,17 @@ impl Abilities {
             steps.extend(of_quorum);
         }
         let ready = steps.iter().map(|(at, _)| *at).fold(wait.since, Duration::max);
-        let read_for = |it: &Stretch| it.at(wait.until + REPORTS_WITHIN).read_for.saturating_sub(it.at(ready).read_for);
-        let reading = steps.iter().map(|(_, stretch)| read_for(stretch)).max().unwrap_or_default();
+        // A follower confirms its leader only after the syncs of the entries that it has received before.
+        let delay = |it: &Progress| if leaders.is_empty() { it.read_for } else { it.read_for + it.busy_for };
+        let delayed = |it: &Stretch| delay(it.at(wait.until + REPORTS_WITHIN)).saturating_sub(delay(it.at(ready)));
+        let excused = steps.iter().map(|(_, stretch)| delayed(stretch)).max().unwrap_or_default();
         let (within, kind) = match leaders {
             [] => (WITHIN, "long waits for the node's own state, checked"),
             [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),
             _ => (WITHIN_STEPS, "long waits for several steps, checked"),
         };
         let waited = wait.until.saturating_sub(ready);
-        if waited > within + reading {
+        if waited > within + excused {
             return Err(format!("node {} had {needs} at {ready:.3?}, and responded {waited:.3?} later", wait.node));
         }
         Ok(Some(kind))

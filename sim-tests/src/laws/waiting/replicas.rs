@@ -14,7 +14,7 @@ pub(super) const REPORTS_WITHIN: Duration = Duration::from_millis(25);
 pub struct Replicas(BTreeMap<(GroupId, u64), Vec<Stretch>>);
 
 /// A report of a replica.
-#[derive(PartialEq, Eq)]
+#[derive(Default, PartialEq, Eq)]
 pub struct Progress {
     pub applied: LogId,
     pub leads: Option<Leadership>,
@@ -22,6 +22,8 @@ pub struct Progress {
     pub is_cut_off: bool,
     /// The time that reads of its node have waited for its stores.
     pub read_for: Duration,
+    /// The time in which the disk of its node was busy.
+    pub busy_for: Duration,
 }
 
 /// The term of a leader.

@@ -14,7 +14,7 @@ fn cluster(faulty: &[u64], during: Range<u64>) -> Abilities {
             let applied = LogId::new(1, if now < 10_000 { 4 } else { 5 });
             let is_cut_off = node == 3 && now == 9_500;
             let leads = (node == 1).then(|| Leadership { term: 1, voters: [1, 2, 3].into() });
-            replicas.observe(ms(now), node, Progress { applied, leads, is_cut_off, read_for: Duration::ZERO });
+            replicas.observe(ms(now), node, Progress { applied, leads, is_cut_off, ..Progress::default() });
         }
     }
     Abilities { replicas, frame: ms(10), calm_from: Duration::MAX, ..Abilities::default() }
@@ -68,7 +68,7 @@ fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
 fn a_leader_of_an_older_term_does_not_count() {
     let mut cluster = cluster(&[2], 0..20_000);
     for now in (0..=15_000).step_by(10) {
-        let progress = Progress { applied: LogId::new(2, 9), leads: None, is_cut_off: false, read_for: Duration::ZERO };
+        let progress = Progress { applied: LogId::new(2, 9), ..Progress::default() };
         cluster.replicas.observe(ms(now), 2, progress);
     }
     assert_eq!([2, 3].map(|node| is_late(&cluster, node, &leader(), 14_000)), [None, Some(true)]);
@@ -78,6 +78,18 @@ fn a_leader_of_an_older_term_does_not_count() {
 fn the_time_for_one_response_of_the_leader_depends_on_the_network() {
     let (cluster, once) = (cluster(&[], 0..0), Needs { asks_once: true, ..leader() });
     assert_eq!([9_250, 9_270].map(|at| is_late(&cluster, 2, &once, at)), [Some(false), Some(true)]);
+}
+
+#[test]
+fn a_busy_disk_excuses_only_a_wait_for_the_leader() {
+    let mut cluster = cluster(&[2], 0..20_000);
+    for now in (0..=15_000).step_by(10) {
+        let busy_for = ms(now.clamp(9_000, 9_200) - 9_000);
+        cluster.replicas.observe(ms(now), 2, Progress { applied: LogId::new(1, 4), busy_for, ..Progress::default() });
+    }
+    let once = Needs { asks_once: true, ..leader() };
+    assert_eq!([9_450, 9_470].map(|at| is_late(&cluster, 2, &once, at)), [Some(false), Some(true)]);
+    assert_eq!(is_late(&cluster, 2, &entry(4), 9_060), Some(true));
 }
 
 #[test]
