@@ -32,8 +32,8 @@ pub(super) struct Context {
     pub sessions: Sessions,
     pub heard: HeardTime,
     links: Mutex<BTreeMap<(NodeId, Lane), Weak<Outgoing>>>,
-    /// The protocol version of the last handshake with each node.
-    levels: Mutex<BTreeMap<NodeId, Level>>,
+    /// The number of handshakes with each node, and the protocol version of the last one.
+    handshakes: Mutex<BTreeMap<NodeId, (u64, Level)>>,
     round_trips: Arc<RoundTrips>,
     rng: Mutex<Rng>,
 }
@@ -70,7 +70,9 @@ impl Context {
 
     /// Records the result of a handshake, whichever node began it.
     pub fn handshake_done(&self, remote: Remote) {
-        self.levels.lock().unwrap_or_else(PoisonError::into_inner).insert(remote.node, Level(remote.version));
+        let mut handshakes = self.handshakes.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = handshakes.get(&remote.node).map_or(0, |(count, _)| *count);
+        handshakes.insert(remote.node, (before + 1, Level(remote.version)));
     }
 
     /// The peer has connected, so it is running: pending backoffs end. Otherwise a restarted node could not be reached
@@ -120,7 +122,7 @@ impl PeerHandle {
             sessions: Sessions::default(),
             heard: HeardTime::default(),
             links: Mutex::default(),
-            levels: Mutex::default(),
+            handshakes: Mutex::default(),
             round_trips: Arc::default(),
             rng: Mutex::new(host.entropy.fork("peer")),
         });
@@ -184,7 +186,13 @@ impl PeerHandle {
     /// The newest format level that this node and `node` both supported in their last handshake. `None` if they have
     /// had none since this node started.
     pub fn common_level(&self, node: NodeId) -> Option<Level> {
-        self.0.context.levels.lock().unwrap_or_else(PoisonError::into_inner).get(&node).copied()
+        self.0.context.handshakes.lock().unwrap_or_else(PoisonError::into_inner).get(&node).map(|(_, level)| *level)
+    }
+
+    /// How often this node and `node` have connected since this node started, in either direction.
+    pub(crate) fn handshakes_with(&self, node: NodeId) -> u64 {
+        let handshakes = self.0.context.handshakes.lock().unwrap_or_else(PoisonError::into_inner);
+        handshakes.get(&node).map_or(0, |(count, _)| *count)
     }
 
     /// The log time that frames carry. Each frame that arrives raises it.

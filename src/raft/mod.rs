@@ -8,6 +8,7 @@
 //! | `log_store`, `recent` | openraft's log storage on [`crate::log::Wal`], and its last entries in memory |
 //! | `state_machine` | openraft's state machine on [`crate::apply::ApplyHandle`] and snapshot files |
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
+//! | `retries` | the pauses between attempts to replicate to a node that has failed |
 //! | `commit_notice` | omits appends that only carry the commit index |
 //! | `server` | passes frames of other nodes to openraft |
 //! | `read_index` | finds the entry that a linearizable read must see |
@@ -42,6 +43,7 @@ mod read_index;
 #[cfg(test)]
 mod read_index_tests;
 mod recent;
+mod retries;
 mod server;
 #[cfg(test)]
 mod snapshot_tests;

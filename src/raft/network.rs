@@ -8,7 +8,7 @@ use futures_util::future::{Either, select};
 use futures_util::stream::{BoxStream, Stream};
 use openraft::alias::SnapshotOf;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
+use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
@@ -17,9 +17,9 @@ use openraft::{AsyncRuntime, OptionalSend};
 use serde::{Deserialize, Serialize};
 
 use super::codec::{self, Coded};
-use super::commit_notice;
 use super::status::Member;
 use super::types::{Types, Vote};
+use super::{commit_notice, retries};
 use crate::base::limits::SNAPSHOT_CHUNK_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, NodeId};
@@ -255,5 +255,10 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types<R>>, RPCError<Types<R>>> {
         self.call(Lane::Control, FrameKind::TransferLeader, RPCTypes::TransferLeader, &req, option.soft_ttl()).await
+    }
+
+    fn backoff(&self) -> Option<Backoff> {
+        let (peers, node) = (self.peers.clone(), self.target.node);
+        Some(retries::pauses(move || peers.handshakes_with(node)))
     }
 }
