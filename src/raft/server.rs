@@ -168,6 +168,13 @@ impl<R: AsyncRuntime> Server<R> {
 
     async fn install(&self, vote: Vote, file: SnapshotFile) -> Result<ChunkResponse, String> {
         let snapshot = as_raft_snapshot::<R>(file.clone()).map_err(text)?;
+        if self.raft.metrics().borrow_watched().last_log_index > Some(file.meta().last.index.0) {
+            // If openraft installs a snapshot of entries that it has, it does not apply the later ones until the next
+            // write. It skips a snapshot of committed entries, and so must first learn that they are.
+            let last = snapshot.meta.last_log_id;
+            let commit = AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
+            self.raft.append_entries(commit).await.map_err(text)?;
+        }
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
         if response.vote == vote {
             // openraft responds immediately if it has the entries in memory, durable or not, and if it is already

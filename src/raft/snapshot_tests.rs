@@ -426,7 +426,12 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
 }
 
 fn append(prev: Option<u64>, entries: Vec<(u64, usize)>) -> Bytes {
-    let id = |index| raft_log_id(LogId::new(3, index));
+    append_of_term(3, prev, entries, None)
+}
+
+/// The leader of term 3 sends entries of this term, each with its index and the size of its value.
+fn append_of_term(term: u64, prev: Option<u64>, entries: Vec<(u64, usize)>, committed: Option<u64>) -> Bytes {
+    let id = |index| raft_log_id(LogId::new(term, index));
     let (namespace, key) = name();
     let entry = |(index, bytes): (u64, usize)| {
         let op = Op::Set {
@@ -437,16 +442,32 @@ fn append(prev: Option<u64>, entries: Vec<(u64, usize)>) -> Bytes {
         let request_id = crate::base::RequestId::parse("r").unwrap();
         let command = Command { stamp: crate::base::WallTime(1), actor: "ann".into(), request_id, write: op.into() };
         let payload = codec::encode(&Payload::Normal(command.into()));
-        codec::raft_entry(LogEntry { id: LogId::new(3, index), payload }).unwrap()
+        codec::raft_entry(LogEntry { id: LogId::new(term, index), payload }).unwrap()
     };
     let request: openraft::raft::AppendEntriesRequest<super::Types<TokioRuntime>> =
         openraft::raft::AppendEntriesRequest {
             vote: openraft::Vote::new_committed(3, NodeId(2)),
             prev_log_id: prev.map(id),
             entries: entries.into_iter().map(entry).collect(),
-            leader_commit: None,
+            leader_commit: committed.map(id),
         };
     codec::encode(&request)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_has_the_entries_of_a_snapshot_applies_the_later_ones() {
+    let (_other, sent) = of_another_node(10).await;
+    let fake = fake::host();
+    let storage = storage(&fake).await;
+    let (_handle, server) = fresh_node(&fake, &storage).await;
+    let entries = (0..=15).map(|index| (index, 1)).collect();
+    server.handle(FrameKind::Append, append_of_term(1, None, entries, None)).await.unwrap();
+    // The leader has not got the response, and has purged its log since.
+    assert!(matches!(send(&server, chunk(&sent, 0, 1 << 20).await).await, Ok(ChunkResponse::Done { .. })));
+    server.handle(FrameKind::Append, append_of_term(1, Some(15), Vec::new(), Some(15))).await.unwrap();
+    tokio::time::sleep(Duration::from_secs(60)).await;
+    assert_eq!(storage.apply.status().applied, Some(LogId::new(1, 15)));
+    assert_eq!(fake.fatal_reason(), None);
 }
 
 #[tokio::test(start_paused = true)]
