@@ -80,7 +80,7 @@ impl Groups {
     pub async fn disclosure_of(&self, audience: &Audience, secret: &Entry) -> Result<Disclosure, ReadError> {
         let disclosure = self.disclosure(audience.clone()).await?;
         let is_wanted = audience.reveal && audience.rights.allow(Role::Secrets, &secret.namespace);
-        if is_wanted && !disclosure.keys.know(secret) {
+        if is_wanted && !disclosure.keys.know(&secret.content) {
             self.catch_up().await.map_err(|_| ReadError::NoLeader)?;
             return self.disclosure(audience.clone()).await;
         }
@@ -89,14 +89,6 @@ impl Groups {
 }
 
 impl Keys {
-    fn know(&self, secret: &Entry) -> bool {
-        match self {
-            Keys::Unused => false,
-            Keys::Locked(_) => true,
-            Keys::Open(keys) => keys.has_key_of(&secret.content.value),
-        }
-    }
-
     /// The plain text of a secret, whoever asks.
     pub fn open(&self, Entry { namespace, key, content, .. }: &Entry) -> Result<String, Hidden> {
         match self {
@@ -126,7 +118,7 @@ impl Disclosure {
         if !self.audience.rights.allow(Role::Secrets, &entry.namespace) {
             return Err(Hidden::Forbidden(entry.namespace.clone()));
         }
-        let newer = (!self.keys.know(entry)).then(|| self.vault.keys_in_memory()).flatten();
+        let newer = (!self.keys.know(&entry.content)).then(|| self.vault.keys_in_memory()).flatten();
         let plain = newer.as_ref().unwrap_or(&self.keys).open(entry)?;
         self.vault.log_read(&self.audience.principal, entry);
         self.audience.has_seen.store(true, Ordering::Relaxed);

@@ -58,7 +58,7 @@ impl SchemaChecks {
             return Ok(None);
         }
         let has_secrets = values.values.iter().any(|(.., content)| content.is_sealed);
-        let keys = if has_secrets { vault.keys().await? } else { Keys::Unused };
+        let keys = if has_secrets { vault.keys_for(&values.values).await? } else { Keys::Unused };
         let known = named.iter().map(|(prefix, revision)| Some((prefix.clone(), self.known(prefix, *revision)?)));
         let (source, mut small) = (values.source, Budget::small());
         let quick = known.collect::<Option<Vec<_>>>().filter(|_| !has_secrets).map(|schemas| {

@@ -9,10 +9,10 @@ use rand::RngExt;
 
 use super::{ReadError, State};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, Monotonic, sha256};
+use crate::base::{GroupId, Level, LogIndex, Monotonic, sha256};
 use crate::host::{Host, Rng, StoreError, Work};
 use crate::keys::{StateView, resources};
-use crate::model::{Entry, Key, Keyring, Namespace, Resource};
+use crate::model::{Content, Entry, Key, Keyring, Namespace, Resource};
 use crate::secrets::{DataKeys, MasterKeys};
 
 limits! {
@@ -50,6 +50,17 @@ pub enum Keys {
     Open(Arc<DataKeys>),
 }
 
+impl Keys {
+    /// False if the secret was encrypted with a newer keyring.
+    pub(super) fn know(&self, secret: &Content) -> bool {
+        match self {
+            Keys::Unused => false,
+            Keys::Locked(_) => true,
+            Keys::Open(keys) => keys.has_key_of(&secret.value),
+        }
+    }
+}
+
 impl Vault {
     pub(super) fn new(host: Host, state: Arc<dyn State>) -> Vault {
         Vault { host, state, inner: Mutex::default() }
@@ -76,6 +87,21 @@ impl Vault {
             None => self.host.offload(Work::Read, move || keyring_row(&view)).await,
         };
         self.open(row?)
+    }
+
+    /// Like [`Vault::keys`], once this node has applied the keyring of all these values. The node that has encrypted one
+    /// can be ahead in group 0. The caller limits the wait.
+    pub(super) async fn keys_for(&self, values: &[(Namespace, Key, Content)]) -> Result<Keys, ReadError> {
+        loop {
+            let next = self.state.status().applied.map_or(LogIndex(0), |applied| applied.index.next());
+            let keys = self.keys().await?;
+            if values.iter().all(|(.., content)| !content.is_sealed || keys.know(content)) {
+                return Ok(keys);
+            }
+            if !self.state.wait_applied(next).await {
+                return Err(ReadError::Stopping);
+            }
+        }
     }
 
     /// Like [`Vault::keys`]. `None` if that needs the disk.
@@ -135,4 +161,40 @@ fn keyring_row(view: &StateView) -> Result<Option<Bytes>, StoreError> {
         return Ok(None);
     }
     view.raw().get(&resources::key(GroupId::MAIN, Keyring::KIND.byte, Keyring::NAME))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use super::*;
+    use crate::api::testing::FakeState;
+    use crate::base::RequestId;
+    use crate::host::fake;
+    use crate::model::{Op, ResourceOp, ValueType, Write};
+    use crate::secrets::MasterKey;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_secret_from_a_node_that_is_ahead_waits_for_its_keyring() {
+        let (fake, state, master) = (fake::host(), FakeState::new(), MasterKey::new([1; 32]));
+        let apply = |write: Write| state.apply(write, "confman".to_owned(), RequestId::default());
+        apply(Op::RaiseLevel { level: Level::NEWEST, by: String::new() }.into());
+        let vault = Vault::new(fake.host.clone(), Arc::new(state.clone()));
+        vault.set_master_keys(MasterKeys::parse(&master.line()).unwrap());
+        let first = vault.with_rng(DataKeys::new);
+        let rotated = vault.with_rng(|rng| first.rotated(rng));
+        let (namespace, key) = (Namespace::parse("n").unwrap(), Key::parse("k").unwrap());
+        let mut content = Content::new("", ValueType::String);
+        content.seal(vault.seal(&rotated, (&namespace, &key), "plain"));
+        let values = [(namespace.clone(), key.clone(), content)];
+
+        let mut keys = pin!(vault.keys_for(&values));
+        for data in [first, rotated] {
+            assert!(tokio::time::timeout(Duration::from_secs(60), &mut keys).await.is_err());
+            let keyring = vault.with_rng(|rng| data.wrap(&master, rng));
+            apply(ResourceOp::set(Keyring::NAME, None, &keyring).into());
+        }
+        let Ok(Keys::Open(keys)) = keys.await else { panic!("no keys") };
+        assert_eq!(keys.open((&namespace, &key), &values[0].2.value).ok().as_deref(), Some("plain"));
+    }
 }

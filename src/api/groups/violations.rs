@@ -154,7 +154,8 @@ impl Groups {
     ) -> Result<(Vec<Violation>, Option<Bytes>), ReadError> {
         let (view, read) = (replica.view()?, check.clone());
         let (values, next) = self.host().offload(Work::Read, move || read.entries_from(&view, from)).await?;
-        let keys = self.vault().keys().await?;
+        let keys = self.host().until(replica.read_deadline(), self.vault().keys_for(&values)).await;
+        let keys = keys.ok_or(ReadError::Overloaded)??;
         let run = move || {
             let schemas = [(check.prefix, Arc::new(Schemas::compile(&check.schemas)))];
             let of_one = |one| violations(&schemas, |_, _| true, (one, &keys), &mut Budget::of_write());
