@@ -20,6 +20,10 @@ pub const NAME: &str = "leader completeness";
 impl LeaderCompleteness {
     /// A node of this term reported the entry as committed.
     pub fn committed(&mut self, term: u64, id: LogId) {
+        // A node that has just started reports what it has applied before it reports its term.
+        if term < id.term.0 {
+            return;
+        }
         let furthest = self.committed.entry(term).or_insert(id);
         if furthest.index < id.index {
             *furthest = id;
@@ -61,6 +65,7 @@ mod tests {
         let mut law = LeaderCompleteness::default();
         law.committed(3, LogId::new(1, 1));
         law.committed(3, LogId::new(1, 0));
+        law.committed(0, LogId::new(5, 9));
         assert!(law.observe(1, &leads(4, 1), &disks.machines[&1]).is_ok(), "its disk is behind its memory");
         assert!(law.observe(1, &leads(4, 0), &disks.machines[&1]).is_err());
         assert!(law.observe(1, &leads(3, 0), &disks.machines[&1]).is_ok(), "committed in its own term or later");
