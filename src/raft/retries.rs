@@ -10,7 +10,7 @@ use openraft::network::Backoff;
 use crate::base::limits::limits;
 
 limits! {
-    /// The first pause. Each attempt reads and encodes entries, also if the node cannot be reached.
+    /// The first pause. Each attempt reads and encodes entries, even if the node cannot be reached.
     PAUSE_MIN: Duration = Duration::from_millis(200);
     PAUSE_MAX: Duration = Duration::from_secs(1);
 }

@@ -170,7 +170,7 @@ impl<R: AsyncRuntime> Server<R> {
         let snapshot = as_raft_snapshot::<R>(file.clone()).map_err(text)?;
         if self.raft.metrics().borrow_watched().last_log_index > Some(file.meta().last.index.0) {
             // If openraft installs a snapshot of entries that it has, it does not apply the later ones until the next
-            // write. It skips a snapshot of committed entries, and so must first learn that they are.
+            // write. It skips a snapshot of committed entries, so these are committed first.
             let last = snapshot.meta.last_log_id;
             let commit = AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
             self.raft.append_entries(commit).await.map_err(text)?;
