@@ -6,7 +6,7 @@ import { once } from "node:events";
 import http from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+import { clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
@@ -114,9 +114,9 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
     await field(page, `Key pattern ${at + 1}`).fill(pattern);
   }
   const editor = page.getByRole("textbox", { name: "Schema 1" });
-  await editor.fill("{");
+  await retype(editor, "{");
   await page.getByTitle("Schema 1 is invalid JSON.").waitFor();
-  await editor.fill(schema);
+  await retype(editor, schema);
   await button(page, "Save policy").click();
   await sees(page.getByRole("region", { name: "Violations" }), "db.port");
   assert.equal((await read("policies/shop%2Fprod")).status, 404);

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+import { clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
@@ -105,7 +105,7 @@ test("many edits survive a reload, and are saved at one revision", async () => {
   await shows(page, "This key exists");
   await field(page, "Key").fill("limits");
   await page.getByRole("dialog").getByLabel("Type").selectOption("json");
-  await field(page, "Value").fill(`{"min":1}`);
+  await retype(field(page, "Value"), `{"min":1}`);
   await shows(page.getByRole("dialog"), /Line 1: .*max/);
   await inspect(page);
   // `fill` over coloured text makes Chromium add an inline style. Keys do not.
@@ -144,7 +144,7 @@ test("if somebody else was faster, the user sees both versions and chooses", asy
   await button(page, "Keep mine").click();
 
   await button(page, "Edit b").click();
-  await field(page, "Value").fill("my b");
+  await retype(field(page, "Value"), "my b");
   await cluster.api("DELETE config/race/b");
   await button(conflict(page, "b"), "Keep mine").click();
   await button(page, "Apply").click();
@@ -214,15 +214,15 @@ test("secrets are masked, and never in a URL or the storage", async () => {
 
   await button(page, "Edit password").click();
   assert.equal(await button(page, "Apply").getAttribute("aria-disabled"), "true");
-  await field(page, "Value").fill("hush-new");
+  await retype(field(page, "Value"), "hush-new");
   await button(page, "Apply").click();
   await button(page, "Override token").click();
-  await field(page, "Value").fill("hush-own");
+  await retype(field(page, "Value"), "hush-own");
   await button(page, "Apply").click();
   await button(page, "Edit plain").click();
   await page.getByRole("checkbox", { name: "Secret" }).check();
   await shows(page, "The old values remain readable");
-  await field(page, "Value").fill("hush-now");
+  await retype(field(page, "Value"), "hush-now");
   await button(page, "Apply").click();
   await shows(page, "3 unsaved edits");
   assert.doesNotMatch((await storage(page)) + (await page.content()), /hush/);

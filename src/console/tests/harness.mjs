@@ -176,3 +176,9 @@ export async function inspect(page) {
     assert.deepEqual(found, []);
   }
 }
+
+/** Replaces the text of an editor. With `fill`, the editor can restore its cursor between selection and input. */
+export async function retype(editor, text) {
+  await editor.press("ControlOrMeta+a");
+  await editor.page().keyboard.insertText(text);
+}

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+import { clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
@@ -95,7 +95,7 @@ test("the overview leads to namespaces and changes, and imports a dropped file a
   await page.getByLabel("Namespace", { exact: true }).fill("dropped");
   await page.keyboard.press("Enter");
   await page.getByLabel("Store all as secrets").check();
-  await page.getByRole("textbox", { name: "Text" }).fill("TOKEN=abd");
+  await retype(page.getByRole("textbox", { name: "Text" }), "TOKEN=abd");
   await button(page, "Apply").click();
   await button(page, "Save").click();
   await page.waitForURL(/entries\?ns=dropped/);
@@ -125,7 +125,7 @@ test("an edit as text changes only what was typed", async () => {
   const text = (await editor.locator(".cm-line").allTextContents()).join("\n");
   assert.doesNotMatch(text, /hunter2/);
 
-  await editor.fill(`${text.replace("port: 80", "port: 80000")}gone: 2\n`);
+  await retype(editor, `${text.replace("port: 80", "port: 80000")}gone: 2\n`);
   await page.getByText("Line 7: port: 80000 is greater than 9999").waitFor();
   await page.getByText("Line 8: gone: duplicate key").waitFor();
   await page.locator(".cm-lintRange-error").first().waitFor();
@@ -135,7 +135,7 @@ test("an edit as text changes only what was typed", async () => {
 
   await cluster.set("text", { meanwhile: "1" });
   await page.getByText("meanwhile", { exact: true }).waitFor();
-  await editor.fill(text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
+  await retype(editor, text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
   await button(page, "Apply").click();
   await page.getByRole("button", { name: /^Review/ }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }).click();
