@@ -349,6 +349,9 @@ impl FrameTap for Tap {
         if has_time || group != GroupId::MAIN || kind == FrameKind::Group {
             self.votes.laws().frame_of_groups(from, !has_time && group == GroupId::MAIN);
         }
+        if (kind, role) == (FrameKind::Group, FrameRole::Request) {
+            self.votes.laws().question(crate::runtime::elapsed(), from, group);
+        }
         if (kind, role) != (FrameKind::Append, FrameRole::Request) {
             return None;
         }

@@ -104,6 +104,7 @@ struct Inner {
     first_level: Level,
     replicas: groups::Replicas,
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
+    questions: waiting::Questions,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
     after: AfterViolation,
@@ -118,6 +119,15 @@ impl Laws {
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.0.lock().expect("no panic under this lock")
+    }
+
+    /// A node has sent a question to a replica on another node.
+    pub fn question(&self, at: Duration, node: u64, group: GroupId) {
+        self.lock().questions.sent(node, group, at);
+    }
+
+    pub fn take_questions(&self) -> waiting::Questions {
+        std::mem::take(&mut self.lock().questions)
     }
 
     /// Checks the state that a node reports.

@@ -66,7 +66,8 @@ impl Course {
         let timeline = self.timeline.lock().expect("no panic under this lock").clone();
         let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
         let frame = Duration::from_micros(self.schedule.network.delay_us.1);
-        let abilities = Abilities { disturbed: cluster.world().net.disturbed(), frame, ..abilities };
+        let (disturbed, questions) = (cluster.world().net.disturbed(), self.laws.take_questions());
+        let abilities = Abilities { disturbed, questions, frame, ..abilities };
         let ending = Ending { timeline, abilities, restored, ..ending_of(cluster, &events) };
         self.laws.judge_history(&self.trace, &self.history, ending);
         self.stop_if_violated().map(|()| events)

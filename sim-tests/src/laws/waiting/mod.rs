@@ -1,10 +1,11 @@
 //! Whenever a node has all that it needs to answer a waiting request, it answers within a bounded time. This also holds
 //! during faults, unless they affect what the request needs. The time of waits for stores does not count, nor that of
-//! disks in a wait for a leader.
+//! disks in a wait for a leader, nor that of questions to a group of which the node has no replica.
 //!
 //! Confman's own law. It detects a waiter that is not woken, even if a later write or a timeout ends its wait. The model
 //! says what a request [needs](Needs), and this file says from when on the node had it.
 
+mod questions;
 mod replicas;
 #[cfg(test)]
 mod tests;
@@ -12,6 +13,7 @@ mod tests;
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
+pub use questions::Questions;
 pub use replicas::{Leadership, Progress, Replicas};
 use replicas::{REPORTS_WITHIN, Stretch};
 
@@ -49,6 +51,7 @@ pub fn first_change(body: &[u8]) -> Option<LogId> {
 pub struct Abilities {
     pub replicas: Replicas,
     pub disturbed: Disturbed,
+    pub questions: Questions,
     /// The longest time of a frame without faults.
     pub frame: Duration,
     /// From this time on, checks and trials disturb the cluster in ways that are not recorded here.
@@ -125,6 +128,10 @@ impl Abilities {
         let delay = |it: &Progress| if leaders.is_empty() { it.read_for } else { it.read_for + it.busy_for };
         let delayed = |it: &Stretch| delay(it.at(wait.until + REPORTS_WITHIN)).saturating_sub(delay(it.at(ready)));
         let excused = steps.iter().map(|(_, stretch)| delayed(stretch)).max().unwrap_or_default();
+        // The number of pieces in which a node reads from another one depends on the data.
+        let is_remote = |group: &GroupId| self.replicas.of(wait.node, *group, wait.began).is_none();
+        let remote = Vec::from_iter(leaders.iter().copied().filter(is_remote));
+        let excused = excused + self.questions.travel(wait.node, &remote, ready..wait.until, self.frame);
         let (within, kind) = match leaders {
             [] => (WITHIN, "long waits for the node's own state, checked"),
             [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),

@@ -93,6 +93,23 @@ fn a_busy_disk_excuses_only_a_wait_for_the_leader() {
 }
 
 #[test]
+fn only_a_node_without_a_replica_has_more_time_for_each_question() {
+    let (mut cluster, group) = (cluster(&[], 0..0), GroupId(1));
+    for (now, node) in (0..=15_000).step_by(10).flat_map(|now| [(now, 1), (now, 2)]) {
+        let applied = LogId::new(group.base_term().0 + 1, 4);
+        let leads = (node == 1).then(|| Leadership { term: applied.term.0, voters: [1, 2].into() });
+        cluster.replicas.observe(ms(now), node, Progress { applied, leads, ..Progress::default() });
+    }
+    // One is too early, and two travel at the same time.
+    for (at, node) in [8_000, 9_100, 9_105, 9_500].into_iter().flat_map(|at| [(at, 2), (at, 3)]) {
+        cluster.questions.sent(node, group, ms(at));
+    }
+    let needs = Needs { leaders: vec![group], ..Needs::default() };
+    assert_eq!([10_040, 10_050].map(|at| is_late(&cluster, 3, &needs, at)), [Some(false), Some(true)]);
+    assert_eq!(is_late(&cluster, 2, &needs, 10_010), Some(true));
+}
+
+#[test]
 fn a_leader_needs_no_majority_to_answer_a_write_that_it_has_applied() {
     let write = Needs { proposed: Some(LogId::new(1, 5)), ..leader() }.with(LogId::new(1, 5));
     assert_eq!(is_late(&cluster(&[2, 3], 0..20_000), 1, &write, 10_060), Some(true));
