@@ -68,6 +68,12 @@ impl Vault {
         sealed.await.map(Arc::new).map_err(Unsealed::Denied)
     }
 
+    /// Whether a write is to a secret, and this node has not applied any keyring yet.
+    pub(super) async fn lacks_keyring(&self, host: &Host, view: StateView, write: &Arc<Write>) -> bool {
+        matches!(self.keys().await, Ok(Keys::Unused))
+            && super::schemas::read_for(host, view, write, exposed).await.is_ok_and(|it| !it.values.is_empty())
+    }
+
     /// Encrypts the chosen values of a write. Its fingerprint then allows no guessing either.
     pub(super) fn seal_write(
         &self,

@@ -115,6 +115,11 @@ impl World {
 
     /// Like [`World::node`], but with at most `in_flight_max` writes in flight.
     pub fn node_with(&self, id: u64, in_flight_max: usize) -> FakeNode {
+        self.replica(id, GroupId::MAIN, in_flight_max)
+    }
+
+    /// The same in any group.
+    pub fn replica(&self, id: u64, group: GroupId, in_flight_max: usize) -> FakeNode {
         let host = self.host();
         let state = FakeState::new();
         let consensus = Arc::new(FakeConsensus::new(id, state.clone()));
@@ -138,7 +143,7 @@ impl World {
         let identity = Identity {
             cluster: "test".to_owned(),
             node: NodeId(id),
-            group: GroupId::MAIN,
+            group,
             version: "0.1.0".to_owned(),
             unencrypted: Default::default(),
         };

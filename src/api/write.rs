@@ -19,7 +19,7 @@ use super::vault::Vault;
 use crate::apply::model_view;
 use crate::base::limits::limits;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES};
-use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
+use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
 use crate::model::{self, Applied, Checked, Command, Denial, Op, Outcome, Write};
 use crate::peer::{FrameKind, PeerTarget};
@@ -301,6 +301,11 @@ impl Routing {
                     is_asked = true;
                 }
                 Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::IdempotencyMismatch, .. }))) => {
+                    // Without the keyring, the repeat of a write to a secret looks like another write.
+                    let may_lag = self.identity.group != GroupId::MAIN;
+                    if may_lag && Box::pin(vault.lacks_keyring(host, backend.state.view(), write)).await {
+                        return Attempt::Ended(Err(WriteError::Overloaded));
+                    }
                     let first = vault.first_form(host, backend.state.view(), &request.actor, (write, &sent));
                     let Some(first) = Box::pin(first).await else { return attempt };
                     return Box::pin(self.execute(request, &first, None, deadline)).await;

@@ -3,9 +3,12 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::api::testing::{FakeNode, Scripted, World};
 use crate::base::LogId;
-use crate::model::{Content, Key, Namespace, Op, Outcome, ValueType};
+use crate::model::{
+    Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, Resource, ResourceOp, ValueType,
+};
 use crate::peer::PeerError;
 use crate::raft::MemberChange;
+use crate::secrets::{DataKeys, MasterKey, MasterKeys};
 
 fn set() -> LeaderRequest<Write> {
     LeaderRequest {
@@ -19,6 +22,13 @@ fn set() -> LeaderRequest<Write> {
         on_follower: OnFollower::Forward,
         trace: None,
     }
+}
+
+fn set_with_key() -> LeaderRequest<Write> {
+    let mut request = set();
+    let fingerprint = Fingerprint::of(&request.operation.op, &request.operation.condition);
+    request.operation.once = Some(Box::new(Once { key: IdempotencyKey::parse("k").expect("a key"), fingerprint }));
+    request
 }
 
 #[test]
@@ -254,12 +264,27 @@ fn a_change_that_a_leader_hands_over_is_taken_to_the_next() {
 }
 
 #[test]
-fn a_forward_ends_with_its_leader_and_is_repeated_only_with_an_idempotency_key() {
-    use crate::model::{Fingerprint, IdempotencyKey, Once};
+fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyring() {
+    let (world, master) = (World::new(), MasterKey::new([1; 32]));
+    let (main, node) = (world.node(1), world.replica(1, GroupId(1), 100));
+    let apply = |to: &FakeNode, write: Write| to.state.apply(write, set().actor, set().request_id).revision;
+    let vault = node.api.shared.vault.get_or_init(|| main.api.groups().vault().clone());
+    vault.set_master_keys(MasterKeys::parse(&master.line()).expect("a key"));
+    let (keys, mut sealed) = (vault.with_rng(DataKeys::new), set_with_key().operation);
+    vault.seal_write(&keys, &mut sealed, |_| true).expect("it is small");
+    for replica in [&main, &node] {
+        apply(replica, Op::RaiseLevel { level: Level::NEWEST, by: String::new() }.into());
+    }
+    let first = apply(&node, sealed);
+    assert_eq!(write(&world, &node, set_with_key()).0, Err(WriteError::Overloaded));
 
-    let mut with_key = set();
-    let fingerprint = Fingerprint::of(&with_key.operation.op, &with_key.operation.condition);
-    with_key.operation.once = Some(Box::new(Once { key: IdempotencyKey::parse("k").expect("a key"), fingerprint }));
+    apply(&main, ResourceOp::set(Keyring::NAME, None, &vault.with_rng(|rng| keys.wrap(&master, rng))).into());
+    assert_eq!(write(&world, &node, set_with_key()).0, Ok(first));
+}
+
+#[test]
+fn a_forward_ends_with_its_leader_and_is_repeated_only_with_an_idempotency_key() {
+    let with_key = set_with_key();
     let unknown = Err(WriteError::OutcomeUnknown);
     let refusal = || vec![Scripted::Fail(ProposeError::Overloaded)];
     for (request, script, expected) in [
