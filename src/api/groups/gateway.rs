@@ -85,10 +85,19 @@ impl Groups {
         let Freshness { min_version, linearizable, timeout, .. } = wanted.of(group);
         let is_first = self.local(group).is_none() && !self.with_row(group, |row| row.knows_seen);
         // A backup must be possible without a quorum.
-        let linearizable = linearizable || (is_first && !matches!(question, Question::Backup));
-        let inquiry =
-            Inquiry { question, min_versions: [min_version, self.note_seen(group, None)], linearizable, timeout };
-        let answer = self.search(group, Arc::new(inquiry)).await.map_err(|unanswered| match unanswered {
+        let is_backup = matches!(question, Question::Backup);
+        let (linearizable, seen) = (linearizable || (is_first && !is_backup), self.note_seen(group, None));
+        let ask = |question, seen| {
+            self.search(group, Arc::new(Inquiry { question, min_versions: [min_version, seen], linearizable, timeout }))
+        };
+        let answer = match ask(question, seen).await {
+            // The replicas that are left may never learn that the newest entry that this node has shown is committed.
+            Err(Unanswered::Failed(ReadError::VersionNotReached(_))) if is_backup && seen > min_version => {
+                Box::pin(ask(Question::Backup, None)).await
+            }
+            answer => answer,
+        };
+        let answer = answer.map_err(|unanswered| match unanswered {
             Unanswered::NoReplica => ReadError::GroupUnavailable(group),
             Unanswered::Failed(error) => error,
         })?;
