@@ -110,11 +110,9 @@ impl Effects {
                 }
                 // Each group records its terms itself.
                 Change::Term { .. } | Change::Registry(_) | Change::ApiKey(_) | Change::RevokeApiKey(_) => false,
-                Change::CursorKey(_)
-                | Change::Level { .. }
-                | Change::Forget(_)
-                | Change::Trim { .. }
-                | Change::Sweep => {
+                // It was meant for the split before, and removes nothing.
+                Change::Sweep => false,
+                Change::CursorKey(_) | Change::Level { .. } | Change::Forget(_) | Change::Trim { .. } => {
                     unreachable!("{change:?} while a split copies rows")
                 }
             };

@@ -75,6 +75,23 @@ async fn rows_stay_sealed_and_members_fixed_until_the_group_is_born() {
 }
 
 #[tokio::test]
+async fn a_new_group_inherits_nothing_from_late_commands_of_an_earlier_leader() {
+    let host = fake::host();
+    let apply = applied(&host, "bootstrap; a=1; a=2", 1).await;
+    next(&apply, prepare()).await;
+    let mut feed = apply.fork(NEW).await.unwrap().feed;
+    for late in [
+        GroupOp::Sweep.into(),
+        Op::Trim { floor: apply.view().applied().unwrap() },
+        Op::RaiseLevel { level: crate::base::Level::NEWEST, by: String::new() },
+    ] {
+        next(&apply, late).await;
+        let ApplyPayload::Command(command) = feed.recv().await.unwrap().remove(0).payload else { panic!("no command") };
+        assert_eq!(command.write.op, Op::Inherit { changes: Vec::new(), anchor: None });
+    }
+}
+
+#[tokio::test]
 async fn a_group_keeps_its_voters_if_their_successor_is_removed() {
     for change in [
         GroupOp::Vacate { node: NodeId(3), successor: Some(NodeId(4)) },
