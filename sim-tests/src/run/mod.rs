@@ -275,6 +275,7 @@ impl Course {
         self.reviews_end(&cluster).await?;
 
         self.phase("calm");
+        cluster.world().net.report_resets();
         self.abilities.lock().expect("no panic under this lock").calm_from = elapsed();
         self.sometimes(self.answers_at_once(&cluster)).await?;
         self.sometimes(self.hears_at_once(&cluster)).await?;

@@ -259,6 +259,24 @@ fn a_crash_closes_links_and_a_power_loss_does_not() {
 }
 
 #[test]
+fn a_frame_to_a_machine_that_has_restarted_ends_the_reads_once_resets_are_reported() {
+    for is_reported in [false, true] {
+        in_a_world(8, |world| async move {
+            let mut link = join(world).await;
+            if is_reported {
+                link.world.net.report_resets();
+            }
+            link.world.stop(2, Stop::PowerLoss);
+            let _again = link.world.boot(2);
+            link.near.sender.send(vec![frame(1)]).await.unwrap();
+            let told = within(Duration::from_secs(10), link.near.receiver.recv(10)).await;
+            assert_eq!(told.map(|told| told.is_err()), is_reported.then_some(true));
+            assert!(link.near.sender.send(vec![frame(2)]).await.is_err());
+        });
+    }
+}
+
+#[test]
 fn frames_are_lost_repeated_and_reordered_as_told() {
     in_a_world(9, |world| async move {
         let mut link = join(world.clone()).await;

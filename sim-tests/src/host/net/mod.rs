@@ -71,6 +71,8 @@ struct Inner {
     trace: Trace,
     disturbances: BTreeMap<u64, Disturbance>,
     disturbed: Disturbed,
+    /// See [`Net::report_resets`].
+    resets_reads: bool,
     next_disturbance: u64,
     next_pipe: u64,
     /// Frames and links have numbers, so that the order of arrivals at the same time is defined.
@@ -98,6 +100,7 @@ impl Net {
             trace,
             disturbances: BTreeMap::new(),
             disturbed: Disturbed::default(),
+            resets_reads: false,
             next_disturbance: 0,
             next_pipe: 0,
             next_item: 0,
@@ -150,11 +153,10 @@ impl Net {
         self.release();
     }
 
-    /// Ends all disturbances.
-    pub fn calm_all(&self) {
-        let all = std::mem::take(&mut self.lock().disturbances);
-        all.into_keys().for_each(|number| self.lock().disturbed.end(number, elapsed()));
-        self.release();
+    /// From now on, a frame that meets no receiver makes the reads of its sender fail after a round trip, as in TCP.
+    /// Until then only the next send fails, so that nodes must also rely on their timeouts.
+    pub fn report_resets(&self) {
+        self.lock().resets_reads = true;
     }
 
     /// All disturbances so far.

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
@@ -45,6 +45,8 @@ struct State {
     /// The time at which the sender learns that the receiver is gone.
     broken_at: Option<Duration>,
     closed: bool,
+    /// The receiver has dropped its end of the link.
+    abandoned: bool,
     /// The connection was reset, so reads fail.
     reset: bool,
     /// If the connection has died silently: the times of the frames that were sent since then.
@@ -56,6 +58,7 @@ struct State {
 enum Item {
     Frame(Message),
     Close,
+    Reset,
 }
 
 /// A frame in transit.
@@ -74,12 +77,18 @@ impl Item {
     fn bytes(&self) -> u64 {
         match self {
             Item::Frame(message) => message.frame.len() as u64,
-            Item::Close => 0,
+            Item::Close | Item::Reset => 0,
         }
     }
 }
 
 impl State {
+    /// Whether the receiver knows that the connection has ended, or will learn it.
+    fn ends(&self) -> bool {
+        let mut items = self.coming.values().chain(&self.held);
+        self.closed || self.reset || self.abandoned || items.any(|item| !matches!(item, Item::Frame(_)))
+    }
+
     /// Releases the room of frames that were read or lost.
     fn taken(&mut self, bytes: u64) {
         self.unread -= bytes;
@@ -135,6 +144,9 @@ impl Pipe {
             self.note("lost", &item, Some("loss"));
             net.sometimes(Point::FrameLost);
             return;
+        }
+        if !self.to.is_alive() || self.state().abandoned {
+            self.reset_reads(net);
         }
         if !self.to.is_alive() {
             self.note("lost", &item, Some("dead"));
@@ -199,6 +211,23 @@ impl Pipe {
             if let Some(waker) = state.room.take() {
                 waker.wake();
             }
+        }
+    }
+
+    /// A frame has met no receiver. If the sender was not told before, the reset also ends its reads.
+    fn reset_reads(&self, net: &Net) {
+        let conditions = net.conditions(self.to(), self.from());
+        let other = if self.number % 2 == 1 { self.number + 1 } else { self.number - 1 };
+        let is_reported = net.lock().resets_reads && net.listens(self.to()).is_some() && !conditions.cut;
+        let back = net.lock().pipes.get(&other).and_then(Weak::upgrade);
+        let Some(back) = back.filter(|back| is_reported && !back.state().ends()) else { return };
+        let (at, number) = (arrival(net.delay(self.to(), self.from(), &conditions) * 2), net.number());
+        let mut state = back.state();
+        state.coming.insert((at, number), Item::Reset);
+        let waker = state.waker.take();
+        drop(state);
+        if let Some(waker) = waker {
+            waker.wake();
         }
     }
 
@@ -298,6 +327,7 @@ impl End {
 impl Drop for End {
     fn drop(&mut self) {
         if self.process.is_alive() {
+            self.inward.state().abandoned = true;
             self.inward.refuse(&self.net);
         }
     }
@@ -419,8 +449,8 @@ impl Future for Receive<'_> {
                     let item = state.coming.remove(&key).expect("it was there, under this lock");
                     state.taken(item.bytes());
                     let Item::Frame(Message { frame, number, sent, again }) = item else {
-                        state.closed = true;
-                        return Poll::Ready(Ok(None));
+                        (state.closed, state.reset) = (matches!(item, Item::Close), matches!(item, Item::Reset));
+                        continue;
                     };
                     drop(state);
                     if frame.len() > this.bytes_max {
