@@ -382,7 +382,13 @@ impl<R: AsyncRuntime> Round<R> {
     /// Has a quorum confirm, after the beginning of the round, that this node is still the leader.
     async fn confirm_own_leadership(&self) -> Result<LogId, Unconfirmed> {
         let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(self.confirm_within);
-        match self.raft.get_read_linearizer(option).await {
+        let ask = || self.raft.get_read_linearizer(option.clone());
+        // openraft keeps waiting for a response if the last other voter is removed in the meantime.
+        let confirmed = match select(pin!(ask()), pin!(self.is_left_alone())).await {
+            Either::Left((confirmed, _)) => confirmed,
+            Either::Right(_) => ask().await,
+        };
+        match confirmed {
             Ok(linearizer) => Ok(log_id_of(linearizer.read_log_id().log_id())),
             Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => Err(Unconfirmed::NoQuorum),
             Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(to))) => {
@@ -391,6 +397,14 @@ impl<R: AsyncRuntime> Round<R> {
                 Err(Unconfirmed::NotLeader(other))
             }
             Err(RaftError::Fatal(_)) => Err(Unconfirmed::Stopped),
+        }
+    }
+
+    /// Completes if there are two voters now, and this node becomes the only one.
+    async fn is_left_alone(&self) {
+        let (mut status, is_pair) = (self.status.clone(), self.status.borrow().voters.len() == 2);
+        if !is_pair || status.wait_for(|status| *status.voters == [self.node]).await.is_err() {
+            std::future::pending::<()>().await;
         }
     }
 

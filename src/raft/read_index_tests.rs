@@ -5,10 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::join_all;
 
-use super::ReadIndexError;
 use super::codec;
 use super::read_index::{PEER_ROUNDS_MAX, READERS_MAX, ReadIndexRequest, ReadIndexResponse};
 use super::test_cluster::{TestCluster, TestNode};
+use super::{ChangeRequest, MemberChange, ReadIndexError};
 use crate::base::LogId;
 use crate::peer::FrameKind;
 
@@ -45,6 +45,23 @@ async fn a_single_node_is_a_quorum() {
     let cluster = TestCluster::start(1, DELAY).await;
     let written = cluster.nodes[0].write("v").await;
     assert_eq!(read(&cluster.nodes[0], 100).await, Ok(written));
+}
+
+#[tokio::test(start_paused = true)]
+async fn reads_go_on_while_the_last_other_voter_is_removed() {
+    let cluster = TestCluster::start(2, DELAY).await;
+    let leader = cluster.leader().await;
+    leader.write("v").await;
+    let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
+    let request = ChangeRequest { change: MemberChange::Remove { node: other.id }, force: false };
+    let reads = async {
+        // A round is running at each step of the change.
+        tokio::time::sleep(DELAY).await;
+        for _ in 0..50 {
+            read(leader, 50).await.unwrap();
+        }
+    };
+    tokio::join!(leader.raft.change_members(request, leader.deadline(10_000)), reads).0.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

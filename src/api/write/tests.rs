@@ -4,7 +4,7 @@ use super::*;
 use crate::api::testing::{FakeNode, Scripted, World};
 use crate::base::LogId;
 use crate::model::{
-    Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, Resource, ResourceOp, ValueType,
+    Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, ResourceOp, ValueType,
 };
 use crate::peer::PeerError;
 use crate::raft::MemberChange;
