@@ -271,6 +271,7 @@ fn a_frame_to_a_machine_that_has_restarted_ends_the_reads_once_resets_are_report
             link.near.sender.send(vec![frame(1)]).await.unwrap();
             let told = within(Duration::from_secs(10), link.near.receiver.recv(10)).await;
             assert_eq!(told.map(|told| told.is_err()), is_reported.then_some(true));
+            sleep(Duration::from_secs(1)).await;
             assert!(link.near.sender.send(vec![frame(2)]).await.is_err());
         });
     }
