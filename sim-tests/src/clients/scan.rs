@@ -13,6 +13,8 @@ use crate::runtime::{elapsed, sleep};
 const PLACE: Place = FIRST_CLIENT + 980;
 /// More pages than any list has.
 const PAGES_MAX: usize = 20_000;
+/// The patience doubles for each missing response, and a node that restores a backup refuses many connections.
+const PATIENCE_MAX: Duration = Duration::from_secs(120);
 
 /// Linearizable reads from a node that must serve them.
 #[derive(Clone, Copy)]
@@ -58,7 +60,7 @@ impl Scan<'_> {
                 }
                 told => {
                     // A large page takes long on a slow network with small buffers.
-                    first.patience *= if told.is_none() { 2 } else { 1 };
+                    first.patience = PATIENCE_MAX.min(first.patience * if told.is_none() { 2 } else { 1 });
                     (items, cursor) = (Vec::new(), None);
                     sleep(Duration::from_millis(20)).await;
                 }
