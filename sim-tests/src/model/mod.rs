@@ -206,11 +206,15 @@ impl Model {
 
     /// Checks that a restored cluster has a state of this one.
     pub fn judge_restored(&mut self, restored: &Restored) -> Result<(), String> {
-        // It completes a split that was in progress.
+        // It completes a split that was in progress. That event may have the same time as older ones of other groups.
+        let time = |event: &Value| event["timestamp"].as_str().and_then(WallTime::parse);
+        if let Some(pair) = restored.events.windows(2).find(|pair| time(&pair[0]) < time(&pair[1])) {
+            return Err(format!("its audit log has {} after {}, which is later", pair[0]["id"], pair[1]["id"]));
+        }
         let is_new = |event: &&Value| {
             event["action"] == "group.split" && !state::revision(event).is_some_and(|it| self.logs.has(it))
         };
-        let shown = Vec::from_iter(restored.events.iter().skip_while(is_new).cloned());
+        let shown = Vec::from_iter(restored.events.iter().filter(|event| !is_new(event)).cloned());
         let revisions = shown.iter().filter_map(state::revision);
         let of_groups = revisions.filter(|revision| revision.group() != restored.revision.group());
         let cut = Cut::from_iter(of_groups.chain([restored.revision]));
