@@ -1,6 +1,8 @@
 //! The layers below the API actor, as it uses them. Layers that tests replace are traits.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::stream::BoxStream;
@@ -9,14 +11,21 @@ use tokio::sync::watch;
 use super::read::ReadError;
 use crate::apply::{ApplyHandle, ApplyStatus};
 use crate::audit::AuditHandle;
-use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, WallTime};
+use crate::base::limits::limits;
+use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTime};
+use crate::config::RaftConfig;
 use crate::host::BoxFuture;
 use crate::keys::StateView;
 use crate::model::{Applied, Command};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 use crate::raft::{
-    ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
+    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
 };
+
+limits! {
+    /// A longer request needs several packets. It must not delay heartbeats on a link that is thin, or drops full packets.
+    URGENT_BYTES_MAX: usize = 1 << 10;
+}
 
 /// The layers below the API, for one group.
 #[derive(Clone)]
@@ -53,6 +62,17 @@ pub trait Consensus: Send + Sync {
         Vec::new()
     }
     fn follow_replication(&self) {}
+    fn age(&self) -> Age {
+        Age::default()
+    }
+    /// Whether the state has all that this replica has served before its start, and the replica is not closed.
+    fn may_serve(&self, is_caught_up: bool) -> bool {
+        is_caught_up
+    }
+    /// Its settings, if it has timeouts.
+    fn config(&self) -> Option<&RaftConfig> {
+        None
+    }
 }
 
 impl Consensus for RaftHandle {
@@ -88,6 +108,18 @@ impl Consensus for RaftHandle {
 
     fn follow_replication(&self) {
         self.follow_replication();
+    }
+
+    fn age(&self) -> Age {
+        self.age()
+    }
+
+    fn may_serve(&self, is_caught_up: bool) -> bool {
+        self.may_serve(is_caught_up)
+    }
+
+    fn config(&self) -> Option<&RaftConfig> {
+        Some(self.config())
     }
 }
 
@@ -140,6 +172,11 @@ pub trait Peers: Send + Sync {
     fn heard(&self) -> HeardTime {
         HeardTime::default()
     }
+
+    /// The steady round trips to the nodes that respond.
+    fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
+        BTreeMap::new()
+    }
 }
 
 impl Peers for PeerHandle {
@@ -153,11 +190,16 @@ impl Peers for PeerHandle {
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         let peers = self.clone();
         // The responses of a replica can be large, and must not delay votes.
-        let lane = if kind == FrameKind::Group { Lane::Bulk } else { Lane::Control };
+        let lane =
+            if kind == FrameKind::Group || body.len() > URGENT_BYTES_MAX.get() { Lane::Bulk } else { Lane::Control };
         Box::pin(async move { peers.call(&to, lane, group, kind, body, deadline).await })
     }
 
     fn heard(&self) -> HeardTime {
         self.heard().clone()
+    }
+
+    fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
+        self.round_trips()
     }
 }

@@ -11,17 +11,18 @@ use serde::{Deserialize, Serialize};
 use super::actor::ApiHandle;
 use super::clocks;
 use super::forward;
+use super::health::Health;
 use super::upgrade::{Reads, Upgrade};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId, Term, WallTime};
+use crate::base::{GroupId, Level, LogId, LogIndex, NodeId, Term, WallTime};
 use crate::config::{HistoryConfig, Unencrypted};
 use crate::peer::{FrameKind, PeerTarget};
-use crate::raft::{Member, RaftRole, RaftStatus, Standing};
+use crate::raft::{Member, RaftRole, RaftStatus, Staleness, Standing};
 
 limits! {
     /// How often the leader compares the states of all members.
     COMPARE_EVERY: Duration = Duration::from_secs(10);
-    /// How long to wait for a member's report.
+    /// How long to wait for a member's report, besides the round trip.
     REPORT_WAIT: Duration = Duration::from_millis(500);
 }
 
@@ -182,6 +183,7 @@ pub enum Readiness {
     NotCaughtUp,
     /// The node's state is damaged.
     Damaged,
+    /// The node knows no leader, or is stale and gets nothing from it.
     NoLeader,
     /// The node is not a member of the cluster. `detail` says what to do.
     NotAMember {
@@ -208,7 +210,7 @@ fn stands_outside(standing: Standing) -> Option<&'static str> {
 }
 
 impl ApiHandle {
-    /// Whether this node has caught up and knows a leader.
+    /// Whether this node has caught up after its start, knows a leader, and is current or makes progress.
     pub fn ready(&self) -> Readiness {
         let status = self.shared.backend.status.borrow();
         if let Some(detail) = stands_outside(status.standing) {
@@ -218,7 +220,11 @@ impl ApiHandle {
             _ if self.shared.backend.state.status().alarm.is_some() => Readiness::Damaged,
             _ if !status.caught_up => Readiness::NotCaughtUp,
             Some(_) if !self.is_initialized() => Readiness::NotCaughtUp,
-            Some((_, member)) => Readiness::Ready { leader_url: member.url.clone() },
+            Some((_, member)) => match self.age().staleness {
+                Staleness::Unconfirmed => Readiness::NotCaughtUp,
+                Staleness::Stalled => Readiness::NoLeader,
+                Staleness::Current | Staleness::CatchingUp => Readiness::Ready { leader_url: member.url.clone() },
+            },
             None => Readiness::NoLeader,
         }
     }
@@ -275,19 +281,24 @@ impl ApiHandle {
 
     /// Handles a request for this node's report ([`FrameKind::Status`]).
     ///
-    /// `question` is empty, or contains the newest format level that the other node reads.
+    /// `question` is empty, or contains the newest format level that the other node reads. Since version 0.4.0, a byte
+    /// follows that asks for the health too.
     pub fn handle_status(&self, question: &[u8]) -> Bytes {
         let report = self.report();
-        if question.is_empty() {
-            forward::encode(&report)
-        } else {
-            forward::encode(&(&report, report.reads, report.unencrypted))
+        match postcard::take_from_bytes::<Level>(question) {
+            Err(_) => forward::encode(&report),
+            Ok((_, [])) => forward::encode(&(&report, report.reads, report.unencrypted)),
+            Ok(_) => forward::encode(&(&report, report.reads, report.unencrypted, self.health())),
         }
     }
 
     /// Asks all members at once. A member that does not respond in time has an error instead of a report.
     pub async fn cluster(&self) -> ClusterView {
-        let members = self.ask_members().await;
+        self.cluster_and_health().await.0
+    }
+
+    pub(crate) async fn cluster_and_health(&self) -> (ClusterView, BTreeMap<NodeId, Health>) {
+        let (members, health) = self.ask_members_and_health().await;
         let mut alarms = self.mismatches(&members);
         alarms.extend(damaged(&members));
         alarms.extend(key_sets_that_differ(&members));
@@ -298,7 +309,7 @@ impl ApiHandle {
             alarms.push(Alarm { kind: AlarmKind::NotAMember, nodes, detail: detail.to_owned() });
         }
         let upgrade = self.upgrade_of(&members);
-        ClusterView { members, alarms, upgrade }
+        (ClusterView { members, alarms, upgrade }, health)
     }
 
     /// Sets the history limits that this node reports.
@@ -342,29 +353,37 @@ impl ApiHandle {
     }
 
     pub(super) async fn ask_members(&self) -> Vec<MemberView> {
-        let deadline = self.shared.host.clock.now().after(REPORT_WAIT.get());
-        let status = &self.members();
-        let reports = status.members.iter().map(|(&node, member)| async move {
-            let report = self.report_of(node, member, deadline).await;
-            MemberView { node, member: member.clone(), voter: status.is_voter(node), report }
-        });
-        join_all(reports).await
+        self.ask_members_and_health().await.0
     }
 
-    async fn report_of(&self, node: NodeId, member: &Member, deadline: Monotonic) -> Result<NodeReport, String> {
+    async fn ask_members_and_health(&self) -> (Vec<MemberView>, BTreeMap<NodeId, Health>) {
+        let (status, round_trips) = (&self.members(), &self.shared.backend.peers.round_trips());
+        let reports = status.members.iter().map(|(&node, member)| async move {
+            let wait = REPORT_WAIT.get() + round_trips.get(&node).copied().unwrap_or_default();
+            let (report, health) = match self.report_of(node, member, wait).await {
+                Ok((report, health)) => (Ok(report), health),
+                Err(why) => (Err(why), Health::default()),
+            };
+            (MemberView { node, member: member.clone(), voter: status.is_voter(node), report }, (node, health))
+        });
+        join_all(reports).await.into_iter().unzip()
+    }
+
+    async fn report_of(&self, node: NodeId, member: &Member, wait: Duration) -> Result<(NodeReport, Health), String> {
         if node == self.shared.identity.node {
-            return Ok(self.report());
+            return Ok((self.report(), self.health()));
         }
-        let question = Bytes::from(postcard::to_stdvec(&Level::NEWEST).expect("a number always encodes"));
+        let deadline = self.shared.host.clock.now().after(wait);
+        let question = Bytes::from(postcard::to_stdvec(&(Level::NEWEST, true)).expect("numbers always encode"));
         let (to, group) = (PeerTarget { node, address: member.peer.clone() }, self.shared.identity.group);
         let call = self.shared.backend.peers.call(to, group, FrameKind::Status, question, deadline);
         match self.shared.host.until(deadline, call).await {
-            Some(Ok(answer)) => match forward::decode(&answer) {
-                Ok((report, reads, unencrypted)) => Ok(NodeReport { reads, unencrypted, ..report }),
-                Err(_) => forward::decode(&answer),
-            },
+            Some(Ok(answer)) => forward::decode(&answer)
+                .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default())))
+                .map(|((report, reads, unencrypted), health)| (NodeReport { reads, unencrypted, ..report }, health))
+                .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default()))),
             Some(Err(error)) => Err(error.to_string()),
-            None => Err(format!("no answer within {} ms", REPORT_WAIT.get().as_millis())),
+            None => Err(format!("no answer within {} ms", wait.as_millis())),
         }
     }
 

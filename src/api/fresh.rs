@@ -12,7 +12,7 @@ use super::read::ReadError;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::StateView;
-use crate::raft::ReadIndexError;
+use crate::raft::{Age, ReadIndexError};
 
 limits! {
     /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely
@@ -64,6 +64,11 @@ impl ApiHandle {
             },
             None => Ok(()),
         }
+    }
+
+    /// How long ago this replica was last sure to be current.
+    pub fn age(&self) -> Age {
+        self.shared.backend.consensus.age()
     }
 
     /// The URL of the leader, if another node leads.

@@ -28,6 +28,7 @@ impl ApiHandle {
             api.report_node(report, &status)?;
             api.report_raft(report, &status)?;
             api.report_groups(report)?;
+            api.report_health(report)?;
             api.report_tenants(report)?;
             api.report_alarms(report, &status)
         });
@@ -49,6 +50,31 @@ impl ApiHandle {
             }
         }
         self.shared.quota_used.store(highest.to_bits(), Ordering::Relaxed);
+    }
+
+    fn report_health(&self, report: &mut Report<'_>) -> fmt::Result {
+        let (health, oldest) = (self.health(), self.all_replicas().map(|api| api.age().time).max());
+        report.gauge(
+            "confman_age_seconds",
+            "How long ago all replicas on this node were last sure to be current.",
+            oldest.unwrap_or_default().as_secs_f64(),
+        )?;
+        report.gauge(
+            "confman_stalled_replicas",
+            "Replicas on this node that are stale and make no progress.",
+            health.stalled.len() as f64,
+        )?;
+        let round_trips = self.shared.backend.peers.round_trips();
+        report.gauges(
+            "confman_link_round_trip_seconds",
+            "The steady round trip to another node.",
+            round_trips.iter().map(|(node, time)| ([("peer", node.0)], time.as_secs_f64())),
+        )?;
+        report.gauges(
+            "confman_link_slow",
+            "1 if the round trip to another node is too long for the election timeouts.",
+            round_trips.keys().map(|node| ([("peer", node.0)], flag(health.slow_links.contains_key(node)))),
+        )
     }
 
     fn report_tenants(&self, report: &mut Report<'_>) -> fmt::Result {
@@ -76,7 +102,7 @@ impl ApiHandle {
     }
 
     /// The replicas on this node, with that of group 0.
-    fn all_replicas(&self) -> impl Iterator<Item = ApiHandle> {
+    pub(super) fn all_replicas(&self) -> impl Iterator<Item = ApiHandle> {
         self.groups().replicas().into_iter().chain([self.clone()])
     }
 

@@ -30,6 +30,7 @@ mod effective;
 mod forward;
 mod fresh;
 mod groups;
+mod health;
 mod list;
 mod log_time;
 mod metrics;
@@ -70,7 +71,7 @@ pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Difference, Match, Scope, Selection, TREE_BYTES_MAX};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
-    ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError, Standing,
-    Steps,
+    Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+    Staleness, Standing, Steps,
 };
 pub use crate::watch::{Filter, Watcher};

@@ -259,8 +259,11 @@ impl ApiHandle {
         if matches!(status.standing, Standing::Removed { .. } | Standing::Copied) {
             return Err(ReadError::NotAMember);
         }
-        if status.caught_up {
+        if self.shared.backend.consensus.may_serve(status.caught_up) {
             return Ok(());
+        }
+        if status.caught_up {
+            return Err(ReadError::Stopping);
         }
         Err(ReadError::NotCaughtUp { leader_known: status.leader.is_some() })
     }

@@ -24,7 +24,9 @@ use crate::config::{FollowerWrites, RequestConfig};
 use crate::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
 use crate::model::{Applied, Command};
 use crate::peer::{FrameKind, PeerError, PeerTarget};
-use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError};
+use crate::raft::{
+    Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+};
 
 /// Longer than any test. Some tasks of a node set timers forever, so time advances even in a deadlock.
 const DEADLOCK: Duration = Duration::from_secs(24 * 3600);
@@ -232,6 +234,7 @@ pub struct FakeConsensus {
     confirms: Mutex<Option<Result<LogId, ReadIndexError>>>,
     /// The number of read index rounds that were requested.
     pub rounds: Mutex<usize>,
+    pub age: Mutex<Age>,
     state: FakeState,
 }
 
@@ -259,6 +262,7 @@ impl FakeConsensus {
             changes: Mutex::default(),
             confirms: Mutex::default(),
             rounds: Mutex::default(),
+            age: Mutex::default(),
             state,
         }
     }
@@ -284,6 +288,10 @@ impl FakeConsensus {
 }
 
 impl Consensus for FakeConsensus {
+    fn age(&self) -> Age {
+        *self.age.lock().unwrap()
+    }
+
     fn propose(&self, command: Command, _: Monotonic) -> BoxFuture<'static, Result<Applied, ProposeError>> {
         match self.script.lock().unwrap().pop_front() {
             Some(Scripted::Fail(error)) => Box::pin(ready(Err(error))),

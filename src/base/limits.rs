@@ -137,8 +137,9 @@ macro_rules! shared_limits {
 shared_limits! {
     /// The part of a page for its items. The rest is for the JSON around them, mainly for a cursor of a kilobyte.
     PAGE_ITEMS_BYTES, "pageBytes", PAGE_BYTES_MAX - (4 << 10);
-    /// The size of the entries in one append frame, in bytes. A single entry may be larger.
-    APPEND_BYTES, "appendBytes", 2 << 20;
+    /// The size of the entries in one append frame, in bytes. A single entry may be larger. Several frames can be in
+    /// flight, and a broken link wastes only the one that was arriving.
+    APPEND_BYTES, "appendBytes", 256 << 10;
     /// A chunk of a snapshot ends with the row that reaches this length. Snapshot files are sent in pieces of the same
     /// length.
     SNAPSHOT_CHUNK_BYTES, "snapshotChunkBytes", SNAPSHOT_CHUNK_BYTES_MAX;

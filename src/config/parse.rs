@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use toml::de::DeTable;
 use tracing_subscriber::EnvFilter;
@@ -337,10 +338,18 @@ fn read_cluster_secret(
 
 fn read_raft(top: &Section<'_, '_>) -> RaftConfig {
     let raft = top.section("raft");
+    let election_timeout_max = raft.duration("electionTimeoutMax");
+    // A file that sets only a low maximum relies on the minimum of version 0.3.0.
+    let election_timeout_min = if election_timeout_max < Duration::from_millis(600) && !raft.has("electionTimeoutMin") {
+        raft.record_with_origin("electionTimeoutMin", "\"150ms\"".to_owned(), Origin::Default);
+        Duration::from_millis(150)
+    } else {
+        raft.duration("electionTimeoutMin")
+    };
     let config = RaftConfig {
         heartbeat: raft.duration("heartbeat"),
-        election_timeout_min: raft.duration("electionTimeoutMin"),
-        election_timeout_max: raft.duration("electionTimeoutMax"),
+        election_timeout_min,
+        election_timeout_max,
         append_entries_max: raft.integer("appendEntriesMax").expect("it has a default"),
         log_entries_kept: raft.integer("logEntriesKept").expect("it has a default"),
     };

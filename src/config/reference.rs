@@ -58,8 +58,8 @@ fn introduction(table: &str) -> &'static str {
         "raft" => {
             "A follower without heartbeats waits for the leader's lease (`electionTimeoutMax`) and then a random time \
              between `electionTimeoutMin` and `electionTimeoutMax` before it asks for votes. By default that takes \
-             400 to 500 ms, and writes resume about 0.4 s after a leader has failed. If machines or networks pause \
-             for longer than that, raise all three.\n\n"
+             1.0 to 1.3 s. If machines or networks pause for longer than that, raise both. For a faster failover on a \
+             LAN, set them to `150ms` and `250ms`.\n\n"
         }
         "upgrade" => "[How to upgrade](deploy.md#upgrade).\n\n",
         "history" => "[How to size it](operate.md#how-far-back-history-goes).\n\n",

@@ -432,6 +432,14 @@ fn load_with(text: &str, environment: &[(&str, &str)], flags: &[(&'static str, &
 }
 
 #[test]
+fn a_low_maximum_of_the_election_timeout_keeps_its_minimum() {
+    for (max, expected_ms) in [("", 400), ("250ms", 150), ("1s", 400)] {
+        let loaded = load_with(GOOD, &[("CONFMAN_RAFT_ELECTION_TIMEOUT_MAX", max)], &[]).expect("good");
+        assert_eq!(loaded.node.raft.election_timeout_min, Duration::from_millis(expected_ms));
+    }
+}
+
+#[test]
 fn flags_override_variables_which_override_the_file() {
     let text = format!("{GOOD}[http]\nlisten = \"127.0.0.1:1\"\nidleTimeout = \"1s\"\n[raft]\nheartbeat = \"20ms\"\n");
     let environment = [
@@ -481,8 +489,8 @@ fn effective_settings_have_their_source_and_no_secrets() {
         peer.tls.connect = "plain" # from peer.tls.mode
         members = { id = 1, peer = "127.0.0.1:7500", url = "http://127.0.0.1:7400" } # node.toml:5
         raft.heartbeat = "50ms" # default
-        raft.electionTimeoutMin = "150ms" # default
-        raft.electionTimeoutMax = "250ms" # default
+        raft.electionTimeoutMin = "400ms" # default
+        raft.electionTimeoutMax = "600ms" # default
         raft.appendEntriesMax = 1024 # default
         raft.logEntriesKept = 1000 # default
         storage.segmentBytes = "16MiB" # default

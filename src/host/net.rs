@@ -37,4 +37,8 @@ pub trait LinkReceiver: Send {
     /// The next frame, or `None` when the other side has closed the link. A frame longer than `bytes_max` is an
     /// `InvalidData` error, and no memory is allocated for it.
     fn recv(&mut self, bytes_max: usize) -> BoxFuture<'_, io::Result<Option<Bytes>>>;
+
+    /// Sets a function that `recv` calls whenever bytes have arrived that do not complete a frame. It lets a node tell
+    /// a thin link from a dead one.
+    fn on_partial_frame(&mut self, _notify: Box<dyn Fn() + Send + Sync>) {}
 }

@@ -8,7 +8,7 @@ use super::endpoint::{Access, Endpoint, administers, answer, json, local};
 use super::problem::Problem;
 use super::write::write;
 use super::{HttpState, groups, shape};
-use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, GroupView, MemberView, RaftRole, Upgrade, Waits};
+use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Upgrade, Waits};
 use crate::base::{GroupId, LogId, NodeId};
 use crate::config::Unencrypted;
 use crate::model::Role;
@@ -38,7 +38,7 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let view = state.api().cluster().await;
+    let (view, health) = state.api().cluster_and_health().await;
     let identity = state.api().identity();
     let body = wire::Cluster {
         cluster: identity.cluster.clone(),
@@ -49,7 +49,7 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
             .filter(|groups| groups.len() > 1)
             .unwrap_or_default(),
         alarms: view.alarms.iter().map(alarm).collect(),
-        warnings: warnings(&state.groups().describe(&view.members), identity.node),
+        warnings: state.api().warnings(&state.groups().describe(&view.members), &health),
     };
     Ok(shape::json(StatusCode::OK, None, &body))
 }
@@ -69,20 +69,6 @@ pub(super) async fn finish_upgrade(state: HttpState, call: Call) -> Result<Respo
         None => {}
     }
     Ok(shape::json(StatusCode::OK, None, &wire::Formats { level: upgrade.newest.0, ..wire::Formats::default() }))
-}
-
-fn warnings(groups: &[GroupView], node: NodeId) -> Vec<wire::Warning> {
-    let without_majority = |GroupView { group, voters, down, .. }: &GroupView| {
-        let writes = if groups.len() > 1 { format!("writes to group {group}") } else { "writes".to_owned() };
-        let (working, all) = (voters.len() - down.len(), voters.len());
-        let detail = format!(
-            "{writes} are impossible, because node {node} reaches only {working} of {all} voters and a majority is {}. \
-             Start the others or repair the network; if they are lost, see `confman restore`",
-            all / 2 + 1
-        );
-        wire::Warning { kind: "no-majority".to_owned(), nodes: down.iter().map(|node| node.0).collect(), detail }
-    };
-    groups.iter().filter(|group| group.lacks_majority()).map(without_majority).collect()
 }
 
 fn formats(upgrade: &Upgrade) -> wire::Formats {

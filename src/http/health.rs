@@ -7,8 +7,9 @@ use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, answer, json, local};
 use super::problem::{Problem, no_leader};
-use super::shape;
+use super::{shape, stale};
 use crate::api::{ReadError, Readiness};
+use crate::base::GroupId;
 use crate::wire::{Health, Ready, Slug};
 
 pub(super) const HEALTH: &str = "/health";
@@ -25,8 +26,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getReady",
         summary: "Check whether this node can be sent requests",
-        description: "It can once it has caught up after its start, and knows a leader. A new cluster first settles its \
-                      format level and creates its secrets.",
+        description: "It can once it has caught up after its start, knows a leader, and is current or is catching up. \
+                      A new cluster first settles its format level and creates its secrets.",
         answers: &[answer(200, "It can.", &[json::<Ready>()])],
         problems: &[Slug::NoLeader, Slug::VersionNotReached, Slug::NotAMember],
         ..local("GET", READY, Access::Open, |s, c| Box::pin(ready(s, c)))
@@ -38,7 +39,7 @@ pub(super) async fn health(_: HttpState, _: Call) -> Result<Response, Problem> {
     Ok(shape::json(StatusCode::OK, None, &Health { status: "healthy".to_owned() }))
 }
 
-/// Reports whether this node has caught up and knows a leader.
+/// Reports whether clients can use this node.
 pub(super) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem> {
     match state.groups().ready() {
         Readiness::Ready { leader_url } => {
@@ -54,6 +55,7 @@ pub(super) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem
             Err(Problem::new(Slug::VersionNotReached, detail).retry_later())
         }
         Readiness::NotAMember { detail } => Err(Problem::new(Slug::NotAMember, detail).retry_later()),
+        Readiness::NoLeader if state.groups().is_stalled(GroupId::MAIN) => Err(stale::stalled()),
         Readiness::NoLeader => Err(no_leader("this node is running, but cannot accept or forward writes")),
     }
 }

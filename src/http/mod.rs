@@ -63,6 +63,7 @@ mod session;
 mod shape;
 mod slow;
 mod spring;
+mod stale;
 mod starting;
 mod swagger;
 #[cfg(test)]

@@ -9,9 +9,10 @@ use super::endpoint::{Access, Effect, Endpoint};
 use super::problem::Problem;
 use super::query::Query;
 use super::watch::WATCH;
-use super::{HttpState, consistency, relay};
-use crate::api::{Freshness, Wanted};
+use super::{HttpState, consistency, relay, stale};
+use crate::api::{Age, Freshness, Wanted};
 use crate::base::GroupId;
+use crate::model::Namespace;
 
 /// Whether the endpoint reads one namespace, in the group that has it.
 pub(super) fn is_routed(endpoint: &Endpoint) -> bool {
@@ -58,7 +59,9 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
         let of_main = Freshness { linearizable: call.wanted.linearizable && has_cluster_key, ..of_main };
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
         let (query, context) = (call.query.clone(), call.context.clone());
-        let outcome = (endpoint.handler)(state.clone(), call).await;
+        let dated = dated_groups(endpoint, state, &call);
+        let (outcome, age) = groups.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
+        let outcome = stale::mark(outcome, age);
         return consistency::or_redirect(state, outcome, redirect, &query, &context);
     }
     let group = if is_routed(endpoint) { groups.group_of(&call.namespace()?) } else { GroupId::MAIN };
@@ -73,6 +76,22 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
     }
 }
 
+/// The groups whose age is that of a read over several groups.
+fn dated_groups(endpoint: &Endpoint, state: &HttpState, call: &Call) -> Vec<GroupId> {
+    let groups = state.groups();
+    // A watch has its age when it responds.
+    if call.wanted.linearizable || endpoint.path == WATCH {
+        return Vec::new();
+    }
+    match call.query.get(AGAINST) {
+        Some(other) => {
+            let both = call.namespace().into_iter().chain(Namespace::parse(other));
+            both.map(|namespace| groups.group_of(&namespace)).collect()
+        }
+        None => groups.listed_groups("", &call.caller().grants),
+    }
+}
+
 /// Serves a read from the replica of `state`.
 pub(super) async fn on_replica(
     endpoint: &Endpoint,
@@ -82,5 +101,6 @@ pub(super) async fn on_replica(
 ) -> Result<Response, Problem> {
     let freshness = freshness(endpoint, &call.headers, &call.query, &call.wanted, state.api().identity().group)?;
     consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
-    (endpoint.handler)(state, call).await
+    let age = if freshness.linearizable { Age::default() } else { state.api().age() };
+    stale::mark((endpoint.handler)(state, call).await, age)
 }

@@ -19,10 +19,10 @@ use super::auth::Caller;
 use super::config::EFFECTIVE;
 use super::endpoint::{Access, Endpoint, Header, Media, Parameter, answer, in_header, in_query, json, reads};
 use super::openapi::forms;
-use super::problem::{Problem, no_leader};
+use super::problem::Problem;
 use super::query::Query;
 use super::secrets::{self, REVEAL};
-use super::{HttpState, consistency, session, shape};
+use super::{HttpState, consistency, session, shape, stale};
 use crate::api::{Feed, Filter, Message, ReadAnswer, ReadError};
 use crate::base::VersionVector;
 use crate::base::limits::limits;
@@ -154,7 +154,8 @@ pub(super) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let watch =
         state.groups().feed(asked.from, (asked.filter, asked.is_effective), audience.clone(), &call.wanted).await?;
     if call.media_type == EVENT_STREAM {
-        return Ok(stream_of(state, call, watch));
+        let age = watch.value.age();
+        return stale::mark(Ok(stream_of(state, call, watch)), age);
     }
     // A HEAD response contains only headers, which do not depend on changes.
     let wait = if call.method == Method::HEAD { Duration::ZERO } else { asked.wait };
@@ -178,7 +179,6 @@ pub(super) fn stay(visitor: Option<&AnyVisitor>) -> Result<(), Problem> {
 /// Responds to a long poll as soon as there are changes, or when the time is up.
 async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Result<Response, Problem> {
     let mut watcher = watch.value;
-    let mut was_cut_off = !wait.is_zero() && watcher.is_cut_off();
     let clock = &state.host().clock;
     let deadline = clock.now().after(wait);
     let mut next = loop {
@@ -187,11 +187,7 @@ async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Res
             Ok(None) => {}
             // The client loses no change: its next poll continues from the same position.
             Err(ReadError::Stopping) => break None,
-            found => break found?,
-        }
-        let is_cut_off = watcher.is_cut_off();
-        if std::mem::replace(&mut was_cut_off, is_cut_off) && is_cut_off {
-            return Err(cut_off());
+            found => break found.map_err(ended)?,
         }
         if clock.now() >= deadline {
             break None;
@@ -213,7 +209,7 @@ async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Res
     let mut response = shape::empty(StatusCode::OK, watch.applied.max(position.iter().next()));
     *response.body_mut() = Body::from(body);
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    Ok(session::showing(response, position))
+    stale::mark(Ok(session::showing(response, position)), watcher.age())
 }
 
 /// The member `withheld` with a comma before it, or nothing.
@@ -221,8 +217,8 @@ fn withheld_member(keys: &[String]) -> String {
     if keys.is_empty() { String::new() } else { format!(r#","withheld":{}"#, serde_json::json!(keys)) }
 }
 
-fn cut_off() -> Problem {
-    no_leader("this node hears of nothing new")
+fn ended(error: ReadError) -> Problem {
+    if error == ReadError::NoLeader { stale::stalled() } else { error.into() }
 }
 
 /// The state of a stream.
@@ -233,8 +229,6 @@ struct Telling {
     caller: Arc<Caller>,
     /// The bytes to send next.
     pieces: VecDeque<Bytes>,
-    /// The result of [`Feed::is_cut_off`] at the last sign of life.
-    was_cut_off: bool,
     is_over: bool,
 }
 
@@ -244,7 +238,7 @@ fn stream_of(state: HttpState, call: Call, watch: ReadAnswer<Feed>) -> Response 
     let first = format!("retry: 1000\n{}", id_of(watcher.position()));
     let (context, caller) = (call.context, call.caller.expect("only who has a key comes here"));
     let pieces = [first.into()].into();
-    let telling = Telling { state, watcher, context, caller, pieces, was_cut_off: false, is_over: false };
+    let telling = Telling { state, watcher, context, caller, pieces, is_over: false };
     let mut response = shape::empty(StatusCode::OK, watch.applied);
     *response.body_mut() = Body::from_stream(stream::unfold(telling, next_piece));
     let headers = response.headers_mut();
@@ -275,9 +269,8 @@ impl Telling {
         let deadline = self.state.host().clock.now().after(SIGN_OF_LIFE.get());
         let next = self.watcher.next(deadline).await;
         // The change is not sent if this node can no longer serve it, or if the key is no longer valid.
-        match self.may_go_on().and(next.map_err(Problem::from)) {
+        match self.may_go_on().and(next.map_err(ended)) {
             Ok(Some(Message { id, events, withheld })) => {
-                self.was_cut_off = false;
                 let (position, bytes) = (self.watcher.position(), events.iter().map(Bytes::len).sum::<usize>());
                 let position: &dyn Display = if position.len() > 1 { &position } else { &id };
                 let mut text = Vec::with_capacity(128 + bytes.min(SMALL_BYTES.get()));
@@ -291,13 +284,7 @@ impl Telling {
                 let _ = write!(text, "]{}}}\n\n", withheld_member(&withheld));
                 self.pieces.push_back(text.into());
             }
-            Ok(None) => {
-                let is_cut_off = self.watcher.is_cut_off();
-                if std::mem::replace(&mut self.was_cut_off, is_cut_off) && is_cut_off {
-                    return self.end(cut_off());
-                }
-                self.pieces.push_back(id_of(self.watcher.position()).into());
-            }
+            Ok(None) => self.pieces.push_back(id_of(self.watcher.position()).into()),
             Err(problem) => self.end(problem),
         }
     }

@@ -8,6 +8,7 @@
 //! | `restore` | creates a new cluster from a backup |
 //! | `salvage` | makes a backup from the data directories of stopped nodes |
 //! | `identity` | the cluster and the node that a data directory belongs to |
+//! | `served` | what a node had served when it was stopped cleanly |
 //! | `guard` | decides which nodes may connect |
 //! | `addresses` | members whose addresses change |
 //! | `startup` | responds to clients while the node starts |
@@ -35,6 +36,7 @@ pub mod restore;
 mod restore_tests;
 mod retention;
 pub mod salvage;
+mod served;
 mod service;
 mod startup;
 mod storage;
@@ -53,6 +55,7 @@ use openraft::AsyncRuntime;
 use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
+use self::served::{Served, Stopped};
 use crate::api::ApiHandle;
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
@@ -149,6 +152,7 @@ impl Node {
         let (peer, url) = (config.peer.address.clone(), config.http.url.clone());
         let first_member = restore::FirstMember { node: config.node, member: Member { peer, url, storage } };
         let stores = storage::open::<R>(&host, group, &config.storage, Some((&first_member, startup))).await?;
+        let served = Served::take(&host).await?;
 
         let own = peer::Addresses { peer: config.peer.address.clone(), url: config.http.url.clone() };
         let member = Member { peer: own.peer.clone(), url: own.url.clone(), storage };
@@ -168,6 +172,7 @@ impl Node {
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
         let surroundings = Surroundings { config: &config, peers: &peers, traces: startup.traces(), joining: None };
         let Replica { api, raft, server, audit, .. } = Replica::start::<R>(&host, stores.clone(), surroundings).await?;
+        served.resume(&host, &raft, &stores.apply);
         if let Some(receivers) = &startup.receivers {
             api.groups().set_receivers(receivers.clone());
         }
@@ -178,6 +183,7 @@ impl Node {
         api.register(metrics);
         service.bind_api(api.clone());
         host.spawn("state-comparison", api.clone().watch_states());
+        host.spawn("health", api.groups().watch_health());
         let replicas = service.replicas.clone();
         let context = groups::Context {
             host: plain,
@@ -187,6 +193,7 @@ impl Node {
             peers: peers.clone(),
             replicas: replicas.clone(),
             traces: startup.traces(),
+            served,
         };
         // They share a task: a cluster of one group runs nothing for the others.
         host.spawn(
@@ -265,21 +272,37 @@ impl Node {
     }
 
     /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then
-    /// writes the state to disk, so that the next start is quick.
+    /// ends all reads, and writes the state to disk, so that the next start is quick and can serve without a leader.
     pub async fn stop(&self) {
         self.end_watches();
-        let others = self.replicas.all();
-        let others = others.iter().map(|other| stop_replica(&self.host, &other.api, &other.raft, &other.storage.apply));
-        join(stop_replica(&self.host, &self.api, &self.raft, &self.apply), join_all(others)).await;
+        let (host, others) = (&self.host, self.replicas.all());
+        let mut all = Vec::from_iter(others.iter().map(|other| (&other.api, &other.raft, &other.storage.apply)));
+        all.push((&self.api, &self.raft, &self.apply));
+        let mut transfers = Vec::new();
+        for (api, raft, _) in &all {
+            transfers.push(finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())));
+        }
+        join_all(transfers).await;
+        let mut persisted = Vec::new();
+        for (_, raft, apply) in all {
+            // The node may also have shown the state of another replica.
+            let is_complete = raft.close() && apply.status().applied >= self.api.groups().seen(apply.group());
+            persisted.push(persist(host, raft, apply, is_complete));
+        }
+        let record = async { Served(join_all(persisted).await.into_iter().flatten().collect()).write(host).await };
+        if let Some(Err(error)) = host.until(host.clock.now().after(PERSIST_TIMEOUT.get()), record).await {
+            tracing::warn!(%error, "cannot record the stop: after the next start, reads wait for a leader");
+        }
     }
 }
 
-async fn stop_replica(host: &Host, api: &ApiHandle, raft: &RaftHandle, apply: &ApplyHandle) {
-    finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())).await;
-    let deadline = host.clock.now().after(PERSIST_TIMEOUT.get());
-    if let Some(Err(error)) = host.until(deadline, apply.persist(host)).await {
+/// Writes the state of a closed replica to disk. Returns its record if it has all that the node has served.
+async fn persist(host: &Host, raft: &RaftHandle, apply: &ApplyHandle, is_complete: bool) -> Option<(GroupId, Stopped)> {
+    let stopped = Stopped::of(host, raft, apply);
+    if let Err(error) = apply.persist(host).await {
         tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
     }
+    is_complete.then(|| (apply.group(), stopped.with_log(raft)))
 }
 
 /// Runs `transfer` when `finish` has ended, or after [`FINISH_TIMEOUT`]. Returns when both have ended, so that each

@@ -77,7 +77,10 @@ impl Replica {
         }
         let apply = storage.apply.clone();
         let (groups, main) = match joining {
-            Some(Joining { context, .. }) => (context.groups.clone(), context.main.clone()),
+            Some(Joining { context, .. }) => {
+                context.served.resume(host, &raft, &apply);
+                (context.groups.clone(), context.main.clone())
+            }
             None => (api.groups(), apply.clone()),
         };
         groups.listen_to(&apply);

@@ -71,7 +71,7 @@ impl PeerService for Service {
             None => return Box::pin(std::future::ready(Err(format!("this node has no group {group}")))),
         };
         match kind {
-            FrameKind::Probe => {
+            FrameKind::Probe if !raft::is_ping(&body) => {
                 let response = raft::answer_probe(&self.own, &self.wal, &self.address_book.members());
                 Box::pin(std::future::ready(Ok(response)))
             }

@@ -1,5 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use bytes::Bytes;
 use rand::Rng as _;
@@ -8,6 +9,7 @@ use super::frame::{BODY_BYTES_MAX, FrameKind};
 use super::handshake::{Credentials, Nonce, Remote};
 use super::incoming::{self, Sessions};
 use super::outgoing::Outgoing;
+use super::quality::{Qualities, Transfers};
 use super::refusals::LastRefusals;
 use super::{
     Frame, FrameError, Identity, Lane, PeerError, PeerGuard, PeerRefusal, PeerService, PeerTarget, Refusal, RefusalCode,
@@ -31,6 +33,7 @@ pub(super) struct Context {
     pub refusals: LastRefusals,
     pub sessions: Sessions,
     pub heard: HeardTime,
+    pub qualities: Qualities,
     links: Mutex<BTreeMap<(NodeId, Lane), Weak<Outgoing>>>,
     /// The number of handshakes with each node, and the protocol version of the last one.
     handshakes: Mutex<BTreeMap<NodeId, (u64, Level)>>,
@@ -121,6 +124,7 @@ impl PeerHandle {
             refusals: LastRefusals::default(),
             sessions: Sessions::default(),
             heard: HeardTime::default(),
+            qualities: Qualities::default(),
             links: Mutex::default(),
             handshakes: Mutex::default(),
             round_trips: Arc::default(),
@@ -130,7 +134,8 @@ impl PeerHandle {
         PeerHandle(Arc::new(Registry { context, links: Mutex::default(), accepting }))
     }
 
-    /// Sends a request to another node and waits for the response until `deadline`.
+    /// Sends a request to another node and waits for the response until `deadline`. Except on [`Lane::Control`], the
+    /// time that the network needs is added: round trips, and transfers that still advance.
     ///
     /// The request may be executed after the deadline, and more than once if its kind is idempotent. The errors of
     /// [`PeerError`] say whether it may have been executed. A node cannot call itself.
@@ -171,6 +176,7 @@ impl PeerHandle {
     /// are not in `members`. Calls in progress can still finish.
     pub fn members_changed(&self, members: &BTreeSet<NodeId>) {
         self.0.context.sessions.recheck(&*self.0.context.guard);
+        self.0.context.qualities.retain(members);
         let mut links = self.0.links.lock().unwrap_or_else(PoisonError::into_inner);
         links.retain(|(node, _), _| members.contains(node));
         let mut known = self.0.context.links.lock().unwrap_or_else(PoisonError::into_inner);
@@ -193,6 +199,20 @@ impl PeerHandle {
     pub(crate) fn handshakes_with(&self, node: NodeId) -> u64 {
         let handshakes = self.0.context.handshakes.lock().unwrap_or_else(PoisonError::into_inner);
         handshakes.get(&node).map_or(0, |(count, _)| *count)
+    }
+
+    /// The measured round trip to a node, for deadlines. Zero if it is unknown.
+    pub(crate) fn round_trip(&self, node: NodeId) -> Duration {
+        self.0.context.qualities.round_trip(node)
+    }
+
+    /// The steady round trips to the nodes that respond.
+    pub(crate) fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
+        self.0.context.qualities.round_trips(self.0.context.host.clock.now())
+    }
+
+    pub(crate) fn transfers(&self, node: NodeId) -> Transfers {
+        self.0.context.qualities.transfers(node)
     }
 
     /// The log time that frames carry. Each frame that arrives raises it.

@@ -28,6 +28,11 @@ impl Backoff {
         doubled.mul_f64(rng.random_range(0.75..=1.0))
     }
 
+    /// The failed attempts since the last success.
+    pub fn failures(&self) -> u32 {
+        self.failures
+    }
+
     /// Records a success.
     pub fn succeeded(&mut self) {
         self.failures = 0;

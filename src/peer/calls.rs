@@ -16,8 +16,8 @@ limits! {
     QUEUE_BYTES_MAX: usize = 32 << 20;
     /// A link is considered dead after this many calls in a row without a response...
     TIMEOUTS_IN_A_ROW: u32 = 3;
-    /// ...if nothing was received for this long. Many calls may time out at the same time, which is not sufficient by
-    /// itself.
+    /// ...if nothing was received for this long and two round trips. Many calls may time out at the same time, which is
+    /// not sufficient by itself.
     SILENCE: Duration = Duration::from_millis(500);
 }
 
@@ -43,6 +43,12 @@ struct Table {
     backoff: Option<(Monotonic, PeerError)>,
     timeouts_in_a_row: u32,
     heard: Monotonic,
+    /// When the current link was opened.
+    opened: Monotonic,
+    /// When a slow frame last advanced, in either direction.
+    advanced: Monotonic,
+    /// The newest call that has a response.
+    answered: u64,
 }
 
 struct Queued {
@@ -74,6 +80,9 @@ impl Calls {
             backoff: None,
             timeouts_in_a_row: 0,
             heard: Monotonic::default(),
+            opened: Monotonic::default(),
+            advanced: Monotonic::default(),
+            answered: 0,
         }))
     }
 
@@ -149,6 +158,7 @@ impl Calls {
         let mut table = self.table();
         table.heard = now;
         table.timeouts_in_a_row = 0;
+        table.answered = table.answered.max(frame.call);
         if let Some(response) = table.in_flight.remove(&frame.call) {
             // Sent while the lock is held, so that a caller whose call is not in the table finds the response. The
             // caller may have left.
@@ -156,8 +166,25 @@ impl Calls {
         }
     }
 
+    /// A slow frame has advanced.
+    pub fn frame_advanced(&self, now: Monotonic) {
+        let mut table = self.table();
+        (table.heard, table.advanced, table.timeouts_in_a_row) = (now, now, 0);
+    }
+
+    /// When the link last carried something that this call may have had to wait for.
+    pub fn last_progress(&self, call: u64) -> Monotonic {
+        let table = self.table();
+        if table.answered < call { table.heard } else { table.advanced }
+    }
+
+    /// When the current link was opened.
+    pub fn opened(&self) -> Monotonic {
+        self.table().opened
+    }
+
     /// Handles a call that has reached its deadline.
-    pub fn give_up(&self, now: Monotonic, call: u64) -> GiveUp {
+    pub fn give_up(&self, now: Monotonic, call: u64, round_trip: Duration) -> GiveUp {
         let mut table = self.table();
         if let Some(queued) = table.queued.remove(&call) {
             table.queued_bytes -= queued.body.len();
@@ -167,8 +194,8 @@ impl Calls {
             return GiveUp::Completed;
         }
         table.timeouts_in_a_row += 1;
-        let link_is_dead =
-            table.timeouts_in_a_row >= TIMEOUTS_IN_A_ROW.get() && now.since(table.heard) >= SILENCE.get();
+        let link_is_dead = table.timeouts_in_a_row >= TIMEOUTS_IN_A_ROW.get()
+            && now.since(table.heard) >= SILENCE.get() + round_trip * 2;
         GiveUp::MaybeSent { link_is_dead }
     }
 
@@ -187,6 +214,7 @@ impl Calls {
         table.backoff = None;
         table.timeouts_in_a_row = 0;
         table.heard = now;
+        table.opened = now;
     }
 
     /// The link has failed. Calls that may have been sent will get no response. Queued calls can use the next link.
@@ -246,7 +274,7 @@ mod tests {
         calls.handle_response(NOW, response(99, FrameRole::Response));
         assert_eq!(first_answer.try_recv(), Ok(Ok(Bytes::from_static(b"so"))));
         assert_eq!(second_answer.try_recv(), Ok(Err(PeerError::Remote("so".into()))));
-        assert_eq!(calls.give_up(NOW, first), GiveUp::Completed);
+        assert_eq!(calls.give_up(NOW, first, Duration::ZERO), GiveUp::Completed);
     }
 
     #[test]
@@ -255,8 +283,8 @@ mod tests {
         let (first, _answer) = queue(&calls, b"1");
         calls.take_batch();
         let (second, _answer) = queue(&calls, b"2");
-        assert_eq!(calls.give_up(NOW, first), GiveUp::MaybeSent { link_is_dead: false });
-        assert_eq!(calls.give_up(NOW, second), GiveUp::NotSent);
+        assert_eq!(calls.give_up(NOW, first, Duration::ZERO), GiveUp::MaybeSent { link_is_dead: false });
+        assert_eq!(calls.give_up(NOW, second, Duration::ZERO), GiveUp::NotSent);
         assert_eq!(calls.take_batch(), []);
     }
 
@@ -268,7 +296,7 @@ mod tests {
         let give_up = |at| {
             let (call, _answer) = queue(&calls, b"x");
             calls.take_batch();
-            calls.give_up(at, call)
+            calls.give_up(at, call, Duration::ZERO)
         };
         for _ in 0..TIMEOUTS_IN_A_ROW.get() * 2 {
             assert_eq!(give_up(NOW), GiveUp::MaybeSent { link_is_dead: false }, "many timeouts at once are not enough");

@@ -12,14 +12,14 @@ use super::calls::MESSAGE_BYTES_MAX;
 use super::frame::{BODY_BYTES_MAX, Frame, FrameRole};
 use super::handshake::{Acceptor, Remote, Step, refusal_in};
 use super::load::{Load, Permit};
-use super::{Caller, Lane, PeerGuard, Refusal, RepeatWindow, text};
+use super::{Caller, Lane, PeerGuard, Refusal, RepeatWindow, progress, text};
 use crate::base::NodeId;
 use crate::base::limits::limits;
-use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX, LINK_REQUESTS};
-use crate::host::{Link, LinkReceiver, LinkSender, TaskHandle};
+use crate::base::limits::{HELLO_BYTES_MAX, LINK_REQUESTS};
+use crate::host::{Link, LinkSender, TaskHandle};
 
 limits! {
-    /// The time for a caller to complete the handshake.
+    /// The time for a caller to complete the handshake, besides the round trip to the farthest peer.
     HANDSHAKE_MAX: Duration = Duration::from_secs(2);
     /// The maximum number of links in the handshake. It limits the memory that unauthenticated callers can use,
     /// together with [`HELLO_BYTES_MAX`].
@@ -122,7 +122,9 @@ pub(super) async fn accept(context: Arc<Context>) {
 
 /// Authenticates the caller and starts its session.
 async fn authenticate(context: &Arc<Context>, mut link: Link) {
-    let end = context.host.clock.now().after(HANDSHAKE_MAX.get());
+    let now = context.host.clock.now();
+    let end =
+        now.after(HANDSHAKE_MAX.get() + context.qualities.round_trips(now).into_values().max().unwrap_or_default());
     match context.host.until(end, perform_handshake(context, &mut link)).await {
         Some(Ok(remote)) => {
             context.refusals.clear(remote.node, Caller::Them);
@@ -178,10 +180,16 @@ fn refused(context: &Context, claimed: Option<NodeId>, remote: &str, refusal: &R
 
 /// A session: reads requests, executes each in its own task, and sends the responses.
 async fn serve(context: Arc<Context>, remote: Remote, link: Link, serial: u64) {
-    let Link { mut sender, mut receiver, remote: address } = link;
+    let Link { mut sender, receiver, remote: address } = link;
     // There is room for the responses to all requests of both classes that can be in progress (see `load.rs`).
     let (responses, outbox) = mpsc::channel(2 * LINK_REQUESTS.get());
-    let reads = pin!(read_requests(&context, remote, &address, &mut *receiver, responses));
+    let (shared, notices) = (context.clone(), responses.clone());
+    let receiver = progress::Receiver::new(receiver, context.host.clock.clone(), move |now| {
+        shared.qualities.advanced_from(remote.node, now);
+        // If there is no space, responses are on their way.
+        let _ = notices.try_send((progress::notice(), None));
+    });
+    let reads = pin!(read_requests(&context, remote, &address, receiver, responses));
     let writes = pin!(write_responses(&mut *sender, outbox));
     let why = match select(reads, writes).await {
         Either::Left((why, _)) | Either::Right((why, _)) => why,
@@ -197,13 +205,13 @@ async fn read_requests(
     context: &Context,
     remote: Remote,
     address: &str,
-    receiver: &mut dyn LinkReceiver,
+    mut receiver: progress::Receiver,
     responses: mpsc::Sender<Outbound>,
 ) -> String {
     let load = Load::default();
     let mut executed_once = RepeatWindow::default();
     loop {
-        let bytes = match receiver.recv(FRAME_BYTES_MAX).await {
+        let bytes = match receiver.recv().await {
             Ok(Some(bytes)) => bytes,
             Ok(None) => return "closed by the other node".to_owned(),
             Err(error) => return error.to_string(),

@@ -8,6 +8,7 @@
 //! | `frame.rs` | the bytes of a request or response, without I/O |
 //! | `handshake.rs`, `refusal.rs` | authentication, without I/O |
 //! | `calls.rs`, `backoff.rs`, `window.rs`, `load.rs`, `refusals.rs` | the state of links, without I/O |
+//! | `quality.rs`, `progress.rs` | round trips and the progress of slow frames, which deadlines follow |
 //! | `outgoing.rs` | a task for each peer and lane: connects, sends queued requests, and receives the responses |
 //! | `incoming.rs` | accepts links, executes requests, and sends the responses |
 //! | `actor.rs` | [`PeerHandle`], which connects these parts |
@@ -27,6 +28,8 @@ mod handshake;
 mod incoming;
 mod load;
 mod outgoing;
+mod progress;
+mod quality;
 mod refusal;
 mod refusals;
 mod text;
@@ -61,11 +64,11 @@ pub struct Identity {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Lane {
-    /// Votes, read indexes, forwarded writes: small and urgent requests.
+    /// Votes, heartbeats, read indexes, most forwarded writes: small and urgent requests.
     Control = 1,
-    /// Log entries and heartbeats.
+    /// Log entries.
     Append = 2,
-    /// Snapshots.
+    /// Snapshots, large forwarded writes, and questions to the replicas of other groups.
     Bulk = 3,
 }
 

@@ -11,18 +11,22 @@ use super::backoff::Backoff;
 use super::calls::{CallResult, Calls, GiveUp};
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::handshake::{Claims, Initiator, Step};
-use super::{Caller, Lane, PeerError, PeerTarget, Refusal};
+use super::{Caller, Lane, PeerError, PeerTarget, Refusal, progress};
+use crate::base::limits::HELLO_BYTES_MAX;
 use crate::base::limits::limits;
-use crate::base::limits::{FRAME_BYTES_MAX, HELLO_BYTES_MAX};
-use crate::base::{GroupId, Monotonic};
-use crate::host::{Link, LinkReceiver, LinkSender};
+use crate::base::{GroupId, Monotonic, NodeId};
+use crate::host::{Link, LinkSender};
 use crate::metrics::Durations;
 
 limits! {
-    /// The time limit for connecting. A call does not wait longer for a connection that hangs.
+    /// The time limit for connecting, besides its round trips. A call does not wait longer for a connection that hangs.
     CONNECT_MAX: Duration = Duration::from_secs(1);
-    /// The time limit for the handshake of two round trips. A lost frame costs this much.
+    /// The same for the handshake. A lost frame costs this much.
     HANDSHAKE_MAX: Duration = Duration::from_secs(1);
+    /// The round trip may be unknown, or have grown. So one in this many failed attempts to connect...
+    PATIENT_ATTEMPT: u32 = 4;
+    /// ...allows for a round trip of this length.
+    PATIENT_ROUND_TRIP: Duration = Duration::from_secs(1);
 }
 
 /// An outgoing link to a peer at a certain address, for one lane.
@@ -31,6 +35,8 @@ limits! {
 /// and the last call has ended, the task ends and closes the link.
 pub(super) struct Outgoing {
     context: Arc<Context>,
+    node: NodeId,
+    lane: Lane,
     pub address: String,
     calls: Arc<Calls>,
     /// How long heartbeats take. `None` if this lane has none.
@@ -70,7 +76,8 @@ impl Outgoing {
         };
         context.host.spawn("peer-link", actor.run());
         let heartbeats = (lane == Lane::Control).then(|| context.round_trips(to.node));
-        Outgoing { context: context.clone(), address: to.address.clone(), calls, heartbeats, wake, dead_signal }
+        let PeerTarget { node, address } = to.clone();
+        Outgoing { context: context.clone(), node, lane, address, calls, heartbeats, wake, dead_signal }
     }
 
     /// The peer is running again: the next call does not have to wait for the end of the backoff.
@@ -89,14 +96,23 @@ impl Outgoing {
         let _pending = Pending { calls: &self.calls, call };
         // If the channel is full, a signal is already waiting.
         let _ = self.wake.try_send(());
-        if let Some(response) = host.until(deadline, &mut result).await {
-            // An append with entries waits for a disk, and has its own lane.
-            if let (Some(heartbeats), FrameKind::Append, Ok(Ok(_))) = (&self.heartbeats, kind, &response) {
-                heartbeats.record(host.clock.now().since(now));
+        let mut until = deadline;
+        let round_trip = loop {
+            if let Some(response) = host.until(until, &mut result).await {
+                if matches!(response, Ok(Ok(_))) {
+                    self.measure(kind, now);
+                }
+                return response
+                    .unwrap_or_else(|_| Err(PeerError::Broken("the task of the link has ended".to_owned())));
             }
-            return response.unwrap_or_else(|_| Err(PeerError::Broken("the task of the link has ended".to_owned())));
-        }
-        match self.calls.give_up(host.clock.now(), call) {
+            // It takes up to four round trips to open a link.
+            let round_trip = self.context.qualities.round_trip(self.node);
+            until = self.calls.last_progress(call).max(now).after(deadline.since(now)).after(round_trip * 4);
+            if self.lane == Lane::Control || until <= host.clock.now() {
+                break round_trip;
+            }
+        };
+        match self.calls.give_up(host.clock.now(), call, round_trip) {
             GiveUp::NotSent => Err(PeerError::Unreachable(format!("no link to {} before the deadline", self.address))),
             GiveUp::MaybeSent { link_is_dead } => {
                 if link_is_dead {
@@ -105,6 +121,18 @@ impl Outgoing {
                 Err(PeerError::TimedOut)
             }
             GiveUp::Completed => result.try_recv().unwrap_or(Err(PeerError::TimedOut)),
+        }
+    }
+
+    /// Records what a response shows about the network.
+    fn measure(&self, kind: FrameKind, queued: Monotonic) {
+        let (Context { host, qualities, .. }, node) = (&*self.context, self.node);
+        match (kind, &self.heartbeats) {
+            (FrameKind::Append, Some(heartbeats)) => heartbeats.record(host.clock.now().since(queued)),
+            // Unlike a heartbeat, a probe waits for no disk.
+            (FrameKind::Probe, _) => qualities.sample(node, queued.max(self.calls.opened()), host.clock.now()),
+            (FrameKind::SnapshotChunk, _) => qualities.advanced_to(node, host.clock.now()),
+            _ => {}
         }
     }
 }
@@ -171,13 +199,19 @@ impl Actor {
     async fn open(&mut self) -> Result<Link, PeerError> {
         let host = &self.context.host;
         let PeerTarget { node, address } = &self.to;
-        let connected = host.until(host.clock.now().after(CONNECT_MAX.get()), host.peers.connect(address)).await;
+        let mut round_trip = self.context.qualities.round_trip(*node);
+        if (self.backoff.failures() + 1).is_multiple_of(PATIENT_ATTEMPT.get()) {
+            round_trip = round_trip.max(PATIENT_ROUND_TRIP.get());
+        }
+        let began = host.clock.now();
+        let connected = host.until(began.after(CONNECT_MAX.get() + round_trip * 2), host.peers.connect(address)).await;
         let mut link = match connected {
             Some(Ok(link)) => link,
             Some(Err(error)) => return Err(PeerError::Unreachable(format!("connecting to {address}: {error}"))),
             None => return Err(PeerError::Unreachable(format!("connecting to {address} took too long"))),
         };
-        let end = host.clock.now().after(HANDSHAKE_MAX.get());
+        let round_trip = round_trip.max(host.clock.now().since(began));
+        let end = host.clock.now().after(HANDSHAKE_MAX.get() + round_trip * 2);
         host.until(end, self.perform_handshake(&mut link))
             .await
             .unwrap_or_else(|| Err(PeerError::Unreachable(format!("the handshake with {address} took too long"))))?;
@@ -195,11 +229,15 @@ impl Actor {
         let claims = Claims { members_at: guard.members_at(), addresses: guard.addresses() };
         let (mut initiator, hello) = Initiator::start(credentials, self.to.node, self.lane, nonce, claims);
         link.sender.send(vec![hello]).await.map_err(|e| failed(e.to_string()))?;
+        let mut hello_sent = Some(self.context.host.clock.now());
         loop {
             let received = link.receiver.recv(HELLO_BYTES_MAX).await.map_err(|e| failed(e.to_string()))?;
             let Some(bytes) = received else {
                 return Err(failed("the other node closed the link".to_owned()));
             };
+            if let Some(sent) = hello_sent.take() {
+                self.context.qualities.sample(self.to.node, sent, self.context.host.clock.now());
+            }
             match initiator.on_frame(&bytes, guard) {
                 Step::Ignore => {}
                 Step::Send(bytes) => link.sender.send(vec![bytes]).await.map_err(|e| failed(e.to_string()))?,
@@ -233,12 +271,14 @@ impl Actor {
 
     /// Uses the link until it ends. Returns the reason, and whether any response was received.
     async fn use_link(&mut self, link: Link) -> (String, bool) {
-        let Link { mut sender, mut receiver, .. } = link;
+        let Link { mut sender, receiver, .. } = link;
+        let (calls, clock) = (self.calls.clone(), self.context.host.clock.clone());
+        let receiver = progress::Receiver::new(receiver, clock, move |now| calls.frame_advanced(now));
         // Discards signals about earlier links.
         while self.dead.try_recv().is_ok() {}
         let mut was_useful = false;
         let why = {
-            let reads = pin!(read_responses(&mut *receiver, &self.context, &self.calls, &mut was_useful));
+            let reads = pin!(read_responses(receiver, self.to.node, &self.context, &self.calls, &mut was_useful));
             let writes = pin!(write_requests(&mut *sender, &self.context, &self.calls, &mut self.work));
             let dead = pin!(self.dead.recv());
             // Responses are handled before requests, so that the table of calls does not fill up.
@@ -253,13 +293,14 @@ impl Actor {
 }
 
 async fn read_responses(
-    receiver: &mut dyn LinkReceiver,
+    mut receiver: progress::Receiver,
+    node: NodeId,
     context: &Context,
     calls: &Calls,
     was_useful: &mut bool,
 ) -> String {
     loop {
-        let bytes = match receiver.recv(FRAME_BYTES_MAX).await {
+        let bytes = match receiver.recv().await {
             Ok(Some(bytes)) => bytes,
             Ok(None) => return "closed by the other node".to_owned(),
             Err(error) => return error.to_string(),
@@ -271,6 +312,10 @@ async fn read_responses(
         match context.decode(bytes).await {
             Ok(frame) if frame.role == FrameRole::Request => {
                 return "protocol error: a request on a link that the other node did not open".to_owned();
+            }
+            Ok(frame) if progress::is_notice(&frame) => {
+                calls.frame_advanced(context.host.clock.now());
+                context.qualities.advanced_to(node, context.host.clock.now());
             }
             Ok(frame) => {
                 *was_useful = true;

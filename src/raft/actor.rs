@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
@@ -9,14 +10,14 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ClientWriteError, InitializeError, RaftError};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use super::age::{Age, Ageing};
 use super::members::{ChangeError, ChangeRequest, Changed, MemberChange};
 use super::membership_change::{MembershipChange, Waiter};
-use super::publish::LeaderContact;
 use super::read_index::{ReadIndexError, ReadIndexHandle};
+use super::stamp;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftRole, RaftStatus, Standing};
 use super::types::{Reply, Types};
-use super::{heartbeats, stamp};
 use crate::apply::ApplyHandle;
 use crate::base::{Level, LogId, LogIndex, Monotonic, NodeId};
 use crate::config::RaftConfig;
@@ -34,6 +35,8 @@ pub struct RaftHandle {
     pub(super) publish: Arc<watch::Sender<RaftStatus>>,
     pub(super) reads: Arc<ReadIndexHandle>,
     pub(super) wal: Wal,
+    pub(super) ageing: Arc<Ageing>,
+    pub(super) config: Arc<RaftConfig>,
 }
 
 /// A proposal without a result.
@@ -183,7 +186,7 @@ impl RaftHandle {
         self.inbox.send(Msg::Campaign).await.ok();
     }
 
-    /// From now on, uses timers that cost less if a node has several groups. To be called once.
+    /// From now on, uses timers that cost less if a node has several groups.
     pub async fn share_heartbeats(&self) {
         self.inbox.send(Msg::ShareHeartbeats).await.ok();
     }
@@ -194,6 +197,38 @@ impl RaftHandle {
         if self.inbox.send(Msg::Stop { stopped }).await.is_ok() {
             done.await.ok();
         }
+    }
+
+    /// How long ago this replica was last sure to be current.
+    pub fn age(&self) -> Age {
+        self.ageing.age()
+    }
+
+    /// Whether the state has all that this replica has served before its start. That is so once it has caught up. After
+    /// a clean stop, it also serves its old state if it cannot catch up.
+    pub(crate) fn may_serve(&self, is_caught_up: bool) -> bool {
+        self.ageing.may_serve(is_caught_up)
+    }
+
+    /// The replica has all that it served before a clean stop, and was last sure to be current this long ago.
+    pub(crate) fn resume(&self, age: Duration) {
+        self.ageing.resume(age);
+    }
+
+    /// From now on, the replica serves no reads and accepts no entries. Returns whether its state has all that it has
+    /// ever served.
+    pub(crate) fn close(&self) -> bool {
+        self.ageing.close();
+        self.status.borrow().caught_up || self.ageing.has_resumed()
+    }
+
+    /// The last log entry, durable or not.
+    pub(crate) fn last_log(&self) -> Option<LogId> {
+        self.wal.last()
+    }
+
+    pub(crate) fn config(&self) -> &RaftConfig {
+        &self.config
     }
 
     /// When a new entry passed the steps to the state of this node.
@@ -235,7 +270,7 @@ pub(super) struct Actor<R: AsyncRuntime> {
     pub(super) node: NodeId,
     pub(super) peers: PeerHandle,
     pub(super) config: RaftConfig,
-    pub(super) leader_contact: Arc<LeaderContact>,
+    pub(super) has_groups: Arc<AtomicBool>,
     pub(super) change: Option<RunningChange>,
     /// Begins when the running change has ended: for example the removal of the node that it waits for.
     pub(super) next_change: Option<(ChangeRequest, Waiter)>,
@@ -280,7 +315,7 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::Message(Msg::TransferLeadership) => self.transfer_leadership().await,
                 Next::Message(Msg::Change { request, waiter }) => self.change_members(request, waiter),
                 Next::Message(Msg::Campaign) => drop(self.raft.trigger().elect(true).await),
-                Next::Message(Msg::ShareHeartbeats) => self.share_heartbeats(),
+                Next::Message(Msg::ShareHeartbeats) => self.has_groups.store(true, Ordering::Relaxed),
                 Next::Message(Msg::Stop { stopped }) => {
                     self.raft.shutdown().await.ok();
                     return stopped.send(()).unwrap_or_default();
@@ -296,12 +331,6 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::HandlesDropped => return,
             }
         }
-    }
-
-    fn share_heartbeats(&self) {
-        let Actor { host, raft, config, status, leader_contact, .. } = self;
-        let run = heartbeats::run(host.clone(), raft.clone(), config.clone(), status.clone(), leader_contact.clone());
-        host.spawn("raft-heartbeats", run);
     }
 
     fn change_members(&mut self, request: ChangeRequest, mut waiter: Waiter) {

@@ -39,8 +39,8 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         self.wait_for_catch_up(node, Some(deadline)).await.map_err(|why| why.into_error(node))
     }
 
-    /// Waits until a node has received, within one election timeout, all entries that the log had at the beginning
-    /// (Ongaro's thesis, section 4.2.1). As a voter it then delays no commit for longer than an election would.
+    /// Waits until a node has received, within an election timeout and a round trip, all entries that the log had at the
+    /// beginning (Ongaro's thesis, section 4.2.1). As a voter it then delays no commit for longer than an election would.
     pub(super) async fn wait_for_catch_up(
         &mut self,
         node: NodeId,
@@ -63,14 +63,15 @@ impl<R: AsyncRuntime> MembershipChange<R> {
             let now = self.host.clock.now();
             let (target, began) = *round.get_or_insert((last, now));
             if matched >= target {
-                if now.since(began) <= self.election_timeout_max {
+                if now.since(began) <= self.election_timeout_max + self.peers.round_trip(node) {
                     return Ok(());
                 }
                 round = None;
                 continue;
             }
-            if progress.0 != Some((matched, last_ack)) {
-                progress = (Some((matched, last_ack)), now);
+            let signs = Some((matched, last_ack, self.peers.transfers(node).to_peer));
+            if progress.0 != signs {
+                progress = (signs, now);
             }
             let lag = last.unwrap_or(0).saturating_sub(matched.unwrap_or(0));
             if deadline.is_some_and(|deadline| now >= deadline) {

@@ -1,12 +1,14 @@
-//! The timers of Raft in a cluster with several groups.
+//! The timers of Raft.
 //!
-//! The tick of openraft wakes each replica five times per heartbeat, at a phase of its own. That would be most of the
-//! cost of an idle group. A tick only sends heartbeats and starts elections. So it runs only while an election may come,
-//! and the leaders on a node send their heartbeats at the same instants, which lets them share writes to the network.
+//! openraft has one setting for the interval of heartbeats and for the deadline of their responses. It gets the deadline,
+//! and this task sends the heartbeats. The leaders on a node send theirs at the same instants, which lets them share
+//! writes to the network. The tick of openraft only starts elections, so it runs only while one may come.
 //!
-//! While its log does not grow, a leader omits every second heartbeat, if its lease still covers two of the others.
+//! In a cluster with several groups, a leader whose log does not grow omits every second heartbeat, if its lease still
+//! covers two of the others.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use openraft::AsyncRuntime;
 use tokio::sync::watch;
@@ -24,8 +26,8 @@ pub(super) async fn run<R: AsyncRuntime>(
     config: RaftConfig,
     status: watch::Receiver<RaftStatus>,
     leader_contact: Arc<LeaderContact>,
+    has_groups: Arc<AtomicBool>,
 ) {
-    let may_omit = config.heartbeat * 4 <= config.election_timeout_max;
     let mut last_log = None;
     loop {
         let (RaftStatus { role, last_log: newest, .. }, now) = (status.borrow().clone(), host.clock.now());
@@ -36,6 +38,7 @@ pub(super) async fn run<R: AsyncRuntime>(
         if role == RaftRole::Stopped || (role == RaftRole::Leader && raft.trigger().heartbeat().await.is_err()) {
             return;
         }
+        let may_omit = has_groups.load(Ordering::Relaxed) && config.heartbeat * 4 <= config.election_timeout_max;
         let interval = if is_idle && may_omit { config.heartbeat * 2 } else { config.heartbeat };
         host.clock.sleep_until(host.clock.now().next_multiple(interval)).await;
     }
@@ -70,7 +73,11 @@ mod tests {
             let (term, before) = (cluster.leader().await.raft.status().term, cluster.net.requests(FrameKind::Append));
             sleep(Duration::from_secs(3)).await;
             let heartbeats = cluster.net.requests(FrameKind::Append) - before;
-            assert!(heartbeats.abs_diff(expected) <= 2, "{heartbeats} heartbeats to two followers, not {expected}");
+            // Once a second, each replica has a round of heartbeats confirm its age.
+            assert!(
+                (expected - 2..=expected + 18).contains(&heartbeats),
+                "{heartbeats} heartbeats to two followers, not {expected}"
+            );
             assert!(cluster.nodes.iter().all(|node| node.raft.status().term == term));
         }
     }
@@ -81,7 +88,7 @@ mod tests {
         let (old, began) = (cluster.leader().await.id, Instant::now());
         cluster.net.cut_off(old);
         while cluster.leader().await.id == old {
-            assert!(began.elapsed() < Duration::from_millis(1_300), "no leader after the lease and a timeout");
+            assert!(began.elapsed() < Duration::from_millis(1_350), "no leader after the lease and a timeout");
             sleep(Duration::from_millis(10)).await;
         }
     }

@@ -9,13 +9,16 @@
 //! | `state_machine` | openraft's state machine on [`crate::apply::ApplyHandle`] and snapshot files |
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
 //! | `retries` | the pauses between attempts to replicate to a node that has failed |
-//! | `commit_notice` | omits appends that only carry the commit index |
+//! | `pipeline`, `turns` | several appends in flight: how the leader sends them, and their order at the follower |
+//! | `rivals` | avoids split votes on slow networks |
+//! | `give_way`, `ping` | a leader that cannot commit gives way; what it asks the others first |
+//! | `age` | how long ago a replica was last sure to be current |
 //! | `server` | passes frames of other nodes to openraft |
 //! | `read_index` | finds the entry that a linearizable read must see |
 //! | `actor` | the Raft actor: checks, stamps and proposes commands, and runs one membership change at a time |
 //! | `start` | starts openraft, the actor and their background tasks |
 //! | `birth` | fills the storage of a new group from group 0 |
-//! | `heartbeats` | timers that cost little in idle groups |
+//! | `heartbeats`, `timing` | the timers, and the times that follow from the settings |
 //! | `stamp` | timestamps for proposals |
 //! | `members`, `membership_change` | changes of the membership and of the leader: their types, and their execution |
 //! | `catch_up`, `vacate` | their waits: for a new member's log, and until an old member has left all other groups |
@@ -26,10 +29,11 @@
 //! it.
 
 mod actor;
+mod age;
 mod birth;
 mod catch_up;
 mod codec;
-mod commit_notice;
+mod give_way;
 mod heartbeats;
 mod log_store;
 mod members;
@@ -37,6 +41,10 @@ mod members;
 mod members_tests;
 mod membership_change;
 mod network;
+#[cfg(test)]
+mod network_tests;
+mod ping;
+mod pipeline;
 mod probe;
 mod publish;
 mod read_index;
@@ -44,6 +52,7 @@ mod read_index;
 mod read_index_tests;
 mod recent;
 mod retries;
+mod rivals;
 mod server;
 #[cfg(test)]
 mod snapshot_tests;
@@ -52,17 +61,20 @@ mod start;
 mod state_machine;
 mod status;
 mod stored;
-mod stuck_disk;
 #[cfg(test)]
 mod test_cluster;
 #[cfg(test)]
 mod tests;
+mod timing;
+mod turns;
 mod types;
 mod vacate;
 
 pub use actor::{ProposeError, RaftHandle};
+pub use age::{Age, Staleness};
 pub use birth::derive_replica;
 pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};
+pub(crate) use ping::is_ping;
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
 pub use server::RaftServer;

@@ -1,34 +1,39 @@
 use std::future::Future;
 use std::io;
 use std::marker::PhantomData;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{Either, select};
-use futures_util::stream::{BoxStream, Stream};
+use futures_util::stream::{BoxStream, Stream, StreamExt};
 use openraft::alias::SnapshotOf;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, OptionalSend};
 use serde::{Deserialize, Serialize};
 
 use super::codec::{self, Coded};
+use super::give_way::Silence;
+use super::pipeline::{self, AppendResult};
+use super::retries;
+use super::rivals::Rivals;
 use super::status::Member;
 use super::types::{Types, Vote};
-use super::{commit_notice, retries};
 use crate::base::limits::SNAPSHOT_CHUNK_BYTES;
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex, NodeId};
+use crate::base::{GroupId, LogId, NodeId};
 use crate::host::{BoxFuture, Host};
-use crate::log::{LogError, Replication, SnapshotFile, Wal};
+use crate::log::{LogError, SnapshotFile, Wal};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
 limits! {
-    /// An append with entries may wait for the disk of the other node. A lost frame costs this much time.
+    /// An append may wait for the disk of the other node. A lost frame costs this much time. Like the next limits, it
+    /// excludes the time on the network: see [`PeerHandle::call`].
     APPEND_DEADLINE: Duration = Duration::from_secs(2);
     /// For one chunk of a snapshot, including the write at the other node.
     CHUNK_DEADLINE: Duration = Duration::from_secs(5);
@@ -39,27 +44,34 @@ limits! {
 }
 
 /// Creates openraft's connections to other nodes.
-pub(super) struct Network<R> {
+pub(super) struct Network {
     pub(super) host: Host,
     pub(super) node: NodeId,
     pub(super) group: GroupId,
     pub(super) peers: PeerHandle,
     pub(super) wal: Wal,
-    pub(super) runtime: PhantomData<fn() -> R>,
+    pub(super) heartbeat: Duration,
+    pub(super) silence: Arc<Silence>,
+    pub(super) rivals: Arc<Rivals>,
 }
 
 /// A connection of openraft to another node.
 pub(super) struct Client<R> {
-    host: Host,
-    node: NodeId,
-    group: GroupId,
-    peers: PeerHandle,
-    target: PeerTarget,
-    wal: Wal,
+    network: Arc<Network>,
+    pub(super) target: PeerTarget,
+    is_for_heartbeats: bool,
     runtime: PhantomData<fn() -> R>,
 }
 
-type AppendResults<'a, R> = BoxStream<'a, Result<StreamAppendResult<Types<R>>, RPCError<Types<R>>>>;
+impl<R> std::ops::Deref for Client<R> {
+    type Target = Network;
+
+    fn deref(&self) -> &Network {
+        &self.network
+    }
+}
+
+pub(super) type AppendResponse<R> = Result<AppendEntriesResponse<Types<R>>, RPCError<Types<R>>>;
 
 /// A part of a snapshot file.
 #[derive(Serialize, Deserialize)]
@@ -82,23 +94,66 @@ pub(super) enum ChunkResponse {
     Done { vote: Bytes },
 }
 
-impl<R: AsyncRuntime> RaftNetworkFactory<Types<R>> for Network<R> {
+impl<R: AsyncRuntime> RaftNetworkFactory<Types<R>> for Arc<Network> {
     type Network = Client<R>;
 
     async fn new_client(&mut self, target: NodeId, member: &Member) -> Client<R> {
-        Client {
-            host: self.host.clone(),
-            node: self.node,
-            group: self.group,
-            peers: self.peers.clone(),
-            target: PeerTarget { node: target, address: member.peer.clone() },
-            wal: self.wal.clone(),
-            runtime: PhantomData,
-        }
+        let target = PeerTarget { node: target, address: member.peer.clone() };
+        Client { network: self.clone(), target, is_for_heartbeats: false, runtime: PhantomData }
+    }
+
+    async fn new_heartbeat_client(&mut self, target: NodeId, member: &Member) -> Client<R> {
+        Client { is_for_heartbeats: true, ..RaftNetworkFactory::<Types<R>>::new_client(self, target, member).await }
     }
 }
 
+/// The time for a call. It ends just before openraft drops the call, so that the link counts the timeout.
+fn time_for(option: &RPCOption) -> Duration {
+    option.hard_ttl() * 15 / 16
+}
+
 impl<R: AsyncRuntime> Client<R> {
+    pub(super) fn round_trip(&self) -> Duration {
+        self.peers.round_trip(self.target.node)
+    }
+
+    /// Sends an encoded append of the log's replication.
+    pub(super) async fn append(&self, body: Bytes) -> AppendResponse<R> {
+        let within = APPEND_DEADLINE.get().max(self.heartbeat);
+        self.send(Lane::Append, FrameKind::Append, RPCTypes::AppendEntries, body, within).await
+    }
+
+    /// Sends a heartbeat. openraft sends no other one until it has the response, but the follower must hear from its
+    /// leader at each interval. So it is repeated. The response to a later copy proves no less than that to the first.
+    async fn send_heartbeat(&self, heartbeat: AppendEntriesRequest<Types<R>>, within: Duration) -> AppendResponse<R> {
+        let (body, clock) = (codec::encode(&heartbeat), &self.host.clock);
+        if self.silence.is_kept(heartbeat.vote, clock.now()) {
+            return Err(Unreachable::from_string("this leader gives way").into());
+        }
+        let deadline = clock.now().after(within);
+        let send = || {
+            self.send(
+                Lane::Control,
+                FrameKind::Append,
+                RPCTypes::AppendEntries,
+                body.clone(),
+                deadline.since(clock.now()),
+            )
+        };
+        let copies = async {
+            let mut due = clock.now().after(self.heartbeat);
+            while due < deadline {
+                clock.sleep_until(due).await;
+                due = clock.now().after(self.heartbeat);
+                if let Some(Ok(response)) = self.host.until(due, Box::pin(send())).await {
+                    return Ok(response);
+                }
+            }
+            std::future::pending().await
+        };
+        select(std::pin::pin!(copies), std::pin::pin!(send())).await.factor_first().0
+    }
+
     async fn call<Q: Coded, A: Coded>(
         &self,
         lane: Lane,
@@ -145,10 +200,11 @@ impl<R: AsyncRuntime> Client<R> {
         vote: Vote,
         file: SnapshotFile,
     ) -> Result<SnapshotResponse<Types<R>>, RPCError<Types<R>>> {
-        let vote = codec::encode(&vote);
+        let (leader, vote) = (vote, codec::encode(&vote));
         let total = file.bytes();
         let mut offset = 0;
         loop {
+            self.silence.ended(leader, &*self.host.clock).await;
             let data = file.read_chunk(offset, SNAPSHOT_CHUNK_BYTES.get()).await.map_err(network_error)?;
             let is_last = offset + data.len() as u64 >= total;
             let chunk = SnapshotChunk {
@@ -183,40 +239,24 @@ fn network_error<R: AsyncRuntime>(error: io::Error) -> RPCError<Types<R>> {
 impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
     type SnapshotData = SnapshotFile;
 
-    async fn append_entries(
-        &mut self,
-        rpc: AppendEntriesRequest<Types<R>>,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types<R>>, RPCError<Types<R>>> {
-        // Heartbeats have openraft's short deadline and their own lane. Entries wait for a disk.
-        let (lane, within) = if rpc.entries.is_empty() {
-            (Lane::Control, option.soft_ttl())
-        } else {
-            (Lane::Append, APPEND_DEADLINE.get().max(option.soft_ttl()))
-        };
-        let indexes = rpc.entries.first().zip(rpc.entries.last());
-        let indexes = indexes.map(|(first, last)| (LogIndex(first.log_id.index), LogIndex(last.log_id.index)));
-        let bytes = rpc.entries.iter().map(codec::value_bytes).sum();
-        let sent = self.host.clock.now();
-        let body = self.host.compute(bytes, move || codec::encode(&rpc)).await;
-        let response = self.send(lane, FrameKind::Append, RPCTypes::AppendEntries, body, within).await?;
-        if let (Some((first, last)), AppendEntriesResponse::Success) = (indexes, &response) {
-            let (to, acknowledged) = (self.target.node, self.host.clock.now());
-            self.wal.timeline().record_replication(Replication { to, first, last, sent, acknowledged });
-        }
-        Ok(response)
+    /// Only heartbeats come here.
+    async fn append_entries(&mut self, rpc: AppendEntriesRequest<Types<R>>, option: RPCOption) -> AppendResponse<R> {
+        self.send_heartbeat(rpc, time_for(&option)).await
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         appends: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<AppendResults<'s, R>, RPCError<Types<R>>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendResult<R>>, RPCError<Types<R>>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types<R>>> + OptionalSend + Unpin + 'static,
     {
-        let appends = commit_notice::merge(appends, |append| append.entries.is_empty(), self.host.clock.clone());
-        stream_append_sequential(self, Box::pin(appends), option)
+        if self.is_for_heartbeats {
+            stream_append_sequential(self, appends, option)
+        } else {
+            Box::pin(std::future::ready(Ok(pipeline::run(self, appends.boxed()))))
+        }
     }
 
     async fn vote(
@@ -224,7 +264,7 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         rpc: VoteRequest<Types<R>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<R>>, RPCError<Types<R>>> {
-        self.call(Lane::Control, FrameKind::Vote, RPCTypes::Vote, &rpc, option.soft_ttl()).await
+        self.call(Lane::Control, FrameKind::Vote, RPCTypes::Vote, &rpc, time_for(&option)).await
     }
 
     async fn pre_vote(
@@ -232,7 +272,13 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         rpc: VoteRequest<Types<R>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<R>>, RPCError<Types<R>>> {
-        self.call(Lane::Control, FrameKind::PreVote, RPCTypes::Vote, &rpc, option.soft_ttl()).await
+        let before = self.rivals.count();
+        let response: VoteResponse<Types<R>> =
+            self.call(Lane::Control, FrameKind::PreVote, RPCTypes::Vote, &rpc, time_for(&option)).await?;
+        if response.vote_granted && self.rivals.count() != before {
+            return Err(NetworkError::from_string("another candidate goes first").into());
+        }
+        Ok(response)
     }
 
     async fn full_snapshot(
@@ -254,7 +300,7 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         req: TransferLeaderRequest<Types<R>>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types<R>>, RPCError<Types<R>>> {
-        self.call(Lane::Control, FrameKind::TransferLeader, RPCTypes::TransferLeader, &req, option.soft_ttl()).await
+        self.call(Lane::Control, FrameKind::TransferLeader, RPCTypes::TransferLeader, &req, time_for(&option)).await
     }
 
     fn backoff(&self) -> Option<Backoff> {

@@ -20,6 +20,7 @@ use openraft::{AsyncRuntime, LinearizerOption, ReadPolicy};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
+use super::age::{self, Ageing};
 use super::codec::{self, Coded};
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
@@ -91,6 +92,7 @@ pub(super) struct ReadIndexHandle {
     readers: Arc<Semaphore>,
     peer_rounds: Arc<Semaphore>,
     confirm_within: Duration,
+    ageing: Arc<Ageing>,
 }
 
 /// A read on this node. It waits until a round succeeds, or until it is cancelled.
@@ -113,6 +115,7 @@ pub(super) struct ReadIndexSettings<R: AsyncRuntime> {
     pub applied: watch::Receiver<ApplyStatus>,
     pub election_timeout_max: Duration,
     pub heartbeat: Duration,
+    pub ageing: Arc<Ageing>,
 }
 
 impl ReadIndexHandle {
@@ -136,17 +139,23 @@ impl ReadIndexHandle {
             ask_within: settings.election_timeout_max,
             pause: settings.heartbeat,
         });
+        host.spawn("raft-age", age::run(settings.ageing.clone(), round.clone()));
         let confirm_within = round.confirm_within;
         let inbox = Inbox { queue: Arc::downgrade(&queue), bell };
         let actor = Actor { round, queue, round_is_running: false, last_round: Default::default(), clients: 0, ended };
         host.spawn("read-index", actor.run(rung, completions));
         let (readers, peer_rounds) =
             (Arc::new(Semaphore::new(READERS_MAX.get())), Arc::new(Semaphore::new(PEER_ROUNDS_MAX.get())));
-        ReadIndexHandle { host: host.clone(), inbox, readers, peer_rounds, confirm_within }
+        ReadIndexHandle { host: host.clone(), inbox, readers, peer_rounds, confirm_within, ageing: settings.ageing }
     }
 
     /// See [`RaftHandle::read_index`](super::RaftHandle::read_index).
     pub async fn read_index(&self, deadline: Monotonic) -> Result<LogId, ReadIndexError> {
+        let asked = self.host.clock.now();
+        self.applied(deadline).await.inspect(|_| self.ageing.was_current(asked))
+    }
+
+    async fn applied(&self, deadline: Monotonic) -> Result<LogId, ReadIndexError> {
         let Ok(_place) = self.readers.try_acquire() else { return Err(ReadIndexError::Overloaded) };
         let Confirmed { at, applied } = self.confirmed(deadline).await?;
         let Some(mut applied) = applied else { return Ok(at) };
@@ -324,14 +333,14 @@ enum Unconfirmed {
 }
 
 /// Executes rounds.
-struct Round<R: AsyncRuntime> {
-    host: Host,
+pub(super) struct Round<R: AsyncRuntime> {
+    pub host: Host,
     node: NodeId,
     group: GroupId,
     raft: openraft::Raft<Types<R>, StateMachine<R>>,
-    peers: PeerHandle,
-    status: watch::Receiver<RaftStatus>,
-    applied: watch::Receiver<ApplyStatus>,
+    pub peers: PeerHandle,
+    pub status: watch::Receiver<RaftStatus>,
+    pub applied: watch::Receiver<ApplyStatus>,
     confirm_within: Duration,
     ask_within: Duration,
     /// The pause after a failed round, which ends early if the leader changes.
@@ -379,6 +388,15 @@ impl<R: AsyncRuntime> Round<R> {
         }
     }
 
+    /// A round that no read waits for.
+    pub async fn alone(&self) -> Option<LogId> {
+        let known = self.known_leader();
+        match self.confirm_own_leadership().await {
+            Err(Unconfirmed::NotLeader(Some((leader, member)))) => self.ask_leader(leader, &member, known).await.ok(),
+            outcome => outcome.ok(),
+        }
+    }
+
     /// Has a quorum confirm, after the beginning of the round, that this node is still the leader.
     async fn confirm_own_leadership(&self) -> Result<LogId, Unconfirmed> {
         let option = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(self.confirm_within);
@@ -411,8 +429,11 @@ impl<R: AsyncRuntime> Round<R> {
     /// Asks the leader. Stops waiting if another leader becomes known.
     async fn ask_leader(&self, leader: NodeId, member: &Member, known: KnownLeader) -> Result<LogId, Unconfirmed> {
         let target = PeerTarget { node: leader, address: member.peer.clone() };
-        let body = codec::encode(&ReadIndexRequest { wait_ms: self.ask_within.as_millis() as u64 });
-        let deadline = self.host.clock.now().after(self.ask_within);
+        // The leader may first have to complete a heartbeat and a round. Its voters may be farther away than this node.
+        let round_trip = self.peers.round_trips().into_values().fold(self.peers.round_trip(leader), Duration::max);
+        let wait = self.ask_within + round_trip * 3;
+        let body = codec::encode(&ReadIndexRequest { wait_ms: wait.as_millis() as u64 });
+        let deadline = self.host.clock.now().after(wait + round_trip);
         let call = pin!(self.peers.call(&target, Lane::Control, self.group, FrameKind::ReadIndex, body, deadline));
         let mut status = self.status.clone();
         let replaced = pin!(async move {

@@ -1,19 +1,24 @@
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, watch};
 
+use super::age::Ageing;
 use super::codec::{self, Coded};
-use super::network::{ChunkResponse, SnapshotChunk};
+use super::network::{ChunkResponse, Network, SnapshotChunk};
 use super::publish::LeaderContact;
 use super::read_index::ReadIndexHandle;
 use super::state_machine::{StateMachine, as_raft_snapshot};
-use super::types::{Types, Vote};
+use super::turns::{Turn, Turns};
+use super::types::{Types, Vote, log_id_of};
+use super::{RaftStatus, ping};
 use crate::apply::DiskSpace;
 use crate::base::LogId;
+use crate::base::limits::COMPUTE_HERE_BYTES;
 use crate::host::{BoxFuture, Host};
 use crate::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
 use crate::peer::FrameKind;
@@ -27,17 +32,8 @@ trait Serve: Send + Sync {
 }
 
 impl RaftServer {
-    pub(super) fn new<R: AsyncRuntime>(
-        raft: openraft::Raft<Types<R>, StateMachine<R>>,
-        snapshots: Snapshots,
-        host: Host,
-        disk_space: DiskSpace,
-        leader_contact: Arc<LeaderContact>,
-        reads: ReadIndexHandle,
-        may_vote: MayVote,
-    ) -> RaftServer {
-        let incoming = Mutex::new(None);
-        RaftServer(Arc::new(Server { raft, snapshots, host, disk_space, leader_contact, reads, may_vote, incoming }))
+    pub(super) fn new<R: AsyncRuntime>(server: Server<R>) -> RaftServer {
+        RaftServer(Arc::new(server))
     }
 
     /// Executes one request. An error is returned to the caller as text; the caller logs it and tries again.
@@ -46,22 +42,27 @@ impl RaftServer {
     }
 }
 
-struct Server<R: AsyncRuntime> {
-    raft: openraft::Raft<Types<R>, StateMachine<R>>,
-    snapshots: Snapshots,
-    host: Host,
-    disk_space: DiskSpace,
-    leader_contact: Arc<LeaderContact>,
-    reads: ReadIndexHandle,
-    may_vote: MayVote,
+pub(super) struct Server<R: AsyncRuntime> {
+    pub raft: openraft::Raft<Types<R>, StateMachine<R>>,
+    pub snapshots: Snapshots,
+    pub host: Host,
+    pub disk_space: DiskSpace,
+    pub leader_contact: Arc<LeaderContact>,
+    pub reads: ReadIndexHandle,
+    pub may_vote: MayVote,
+    pub network: Arc<Network>,
+    pub status: watch::Receiver<RaftStatus>,
+    pub ageing: Arc<Ageing>,
+    /// The leader sends entries without waiting for the responses, and openraft must get them in order.
+    pub turns: Turns,
     /// The snapshot that is being received. A snapshot with another log id or size replaces it.
-    incoming: Mutex<Option<Incoming>>,
+    pub incoming: Mutex<Option<Incoming>>,
 }
 
 /// See [`RaftSettings::votes_from`](super::RaftSettings::votes_from).
 type MayVote = Box<dyn Fn() -> bool + Send + Sync>;
 
-struct Incoming {
+pub(super) struct Incoming {
     last: LogId,
     total: u64,
     receiver: SnapshotReceiver,
@@ -70,21 +71,21 @@ struct Incoming {
 
 impl<R: AsyncRuntime> Serve for Server<R> {
     fn handle(self: Arc<Self>, kind: FrameKind, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        if kind == FrameKind::Append && body.len() > COMPUTE_HERE_BYTES.get() {
+            let turn = self.turns.next();
+            return Box::pin(async move {
+                self.append(self.host.compute(body.len(), move || decode(&body)).await?, Some(turn)).await
+            });
+        }
+        if kind == FrameKind::Append {
+            let request: Result<AppendEntriesRequest<Types<R>>, String> = decode(&body);
+            // A heartbeat does not wait until large entries are decoded.
+            let turn = request.as_ref().is_ok_and(|it| !it.entries.is_empty()).then(|| self.turns.next());
+            return Box::pin(async move { self.append(request?, turn).await });
+        }
         Box::pin(async move {
             match kind {
-                FrameKind::Append => {
-                    let request = self.host.compute(body.len(), move || decode(&body)).await;
-                    let request: AppendEntriesRequest<Types<R>> = request?;
-                    // Entries may wait a long time for disk space. The leader is alive nevertheless.
-                    if self.raft.metrics().borrow_watched().vote == request.vote {
-                        self.leader_contact.record(self.host.clock.now());
-                    }
-                    let response = self.raft.append_entries(request).await.map_err(text)?;
-                    if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-                        self.leader_contact.record(self.host.clock.now());
-                    }
-                    Ok(codec::encode(&response))
-                }
+                FrameKind::Probe => Ok(ping::answer(&self.status.borrow(), &self.network.wal, self.host.clock.now())),
                 FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
                     Err("this replica does not vote until it has the state of its group".to_owned())
                 }
@@ -94,7 +95,13 @@ impl<R: AsyncRuntime> Serve for Server<R> {
                 }
                 FrameKind::PreVote => {
                     let request: VoteRequest<Types<R>> = decode(&body)?;
-                    Ok(codec::encode(&self.raft.pre_vote(request).await.map_err(text)?))
+                    let candidate =
+                        (request.last_log_id.as_ref().map(log_id_of), Reverse(request.vote.leader_id.voted_for));
+                    let response = self.raft.pre_vote(request).await.map_err(text)?;
+                    if response.vote_granted {
+                        self.network.rivals.granted(candidate, (self.network.wal.last(), Reverse(self.network.node)));
+                    }
+                    Ok(codec::encode(&response))
                 }
                 FrameKind::TransferLeader => {
                     let response = self.raft.handle_transfer_leader(decode(&body)?).await.map_err(text)?;
@@ -109,6 +116,22 @@ impl<R: AsyncRuntime> Serve for Server<R> {
 }
 
 impl<R: AsyncRuntime> Server<R> {
+    async fn append(&self, request: AppendEntriesRequest<Types<R>>, turn: Option<Turn>) -> Result<Bytes, String> {
+        if self.ageing.is_closed() && !request.entries.is_empty() {
+            return Err("this node is stopping".to_owned());
+        }
+        // Entries may wait a long time for disk space. The leader is alive nevertheless.
+        if self.raft.metrics().borrow_watched().vote == request.vote {
+            self.leader_contact.record(self.host.clock.now());
+        }
+        let append = self.raft.append_entries(request);
+        let response = if let Some(turn) = turn { turn.begin(append).await } else { append.await }.map_err(text)?;
+        if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+            self.leader_contact.record(self.host.clock.now());
+        }
+        Ok(codec::encode(&response))
+    }
+
     /// Receives a chunk. Chunks may be repeated or arrive out of order, so the response contains the offset of the next
     /// one.
     async fn receive(&self, chunk: SnapshotChunk) -> Result<ChunkResponse, String> {
@@ -158,6 +181,7 @@ impl<R: AsyncRuntime> Server<R> {
         }
         held.receiver.write(chunk.offset, chunk.data).await.map_err(text)?;
         held.written += length;
+        self.ageing.made_progress();
         if held.written < held.total {
             return Ok(ChunkResponse::Continue { from: held.written });
         }

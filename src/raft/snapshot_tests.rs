@@ -409,9 +409,12 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
         let identity = Identity { cluster: "c".into(), node: NodeId(1), storage: StorageId(1) };
         let peers = PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody));
         let host = fake.host.clone();
-        let (wal, runtime) = (storage(&fake::host()).await.wal, std::marker::PhantomData);
-        let mut network = Network::<TokioRuntime> { host, node: NodeId(1), group: GROUP, peers, wal, runtime };
-        let mut client = network.new_client(NodeId(2), &super::Member::default()).await;
+        let (wal, (heartbeat, silence, rivals)) = (storage(&fake::host()).await.wal, Default::default());
+        let mut network =
+            Arc::new(Network { host, node: NodeId(1), group: GROUP, peers, wal, heartbeat, silence, rivals });
+        let member = super::Member::default();
+        let mut client =
+            RaftNetworkFactory::<super::Types<TokioRuntime>>::new_client(&mut network, NodeId(2), &member).await;
         let vote: Vote = openraft::Vote::new_committed(3, NodeId(1));
         let snapshot = as_raft_snapshot::<TokioRuntime>(file).unwrap();
         let option = openraft::network::RPCOption::new(Duration::from_secs(1));

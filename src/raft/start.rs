@@ -1,16 +1,21 @@
 //! Starts openraft, the Raft actor and their background tasks.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use openraft::{AsyncRuntime, SnapshotPolicy};
+use rand::RngExt;
 use tokio::sync::{mpsc, watch};
 
 use super::actor::{Actor, Msg};
+use super::age::Ageing;
+use super::give_way::GiveWay;
 use super::network::Network;
 use super::read_index::{ReadIndexHandle, ReadIndexSettings};
+use super::server::Server;
 use super::state_machine::StateMachine;
-use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, Types, log_store, publish, stamp, stuck_disk};
+use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, Types, heartbeats, log_store, ping, publish, stamp};
 use crate::apply::{ApplyHandle, DiskSpace};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
@@ -27,8 +32,6 @@ limits! {
     DISK_CHECK_INTERVAL: Duration = Duration::from_millis(500);
     /// How often a leader tries to finish a membership change that an earlier leader left.
     FINISH_INTERVAL: Duration = Duration::from_secs(1);
-    /// A leader hands over if its disk has not completed a write for this many of the longest election timeouts.
-    STUCK_AFTER: u32 = 4;
 }
 
 /// What the consensus of a group is stored in.
@@ -64,17 +67,19 @@ pub async fn start<R: AsyncRuntime>(
 ) -> Result<(RaftHandle, RaftServer), String> {
     let may_vote = storage.wal.last() >= settings.votes_from;
     let config = openraft::Config { enable_elect: may_vote, ..openraft_config(&settings)? };
-    let network = Network::<R> {
+    let network = Arc::new(Network {
         host: host.clone(),
         node: settings.node,
         group: settings.group,
         peers: peers.clone(),
         wal: storage.wal.clone(),
-        runtime: std::marker::PhantomData,
-    };
+        heartbeat: settings.raft.heartbeat,
+        silence: Arc::default(),
+        rivals: Arc::default(),
+    });
     let log_store = log_store::LogStore::new(host.clone(), storage.wal.clone());
     let state_machine = StateMachine::<R>::new(host.clone(), settings.storage.reserve_bytes, storage.clone());
-    let raft = openraft::Raft::new(settings.node, Arc::new(config), network, log_store, state_machine)
+    let raft = openraft::Raft::new(settings.node, Arc::new(config), network.clone(), log_store, state_machine)
         .await
         .map_err(|e| format!("cannot start consensus from the stored data: {e}"))?;
 
@@ -86,6 +91,8 @@ pub async fn start<R: AsyncRuntime>(
     let publish = Arc::new(publish);
     let leader_contact = Arc::new(publish::LeaderContact::default());
     let stamper = Arc::new(Mutex::new(stamp::Stamper::default()));
+    let (stale_after, log_time) = (settings.raft.stale_after(), storage.apply.status().log_time);
+    let ageing = Arc::new(Ageing::new(host.clock.clone(), stale_after, log_time, settings.is_newborn));
     let reads = ReadIndexHandle::start(
         host,
         ReadIndexSettings {
@@ -97,6 +104,7 @@ pub async fn start<R: AsyncRuntime>(
             applied: storage.apply.subscribe(),
             election_timeout_max: settings.raft.election_timeout_max,
             heartbeat: settings.raft.heartbeat,
+            ageing: ageing.clone(),
         },
     );
     let publisher = publish::Publisher {
@@ -113,6 +121,24 @@ pub async fn start<R: AsyncRuntime>(
     };
     host.spawn("raft-status", publisher.run());
     host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
+    let (config, has_groups) = (settings.raft, Arc::new(AtomicBool::new(false)));
+    host.spawn(
+        "raft-heartbeats",
+        heartbeats::run(
+            host.clone(),
+            raft.clone(),
+            config.clone(),
+            status.clone(),
+            leader_contact.clone(),
+            has_groups.clone(),
+        ),
+    );
+    if may_vote && !settings.is_newborn {
+        host.spawn("raft-first-election", elect_early(host.clone(), raft.clone(), config.clone(), storage.wal.clone()));
+    }
+    if settings.group == GroupId::MAIN {
+        host.spawn("pings", ping::run(host.clone(), peers.clone(), status.clone()));
+    }
 
     let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX.get());
     // There is one change at a time.
@@ -125,30 +151,44 @@ pub async fn start<R: AsyncRuntime>(
         apply: storage.apply,
         node: settings.node,
         peers,
-        config: settings.raft.clone(),
-        leader_contact: leader_contact.clone(),
+        config: config.clone(),
+        has_groups,
         change: None,
         next_change: None,
         change_ended,
     };
     host.spawn("raft", actor.run(messages, completions));
     host.spawn("raft-joint", watch_joint(host.clone(), status.clone(), inbox.downgrade()));
-    let patience = settings.raft.election_timeout_max * STUCK_AFTER.get();
-    let stuck = stuck_disk::hand_over(host.clone(), raft.clone(), storage.wal.clone(), patience, inbox.downgrade());
-    host.spawn("raft-stuck-disk", stuck);
+    let election_timeout_max = config.election_timeout_max;
+    let give_way =
+        GiveWay { raft: raft.clone(), network: network.clone(), status: status.clone(), election_timeout_max };
+    host.spawn("raft-give-way", give_way.run());
     let (wal, votes_from) = (storage.wal.clone(), settings.votes_from);
-    let may_vote = Box::new(move || wal.last() >= votes_from);
-    let handle =
-        RaftHandle { host: host.clone().into(), inbox, status, publish, reads: reads.clone().into(), wal: storage.wal };
-    let disk_space = DiskSpace::new(host.clone(), settings.storage.reserve_bytes);
-    Ok((handle, RaftServer::new(raft, storage.snapshots, host.clone(), disk_space, leader_contact, reads, may_vote)))
+    let server = RaftServer::new(Server {
+        raft,
+        snapshots: storage.snapshots,
+        host: host.clone(),
+        disk_space: DiskSpace::new(host.clone(), settings.storage.reserve_bytes),
+        leader_contact,
+        reads: reads.clone(),
+        may_vote: Box::new(move || wal.last() >= votes_from),
+        network,
+        status: status.clone(),
+        ageing: ageing.clone(),
+        turns: Default::default(),
+        incoming: Default::default(),
+    });
+    let (host, reads, config) = (host.clone().into(), reads.into(), config.into());
+    Ok((RaftHandle { host, inbox, status, publish, reads, wal: storage.wal, ageing, config }, server))
 }
 
 fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> {
     let raft = &settings.raft;
     let config = openraft::Config {
         cluster_name: settings.cluster.clone(),
-        heartbeat_interval: raft.heartbeat.as_millis() as u64,
+        // `heartbeats` sends them.
+        enable_heartbeat: false,
+        heartbeat_interval: raft.heartbeat_deadline().as_millis() as u64,
         election_timeout_min: raft.election_timeout_min.as_millis() as u64,
         election_timeout_max: raft.election_timeout_max.as_millis() as u64,
         max_payload_entries: raft.append_entries_max,
@@ -164,6 +204,27 @@ fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> 
         ..openraft::Config::default()
     };
     config.validate().map_err(|e| format!("invalid [raft] settings: {e}"))
+}
+
+/// Asks for pre-votes twice before the first election timeout, so that a cluster whose nodes all start is back sooner.
+/// Nodes that have a leader refuse. The only voter does not wait at all.
+async fn elect_early<R: AsyncRuntime>(
+    host: Host,
+    raft: openraft::Raft<Types<R>, StateMachine<R>>,
+    config: RaftConfig,
+    wal: Wal,
+) {
+    let (vote, mut rng) = (wal.vote(), host.entropy.fork("first-election"));
+    let voters =
+        raft.with_raft_state(|state| state.membership_state.effective().voter_ids().count()).await.unwrap_or(0);
+    for _ in 0..voters.min(2) {
+        if voters > 1 {
+            host.sleep(rng.random_range(config.election_timeout_min..config.election_timeout_max) * 3 / 8).await;
+        }
+        if wal.vote() != vote || raft.trigger().elect(true).await.is_err() {
+            return;
+        }
+    }
 }
 
 /// Requests that a joint membership is finished, for as long as this node is the leader.

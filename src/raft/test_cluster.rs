@@ -151,6 +151,12 @@ pub(super) fn raft_settings(node: NodeId) -> RaftSettings {
     }
 }
 
+/// The timeouts of the product.
+pub(super) fn default_config() -> RaftConfig {
+    let (election_timeout_min, election_timeout_max) = (Duration::from_millis(400), Duration::from_millis(600));
+    RaftConfig { election_timeout_min, election_timeout_max, ..raft_settings(NodeId(1)).raft }
+}
+
 async fn start_node(id: NodeId, net: &Net, config: &RaftConfig) -> TestNode {
     let mut fake = fake::host().seeded(id.0);
     fake.host = Host { peers: Arc::new(net.join(id)), ..fake.host };
@@ -178,7 +184,7 @@ struct Service {
 
 impl PeerService for Service {
     fn handle(&self, _: NodeId, _: GroupId, kind: FrameKind, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
-        if kind == FrameKind::Probe {
+        if kind == FrameKind::Probe && !super::is_ping(&body) {
             return Box::pin(std::future::ready(Ok(answer_probe(&self.own, &self.wal, &BTreeMap::new()))));
         }
         match self.server.get() {
@@ -205,15 +211,18 @@ struct Inner {
     listeners: BTreeMap<String, (NodeId, mpsc::Sender<Link>)>,
     /// Pairs of sender and receiver whose frames are lost.
     cut: BTreeSet<(NodeId, NodeId)>,
-    /// Longer frames for these nodes are lost.
+    /// Longer frames from or to these nodes are lost.
     bytes_max: BTreeMap<NodeId, usize>,
+    /// The bandwidth of each link to these nodes.
+    bytes_per_s: BTreeMap<NodeId, u32>,
+    bytes_to: BTreeMap<NodeId, usize>,
     requests: BTreeMap<FrameKind, u64>,
 }
 
 impl Net {
     fn new(delay: Duration) -> Net {
-        let (listeners, cut, requests) = (BTreeMap::new(), BTreeSet::new(), BTreeMap::new());
-        Net(Arc::new(Mutex::new(Inner { delay, listeners, cut, bytes_max: BTreeMap::new(), requests })))
+        let (listeners, cut, bytes_max, bytes_per_s, bytes_to, requests) = Default::default();
+        Net(Arc::new(Mutex::new(Inner { delay, listeners, cut, bytes_max, bytes_per_s, bytes_to, requests })))
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -233,7 +242,21 @@ impl Net {
         inner.cut.extend(all.iter().flat_map(|other| [(node, *other), (*other, node)]));
     }
 
-    /// Frames for this node are lost if they are longer than `bytes_max`.
+    /// No frames from one node to the other arrive.
+    pub fn cut(&self, from: NodeId, to: NodeId) {
+        self.lock().cut.insert((from, to));
+    }
+
+    pub fn limit_rate(&self, to: NodeId, bytes_per_s: u32) {
+        self.lock().bytes_per_s.insert(to, bytes_per_s);
+    }
+
+    /// The size of all frames that have arrived at a node, or will.
+    pub fn bytes_to(&self, node: NodeId) -> usize {
+        self.lock().bytes_to.get(&node).copied().unwrap_or_default()
+    }
+
+    /// Frames from or to this node are lost if they are longer than `bytes_max`.
     pub fn limit_frames(&self, node: NodeId, bytes_max: usize) {
         self.lock().bytes_max.insert(node, bytes_max);
     }
@@ -260,13 +283,16 @@ struct Sender {
     net: Net,
     from: NodeId,
     to: NodeId,
-    pipe: mpsc::Sender<(Instant, Bytes)>,
+    pipe: mpsc::Sender<InTransit>,
 }
 
-struct Receiver(mpsc::Receiver<(Instant, Bytes)>);
+/// A frame, when it begins to arrive, and how long that takes.
+type InTransit = (Instant, Duration, Bytes);
+
+struct Receiver(mpsc::Receiver<InTransit>, Box<dyn Fn() + Send + Sync>);
 
 impl Port {
-    fn link(&self, from: NodeId, to: NodeId, pipe: mpsc::Sender<(Instant, Bytes)>, receiver: Receiver) -> Link {
+    fn link(&self, from: NodeId, to: NodeId, pipe: mpsc::Sender<InTransit>, receiver: Receiver) -> Link {
         let sender = Sender { net: self.net.clone(), from, to, pipe };
         Link { sender: Box::new(sender), receiver: Box::new(receiver), remote: address(to) }
     }
@@ -279,8 +305,8 @@ impl PeerNet for Port {
             return Box::pin(std::future::ready(Err(io::ErrorKind::ConnectionRefused.into())));
         };
         let ((to_them, from_us), (to_us, from_them)) = (mpsc::channel(PIPE_MAX), mpsc::channel(PIPE_MAX));
-        let ours = self.link(self.node, to, to_them, Receiver(from_them));
-        let theirs = self.link(to, self.node, to_us, Receiver(from_us));
+        let ours = self.link(self.node, to, to_them, Receiver(from_them, Box::new(|| {})));
+        let theirs = self.link(to, self.node, to_us, Receiver(from_us, Box::new(|| {})));
         Box::pin(async move { inbox.send(theirs).await.map(|()| ours).map_err(|_| io::ErrorKind::BrokenPipe.into()) })
     }
 
@@ -299,11 +325,16 @@ impl LinkSender for Sender {
                     if let Ok(Frame { role: FrameRole::Request, kind, .. }) = Frame::decode(bytes.clone()) {
                         *inner.requests.entry(kind).or_default() += 1;
                     }
-                    let fits = inner.bytes_max.get(&self.to).is_none_or(|max| bytes.len() <= *max);
-                    (fits && !inner.cut.contains(&(self.from, self.to))).then(|| Instant::now() + inner.delay)
+                    let fits = |node| inner.bytes_max.get(&node).is_none_or(|max| bytes.len() <= *max);
+                    (fits(self.from) && fits(self.to) && !inner.cut.contains(&(self.from, self.to))).then(|| {
+                        *inner.bytes_to.entry(self.to).or_default() += bytes.len();
+                        let takes =
+                            inner.bytes_per_s.get(&self.to).map(|rate| Duration::from_secs(bytes.len() as u64) / *rate);
+                        (Instant::now() + inner.delay, takes.unwrap_or_default())
+                    })
                 };
-                if let Some(at) = arrives {
-                    self.pipe.send((at, bytes)).await.map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe))?;
+                if let Some((at, takes)) = arrives {
+                    self.pipe.send((at, takes, bytes)).await.map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe))?;
                 }
             }
             Ok(())
@@ -314,9 +345,17 @@ impl LinkSender for Sender {
 impl LinkReceiver for Receiver {
     fn recv(&mut self, _: usize) -> BoxFuture<'_, io::Result<Option<Bytes>>> {
         Box::pin(async move {
-            let Some((at, bytes)) = self.0.recv().await else { return Ok(None) };
+            let Some((at, takes, bytes)) = self.0.recv().await else { return Ok(None) };
             tokio::time::sleep_until(at).await;
+            for _ in 0..takes.as_millis() / 10 {
+                self.1();
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
             Ok(Some(bytes))
         })
+    }
+
+    fn on_partial_frame(&mut self, notify: Box<dyn Fn() + Send + Sync>) {
+        self.1 = notify;
     }
 }

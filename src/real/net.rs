@@ -24,8 +24,8 @@ const INCOMING_MAX: usize = 256;
 pub(super) const BACKLOG: u32 = 64;
 /// After this time without data, TCP keep-alive checks whether the peer is still there.
 const KEEPALIVE_AFTER: Duration = Duration::from_secs(6);
-/// Timeout for the TLS handshake with a node that has connected. That node waits for 1 s.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for the TLS handshake with a node that has connected. It takes one round trip.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Minimum buffer space for a read.
 const READ_BYTES: usize = 16 << 10;
 /// Frames up to this total size are copied into one buffer. Larger ones are written without copying.
@@ -165,7 +165,7 @@ where
 {
     Link {
         sender: Box::new(TcpSender { stream: write, torn: false, copy: BytesMut::new(), _slot: slot.clone() }),
-        receiver: Box::new(TcpReceiver { stream: read, buffer: BytesMut::new(), _slot: slot }),
+        receiver: Box::new(TcpReceiver { stream: read, buffer: BytesMut::new(), on_partial: None, _slot: slot }),
         remote,
     }
 }
@@ -233,6 +233,7 @@ struct TcpReceiver<R> {
     stream: R,
     /// Received data that was not returned yet. It survives a cancelled `recv`.
     buffer: BytesMut,
+    on_partial: Option<Box<dyn Fn() + Send + Sync>>,
     _slot: Slot,
 }
 
@@ -252,6 +253,9 @@ impl<R: AsyncRead + Unpin> TcpReceiver<R> {
                         self.buffer.advance(PREFIX_BYTES);
                         return Ok(Some(self.buffer.split_to(len).freeze()));
                     }
+                    if let Some(notify) = &self.on_partial {
+                        notify();
+                    }
                     PREFIX_BYTES + len - self.buffer.len()
                 }
             };
@@ -266,6 +270,10 @@ impl<R: AsyncRead + Unpin> TcpReceiver<R> {
 impl<R: AsyncRead + Send + Unpin> LinkReceiver for TcpReceiver<R> {
     fn recv(&mut self, bytes_max: usize) -> BoxFuture<'_, io::Result<Option<Bytes>>> {
         Box::pin(self.read(bytes_max))
+    }
+
+    fn on_partial_frame(&mut self, notify: Box<dyn Fn() + Send + Sync>) {
+        self.on_partial = Some(notify);
     }
 }
 
@@ -310,7 +318,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let (out, back) = tokio::join!(TcpStream::connect(address), listener.accept());
         let (mut out, (read, _write)) = (out.unwrap(), back.unwrap().0.into_split());
-        let mut receiver = TcpReceiver { stream: read, buffer: BytesMut::new(), _slot: None };
+        let mut receiver = TcpReceiver { stream: read, buffer: BytesMut::new(), on_partial: None, _slot: None };
         out.write_all(&[0xFF; PREFIX_BYTES]).await.unwrap();
         let error = receiver.read(1 << 20).await.unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
@@ -326,7 +334,10 @@ mod tests {
         let mut out = out.unwrap();
         out.write_all(&[0, 0, 0, 9, 1, 2]).await.unwrap();
         drop(out);
+        let (notify, parts) = std::sync::mpsc::channel();
+        back.receiver.on_partial_frame(Box::new(move || notify.send(()).unwrap()));
         assert_eq!(back.receiver.recv(100).await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
+        assert!(parts.try_recv().is_ok(), "the part was not reported");
     }
 
     #[tokio::test]

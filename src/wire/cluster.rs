@@ -34,6 +34,7 @@ pub struct Cluster {
 #[serde(rename_all = "camelCase")]
 pub struct Warning {
     /// `no-majority`: a Raft group has no leader, and too few of its voters respond to elect one.
+    /// `no-progress`: a member is stale and does not catch up. `slow-link`: a round trip is too long for the timeouts.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["no-majority"])))]
     pub kind: String,
     /// The members concerned.

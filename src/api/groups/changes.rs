@@ -9,7 +9,7 @@ use super::replica::Question;
 use super::{GroupRow, Groups, Wanted};
 use crate::api::actor::WeakApi;
 use crate::api::watch::{encode_event, swept_after};
-use crate::api::{ApiHandle, Filter, Freshness, ReadError, Readiness, Watcher};
+use crate::api::{ApiHandle, Filter, Freshness, ReadError, Readiness, Staleness, Watcher};
 use crate::base::limits::WATCH_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
@@ -85,7 +85,7 @@ impl Groups {
     /// Whether this node may be missing changes of a group.
     pub(super) fn is_cut_off(&self, group: GroupId) -> bool {
         match self.local(group) {
-            Some(replica) => replica.ready() == Readiness::NoLeader,
+            Some(replica) => replica.ready() == Readiness::NoLeader || replica.age().staleness == Staleness::Stalled,
             None => self.with_row(group, |row| row.is_cut_off),
         }
     }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::replica::Question;
 use super::{GroupWatcher, Groups, Wanted};
 use crate::api::effective::{Inherited, InheritedQuery};
-use crate::api::{Audience, Difference, Filter, Hidden, ReadAnswer, ReadError};
+use crate::api::{Age, Audience, Difference, Filter, Hidden, ReadAnswer, ReadError};
 use crate::base::{Level, LogId, Monotonic, VersionVector};
 use crate::model::{Entry, Namespace};
 use crate::watch::{Event, Revision};
@@ -75,6 +75,10 @@ impl Feed {
     /// See [`GroupWatcher::is_cut_off`].
     pub fn is_cut_off(&self) -> bool {
         self.watcher.is_cut_off()
+    }
+
+    pub(crate) fn age(&self) -> Age {
+        self.watcher.age()
     }
 
     /// See [`GroupWatcher::next`].

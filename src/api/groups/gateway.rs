@@ -147,7 +147,10 @@ impl Groups {
             let (node, next) = (hosts[position], hosts[(position + 1) % hosts.len()]);
             let reply = self.ask_node(node, group, inquiry.clone()).await;
             let leader = reply.as_ref().ok().and_then(|reply| reply.as_ref()?.leader);
-            self.with_row(group, |row| (row.contact, row.is_cut_off) = (leader.or(Some(next)), leader.is_none()));
+            self.with_row(group, |row| {
+                (row.contact, row.is_cut_off) = (leader.or(Some(next)), leader.is_none());
+                row.led_at = leader.map_or(row.led_at, |_| self.host().clock.now());
+            });
             match reply {
                 Ok(Some(Reply { first: Err(ReadError::Stopping | ReadError::StoreClosed), .. })) if !is_write => {}
                 Ok(Some(Reply { applied, first, .. })) => {

@@ -44,7 +44,7 @@ impl ApiHandle {
 
 impl Groups {
     /// Group 0, and the groups that can have a readable namespace with this prefix. A list needs no others.
-    pub(super) fn listed_groups(&self, prefix: &str, grants: &Grants) -> Vec<GroupId> {
+    pub(crate) fn listed_groups(&self, prefix: &str, grants: &Grants) -> Vec<GroupId> {
         let registry = self.registry();
         let matching = registry.routes.groups_with_prefix(prefix);
 

@@ -18,8 +18,10 @@
 //! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
 //! | `feed` | a watch as its client sees it: with inheritance, and its rights to secrets |
+//! | `age` | the age of what this node shows of each group |
 //! | `status` | the state of the groups, for operators |
 
+mod age;
 mod audit;
 mod backup;
 mod changes;
@@ -53,9 +55,9 @@ use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
 use self::streams::OpenStreams;
-use super::{ApiHandle, Freshness, ReadError, Readiness};
+use super::{ApiHandle, Freshness, ReadError, Readiness, Staleness};
 use crate::apply::ApplyHandle;
-use crate::base::{GroupId, HeardTime, Level, LogId, NodeId, VersionVector};
+use crate::base::{GroupId, HeardTime, Level, LogId, Monotonic, NodeId, VersionVector};
 use crate::host::{BoxFuture, Host};
 use crate::keys::meta::Summary;
 use crate::model::Registry;
@@ -87,7 +89,8 @@ pub(super) struct GroupTable {
     heard: HeardTime,
     /// See [`Groups::splits`].
     splits: AtomicUsize,
-    split_applied: Arc<Notify>,
+    /// Wakes all watchers, when a split was applied or a group has stalled.
+    split_or_stall: Arc<Notify>,
     registry_changed: Arc<Notify>,
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
     streams: OpenStreams,
@@ -110,8 +113,10 @@ struct GroupRow {
     knows_seen: bool,
     /// The node to ask next.
     contact: Option<NodeId>,
-    /// Whether the last node that was asked failed, or knew no leader.
+    /// Whether the last node that was asked failed, was stale, or knew no leader.
     is_cut_off: bool,
+    /// When that was last not so.
+    led_at: Monotonic,
     /// For watchers, while this node has no replica.
     remote_hub: Option<Hub>,
 }
@@ -197,7 +202,7 @@ impl Groups {
             if is_main && !Arc::ptr_eq(&known, registry) {
                 known = registry.clone();
                 if table.splits.swap(registry.groups.len(), Ordering::AcqRel) != registry.groups.len() {
-                    table.split_applied.notify_waiters();
+                    table.split_or_stall.notify_waiters();
                 }
                 table.registry_changed.notify_waiters();
             }
@@ -255,7 +260,7 @@ impl Groups {
 
     /// Records that this node has shown nothing of a group before its start that is newer than what it knows now.
     pub fn set_knows_seen(&self, group: GroupId) {
-        self.with_row(group, |row| row.knows_seen = true);
+        self.with_row(group, |row| (row.knows_seen, row.led_at) = (true, self.host().clock.now()));
     }
 
     /// Sets the function that executes the HTTP requests of gateways.
@@ -292,6 +297,11 @@ impl Groups {
             .is_some_and(|it| it.target.contains(node) && it.members.voters.contains(node))
     }
 
+    /// The newest version of a group that this node may have shown without its replica.
+    pub(crate) fn seen(&self, group: GroupId) -> Option<LogId> {
+        self.with_row(group, |row| row.seen)
+    }
+
     /// Returns the newest version of a group that this node may have shown, including this one.
     fn note_seen(&self, group: GroupId, version: Option<LogId>) -> Option<LogId> {
         self.with_row(group, |row| {
@@ -310,7 +320,10 @@ impl Groups {
                 let replica = self.rows().get(&group).and_then(|row| row.replica.clone());
                 replica.is_some_and(|replica| replica.shared.backend.status.borrow().is_stranded)
             };
-            let lags = |group| self.is_staying_voter(group) && self.readable(group).is_none() && !is_stranded(group);
+            let has_started = |it: ApiHandle| it.members().caught_up && it.age().staleness != Staleness::Unconfirmed;
+            let lags = |group| {
+                self.is_staying_voter(group) && !self.readable(group).is_some_and(has_started) && !is_stranded(group)
+            };
             if self.registry().ids().any(lags) {
                 return Readiness::NotCaughtUp;
             }

@@ -112,6 +112,7 @@ pub(super) enum Question {
 pub(super) struct Reply {
     /// Not older than the answer.
     pub applied: Option<LogId>,
+    /// `None` also if the replica is stale.
     pub leader: Option<NodeId>,
     pub first: Result<Piece, ReadError>,
 }
@@ -152,7 +153,7 @@ impl Groups {
             Err(error) => Err(error),
         };
         let Backend { state, status, .. } = &replica.shared.backend;
-        let leader = status.borrow().leader;
+        let leader = status.borrow().leader.filter(|_| !replica.age().is_stale());
         Some(Reply { applied: state.status().applied, leader, first })
     }
 

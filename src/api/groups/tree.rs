@@ -206,7 +206,7 @@ impl Groups {
         Wanted { versions, ..Wanted::default() }
     }
 
-    fn groups_of(&self, scope: &Scope) -> Vec<GroupId> {
+    pub(crate) fn groups_of(&self, scope: &Scope) -> Vec<GroupId> {
         match scope {
             Scope::Nothing => vec![GroupId::MAIN],
             Scope::Entry(namespace, _) => vec![self.group_of(namespace)],
@@ -226,7 +226,7 @@ impl Groups {
 
     /// Waits for a change that may concern the tree, and advances its positions.
     async fn wait(&self, scope: &Scope, tree: &mut Tree, deadline: Monotonic) -> Woken {
-        let mut split = pin!(self.table().split_applied.clone().notified_owned());
+        let mut split = pin!(self.table().split_or_stall.clone().notified_owned());
         split.as_mut().enable();
         if self.splits() != tree.splits {
             return Woken::Changed;

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 
 use super::lists::is_watched;
 use super::{Groups, Wanted};
-use crate::api::{Filter, ReadAnswer, ReadError, Watcher};
+use crate::api::{Age, Filter, ReadAnswer, ReadError, Staleness, Watcher};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
 use crate::model::{GroupState, Registry};
@@ -146,24 +146,32 @@ impl GroupWatcher {
         self.parts.iter().map(token).collect()
     }
 
-    /// Whether this node may be missing changes. It helps to go to another node only if that concerns all groups, or
-    /// the registry.
+    /// Whether this node has been missing changes for longer than a failover takes.
     pub fn is_cut_off(&self) -> bool {
-        let is_first = |part: &&Part| self.parts.len() == 1 || part.group == GroupId::MAIN;
-        self.parts.iter().filter(is_first).any(|part| self.groups.is_cut_off(part.group))
+        self.age().staleness == Staleness::Stalled
     }
 
-    /// See [`Watcher::next`].
+    /// It helps to go to another node only if that concerns all groups of the watch, or the registry.
+    pub(super) fn age(&self) -> Age {
+        let is_first = |part: &&Part| self.parts.len() == 1 || part.group == GroupId::MAIN;
+        Age::oldest(self.parts.iter().filter(is_first).map(|part| self.groups.age(part.group)))
+    }
+
+    /// See [`Watcher::next`]. Instead of waiting while it [is cut off](GroupWatcher::is_cut_off), it fails with
+    /// [`ReadError::NoLeader`].
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, ReadError> {
         let mut is_late = false;
         loop {
-            let mut split = pin!(self.groups.table().split_applied.clone().notified_owned());
+            let mut split = pin!(self.groups.table().split_or_stall.clone().notified_owned());
             let mut wakeups = Vec::new();
             if let Some(revision) = self.step(&mut wakeups)? {
                 return Ok(Some(revision));
             }
             if is_late {
                 return Ok(None);
+            }
+            if self.is_cut_off() && self.groups.host().clock.now() < deadline {
+                return Err(ReadError::NoLeader);
             }
             let woken = poll_fn(|cx| {
                 let mut is_woken =

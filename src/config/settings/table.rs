@@ -178,14 +178,15 @@ pub static SETTINGS: &[Setting] = &[
     setting(
         "raft.electionTimeoutMin",
         time(ms(20), ms(600_000)),
-        Value("150ms"),
-        "The minimum election timeout, after the leader's lease has expired. At least twice the heartbeat.",
+        Value("400ms"),
+        "The minimum election timeout, after the leader's lease has expired. At least twice the heartbeat, and \
+         twice the [round trip](deploy.md#several-regions). The default is `150ms` if the maximum is below `600ms`.",
     ),
     setting(
         "raft.electionTimeoutMax",
         time(ms(30), ms(600_000)),
-        Value("250ms"),
-        "The maximum election timeout, and the duration of the leader's lease.",
+        Value("600ms"),
+        "The maximum election timeout, and the duration of the leader's lease. Three times the round trip or more.",
     ),
     setting(
         "raft.appendEntriesMax",

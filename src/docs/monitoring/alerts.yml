@@ -50,6 +50,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is {{ $value }} log entries behind"
           runbook: src/docs/monitoring.md#node-lags
+      - alert: ConfmanNoProgress
+        expr: confman_stalled_replicas > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} makes no progress, and serves old data"
+          runbook: src/docs/monitoring.md#no-progress
+      - alert: ConfmanSlowLink
+        expr: confman_link_round_trip_seconds and confman_link_slow == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The round trip from {{ $labels.instance }} to node {{ $labels.peer }} is {{ $value | humanizeDuration }}"
+          runbook: src/docs/monitoring.md#slow-link
       - alert: ConfmanAlarm
         expr: max by (job, kind) (confman_alarms) > 0
         for: 1m

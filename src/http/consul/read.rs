@@ -1,5 +1,6 @@
 //! Reads of a key or of a prefix, which can wait for a change.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::{flags_of, name_in, names, number, plain_text};
-use crate::api::{Detail, Readiness, Scope, TREE_BYTES_MAX, Tree, Wanted};
+use crate::api::{Age, Detail, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree, Wanted};
 use crate::base::JsonValue;
 use crate::base::limits::limits;
 use crate::http::answer::OwnBody;
@@ -19,7 +20,7 @@ use crate::http::auth::Caller;
 use crate::http::cache::{self, Vacancy};
 use crate::http::problem::Problem;
 use crate::http::protocol::Visit;
-use crate::http::{HttpState, secrets, shape, watch};
+use crate::http::{HttpState, secrets, shape, stale, watch};
 use crate::model::{Entry, Namespace, Role};
 use crate::wire::Slug;
 
@@ -74,7 +75,12 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     let (groups, deadline) = (state.groups(), after.map(|_| state.host().clock.now().after(wait)));
     let wanted = if is_stale { Wanted::default() } else { state.linearizable(&caller).await? };
     let is_shared = is_list || after.is_some();
-    let mut tree = groups.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }, &wanted).await?;
+    let dated = if is_stale { groups.groups_of(&scope) } else { Vec::new() };
+    let (tree, mut age) = {
+        let read = pin!(groups.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }, &wanted));
+        groups.with_age(&dated, read).await
+    };
+    let mut tree = tree?;
     let (index, Listed { body, has_secrets }) = if is_shared {
         let key = cache::name(&("consul", &caller.rights, &form));
         // The client has seen more at another node.
@@ -84,11 +90,13 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         let mut tree = Arc::new(tree);
         if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
             watch::stay(visitor.as_ref())?;
-            let may_go_on = || state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
+            let is_stalled = || dated.iter().any(|group| groups.is_stalled(*group));
+            let may_go_on = || !is_stalled() && state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
             let began = state.host().clock.now();
             let woken = groups.tree_after(tree, &scope, (deadline, !is_stale), &may_go_on).await;
             context.progress.blocked(state.host().clock.now().since(began));
             tree = woken?;
+            age = Age::oldest(dated.iter().map(|group| groups.age(*group)));
         }
         match state.cache().find(key, &tree.version).await {
             Ok(kept) => (tree.index, Listed { body: Some(kept.bytes.clone()), has_secrets: false }),
@@ -107,12 +115,12 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         Some(body) if form.is_raw => plain_text(body),
         Some(body) => shape::json_bytes(StatusCode::OK, None, body),
     };
-    let has_leader = !is_stale || state.api().ready() != Readiness::NoLeader;
+    let has_leader = !is_stale || (state.api().ready() != Readiness::NoLeader && age.staleness != Staleness::Stalled);
     let headers = response.headers_mut();
     headers.insert(INDEX, index.into());
     headers.insert(KNOWN_LEADER, HeaderValue::from_static(if has_leader { "true" } else { "false" }));
-    headers.insert(LAST_CONTACT, HeaderValue::from_static("0"));
-    Ok(secrets::private(response, has_secrets))
+    headers.insert(LAST_CONTACT, stale::milliseconds(age));
+    stale::mark(Ok(secrets::private(response, has_secrets)), age)
 }
 
 /// Reads the entries of a tree, or newer ones. Also returns their index.

@@ -24,7 +24,7 @@ use super::endpoint::{Access, Effect, Endpoint, Header, Parameter, answer, json,
 use super::problem::Problem;
 use super::routes::{GROUPS, Group, endpoints};
 use super::session;
-use super::{HttpState, answer, conditional, shape};
+use super::{HttpState, answer, conditional, shape, stale};
 
 #[cfg(test)]
 pub(crate) use self::problems::details as details_of_problems;
@@ -161,6 +161,7 @@ fn responses(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
         if is_read || endpoint.effect == Effect::Write {
             headers.extend([&shape::VERSION, &session::HEADER]);
         }
+        headers.extend(is_read.then_some(&stale::HEADER));
         // A deleted resource has no ETag.
         if endpoint.has_etag && answer.status != 204 {
             headers.push(&shape::ETAG);
@@ -187,8 +188,10 @@ fn references<'a>(own: impl IntoIterator<Item = &'a Header>) -> Value {
 /// All response headers.
 fn headers() -> Value {
     let own = endpoints().flat_map(|endpoint| endpoint.answers).flat_map(|answer| answer.headers);
-    let all =
-        own.chain(answer::HEADERS).chain([&shape::VERSION, &shape::ETAG, &session::HEADER]).chain(problems::HEADERS);
+    let all = own
+        .chain(answer::HEADERS)
+        .chain([&shape::VERSION, &shape::ETAG, &session::HEADER, &stale::HEADER])
+        .chain(problems::HEADERS);
     let described = all.map(|header| {
         let described = json!({
             "description": header.description, "required": header.required, "schema": { "type": "string" },

@@ -10,6 +10,7 @@ use crate::http::endpoint::{Access, Effect, Endpoint, Header};
 use crate::http::problem::LOCATION;
 use crate::http::session;
 use crate::http::shape::VERSION;
+use crate::http::stale;
 use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
 /// The status of a request that arrived too slowly. The server itself sends it, as a problem of type
@@ -86,7 +87,7 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let own: &[Header] = match status {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
-        400 | 403 | 404 | 409 | 410 | 412 | 413 | 422 => &[VERSION, session::HEADER],
+        400 | 403 | 404 | 409 | 410 | 412 | 413 | 422 => &[VERSION, session::HEADER, stale::HEADER],
         429 => &[RETRY_AFTER],
         503 => &[RETRY_AFTER, VERSION, session::HEADER],
         _ => &[],

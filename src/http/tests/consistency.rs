@@ -5,7 +5,7 @@ use std::time::Duration;
 use expect_test::expect;
 
 use super::{ADMIN, READER, Rest};
-use crate::api::ReadIndexError;
+use crate::api::{Age, ReadIndexError, Staleness};
 use crate::base::{LogId, RequestId};
 use crate::model::{Content, Key, Namespace, Op, ValueType};
 
@@ -174,5 +174,29 @@ fn a_linearizable_read_takes_a_quorum() {
         rest.node.consensus.confirm(Err(error));
         let seen = rest.send("GET /api/v1/config/n/k", &[READER, "X-Confman-Consistency: linearizable"], "");
         assert_eq!((seen.slug().as_deref(), seen.header("retry-after")), (Some(slug), Some("1")));
+    }
+}
+
+#[test]
+fn old_data_says_that_it_is_old_and_only_a_stalled_node_is_unready() {
+    let rest = follower();
+    for (staleness, header, ready) in [
+        (Staleness::Current, None, 200),
+        (Staleness::Unconfirmed, Some("2500"), 503),
+        (Staleness::CatchingUp, Some("2500"), 200),
+        (Staleness::Stalled, Some("2500"), 503),
+    ] {
+        *rest.node.consensus.age.lock().unwrap() = Age { staleness, time: Duration::from_millis(2_500) };
+        let reads =
+            ["config/n/k", "config/n/missing", "config/n", "config/n?format=env", "namespaces", "watch?wait=0s"];
+        for path in reads {
+            assert_eq!(rest.get(&format!("/api/v1/{path}")).header("x-confman-stale-ms"), header, "{path}");
+        }
+        for path in ["/api/v1/config/n/k?consistency=linearizable", "/api/v1/namespaces?consistency=linearizable"] {
+            assert_eq!(rest.get(path).header("x-confman-stale-ms"), None, "{path}");
+        }
+        assert_eq!(rest.get("/v1/kv/n/k?stale").header("x-consul-lastcontact"), Some("2500"));
+        assert_eq!(rest.get("/v1/kv/n/k").header("x-consul-lastcontact"), Some("0"));
+        assert_eq!(rest.get("/health/ready").status.as_u16(), ready, "{staleness:?}");
     }
 }

@@ -10,7 +10,8 @@ use serde_json::Value;
 use tower::ServiceExt;
 
 use super::{ADMIN, JSON, READER, Rest, Seen};
-use crate::base::{LogId, NodeId};
+use crate::api::{Age, Staleness};
+use crate::base::LogId;
 use crate::http::openapi::testing::invalid;
 
 const STREAM: &str = "Accept: text/event-stream";
@@ -262,22 +263,17 @@ fn who_watches_at_a_node_that_is_cut_off_is_told_so() {
     let rest = changed();
     let mut stream = rest.open("/api/v1/watch", &[READER]);
     stream.next();
-    let leader = |leader| rest.node.consensus.change(|status| status.leader = leader);
-    leader(None);
+    rest.node.consensus.change(|status| status.leader = None);
+    assert_eq!(stream.next(), "id: 5:4\n\n", "an election does not end the stream");
+    *rest.node.consensus.age.lock().unwrap() = Age { staleness: Staleness::Stalled, time: Duration::from_secs(4) };
     assert_eq!(page(&rest.get("/api/v1/watch?wait=0s")), " next 5:4", "a look at what is here");
     assert_eq!(page(&rest.get("/api/v1/watch?from=5:3&wait=1s")), "5:4 m/a set: 2 -> 3 next 5:4");
     let told = rest.get("/api/v1/watch?from=5:4&wait=1s");
     assert_eq!((told.status.as_u16(), told.slug().as_deref()), (503, Some("no-leader")));
     let begun = rest.world.elapsed();
     assert_eq!(rest.get("/api/v1/watch?from=5:4&wait=5m").slug().as_deref(), Some("no-leader"));
-    assert!(rest.world.elapsed() - begun < Duration::from_secs(31));
-    // An election does not end the stream.
-    assert_eq!(stream.next(), "id: 5:4\n\n");
-    leader(Some(NodeId(1)));
-    assert_eq!(stream.next(), "id: 5:4\n\n");
-    leader(None);
-    assert_eq!(stream.next(), "id: 5:4\n\n");
-    assert!(stream.next().starts_with(": this node hears of nothing new: the cluster has no leader"));
+    assert_eq!(rest.world.elapsed(), begun);
+    assert!(stream.next().starts_with(": this node gets no changes from a leader"));
     assert_eq!(stream.next(), "");
 }
 

@@ -26,6 +26,7 @@ use rand::RngExt;
 use tracing::Instrument;
 
 use super::replica::Replica;
+use super::served::Served;
 use crate::api::{Groups, LeaderRequest, OnFollower};
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
@@ -54,6 +55,7 @@ pub(super) struct Context {
     pub peers: PeerHandle,
     pub replicas: Replicas,
     pub traces: Option<Arc<dyn Traces>>,
+    pub served: Served,
 }
 
 /// The running replicas of a node. Cheap to clone.

@@ -1,0 +1,98 @@
+//! The file `served`: what the replicas of a node had served when it was stopped cleanly.
+//!
+//! After a crash, a replica may have served entries that it no longer knows to be committed, so it needs a leader before
+//! it serves again. With this file it needs none. The next start removes the file before any replica runs. It has a
+//! format byte, postcard, and a CRC-32C of both. An invalid one counts as a crash.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::apply::ApplyHandle;
+use crate::base::limits::GROUPS_MAX;
+use crate::base::{GroupId, LogId, WallTime, encode_versioned};
+use crate::host::Host;
+use crate::raft::RaftHandle;
+
+const FILE: &str = "served";
+const FORMAT: u8 = 1;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Served(pub BTreeMap<GroupId, Stopped>);
+
+/// A replica at its stop. The order of fields is a stored format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Stopped {
+    applied: Option<LogId>,
+    /// Older versions do not remove the file. A longer log shows that one of them has run since.
+    last_log: Option<LogId>,
+    at: WallTime,
+    age: Duration,
+}
+
+impl Stopped {
+    /// Describes a replica that is [closed](RaftHandle::close).
+    pub fn of(host: &Host, raft: &RaftHandle, apply: &ApplyHandle) -> Stopped {
+        Stopped { age: raft.age().time, applied: apply.view().applied(), last_log: None, at: host.clock.wall() }
+    }
+
+    /// Adds the end of the log, which can still grow for a moment after the replica was closed.
+    pub fn with_log(self, raft: &RaftHandle) -> Stopped {
+        Stopped { last_log: raft.last_log(), ..self }
+    }
+}
+
+impl Served {
+    pub async fn write(&self, host: &Host) -> io::Result<()> {
+        let record = encode_versioned(FORMAT, self);
+        let bytes = [&record[..], &crc32c::crc32c(&record).to_be_bytes()].concat();
+        host.files.create(FILE).await?.write_and_sync(0, bytes.into()).await?;
+        host.files.sync_dir("").await
+    }
+
+    /// Reads the file, and removes it durably.
+    pub async fn take(host: &Host) -> io::Result<Served> {
+        let bytes = match host.files.open(FILE).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Served::default()),
+            file => file?.read_at(0, 2 * GROUPS_MAX * size_of::<Stopped>()).await.unwrap_or_default(),
+        };
+        host.files.remove(FILE).await?;
+        host.files.sync_dir("").await?;
+        Ok(match bytes.split_last_chunk().filter(|(record, crc)| crc32c::crc32c(record).to_be_bytes() == **crc) {
+            Some(([FORMAT, record @ ..], _)) => postcard::from_bytes(record).unwrap_or_default(),
+            _ => Served::default(),
+        })
+    }
+
+    /// Tells a replica that has just started if it has all that it has served.
+    pub fn resume(&self, host: &Host, raft: &RaftHandle, apply: &ApplyHandle) {
+        let Some(stopped) = self.0.get(&apply.group()) else { return };
+        if apply.status().applied >= stopped.applied && raft.last_log() <= stopped.last_log {
+            raft.resume(stopped.age + Duration::from_millis(host.clock.wall().0.saturating_sub(stopped.at.0)));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::host::fake;
+
+    #[tokio::test]
+    async fn the_file_keeps_its_bytes_and_counts_once_unless_it_is_damaged() {
+        let host = fake::host().host;
+        let (applied, last_log) = (Some(LogId::new(2, 3)), Some(LogId::new(2, 4)));
+        let served =
+            Served([(GroupId(1), Stopped { applied, last_log, at: WallTime(5), age: Duration::from_secs(6) })].into());
+        served.write(&host).await.unwrap();
+        let bytes = host.files.open(FILE).await.unwrap().read_at(0, 12).await.unwrap();
+        assert_eq!(*bytes, [1, 1, 1, 1, 2, 3, 1, 2, 4, 5, 6, 0]);
+        assert_eq!(Served::take(&host).await.unwrap(), served);
+        assert_eq!(Served::take(&host).await.unwrap(), Served::default());
+        served.write(&host).await.unwrap();
+        host.files.open(FILE).await.unwrap().write_at(5, vec![1].into()).await.unwrap();
+        assert_eq!(Served::take(&host).await.unwrap(), Served::default());
+    }
+}
