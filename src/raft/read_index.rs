@@ -14,7 +14,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, FutureExt, select};
 use openraft::errors::{ForwardToLeader, LinearizableReadError, RaftError};
 use openraft::{AsyncRuntime, LinearizerOption, ReadPolicy};
 use serde::{Deserialize, Serialize};
@@ -71,6 +71,10 @@ pub(super) struct ReadIndexRequest {
     pub wait_ms: u64,
 }
 
+/// Follows a request that no read waits for. The leader runs its round beside the others, so that it delays no read.
+/// Versions before 0.4.0 ignore the byte.
+const ALONE: &[u8] = &[1];
+
 /// The response to a [`ReadIndexRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum ReadIndexResponse {
@@ -93,6 +97,7 @@ pub(super) struct ReadIndexHandle {
     peer_rounds: Arc<Semaphore>,
     confirm_within: Duration,
     ageing: Arc<Ageing>,
+    confirm_alone: Arc<dyn Fn() -> BoxFuture<'static, ReadIndexResponse> + Send + Sync>,
 }
 
 /// A read on this node. It waits until a round succeeds, or until it is cancelled.
@@ -140,13 +145,25 @@ impl ReadIndexHandle {
             pause: settings.heartbeat,
         });
         host.spawn("raft-age", age::run(settings.ageing.clone(), round.clone()));
-        let confirm_within = round.confirm_within;
+        let (confirm_within, shared) = (round.confirm_within, round.clone());
+        let confirm_alone = Arc::new(move || {
+            let round = shared.clone();
+            async move { response_of(&round.confirm_own_leadership().await) }.boxed()
+        });
         let inbox = Inbox { queue: Arc::downgrade(&queue), bell };
         let actor = Actor { round, queue, round_is_running: false, last_round: Default::default(), clients: 0, ended };
         host.spawn("read-index", actor.run(rung, completions));
         let (readers, peer_rounds) =
             (Arc::new(Semaphore::new(READERS_MAX.get())), Arc::new(Semaphore::new(PEER_ROUNDS_MAX.get())));
-        ReadIndexHandle { host: host.clone(), inbox, readers, peer_rounds, confirm_within, ageing: settings.ageing }
+        ReadIndexHandle {
+            host: host.clone(),
+            inbox,
+            readers,
+            peer_rounds,
+            confirm_within,
+            ageing: settings.ageing,
+            confirm_alone,
+        }
     }
 
     /// See [`RaftHandle::read_index`](super::RaftHandle::read_index).
@@ -184,12 +201,16 @@ impl ReadIndexHandle {
     pub async fn respond(&self, body: &[u8]) -> Result<Bytes, String> {
         let request: ReadIndexRequest = decode(body)?;
         let wait = self.confirm_within.min(Duration::from_millis(request.wait_ms));
-        let response = self.confirm(self.host.clock.now().after(wait)).await?;
+        let is_alone = body.strip_prefix(&*codec::encode(&request)) == Some(ALONE);
+        let response = self.confirm(self.host.clock.now().after(wait), is_alone).await?;
         Ok(codec::encode(&response))
     }
 
-    async fn confirm(&self, deadline: Monotonic) -> Result<ReadIndexResponse, String> {
+    async fn confirm(&self, deadline: Monotonic, is_alone: bool) -> Result<ReadIndexResponse, String> {
         let Ok(_place) = self.peer_rounds.try_acquire() else { return Ok(ReadIndexResponse::Overloaded) };
+        if is_alone {
+            return Ok(self.host.until(deadline, (self.confirm_alone)()).await.unwrap_or(ReadIndexResponse::NoQuorum));
+        }
         let (response, confirmed) = oneshot::channel();
         self.inbox.add(|queue| queue.peers.push(response)).map_err(|error| error.to_string())?;
         match self.host.until(deadline, confirmed).await {
@@ -332,6 +353,14 @@ enum Unconfirmed {
     Stopped,
 }
 
+fn response_of(outcome: &Result<LogId, Unconfirmed>) -> ReadIndexResponse {
+    match outcome {
+        Ok(at) => ReadIndexResponse::At(*at),
+        Err(Unconfirmed::NoQuorum) => ReadIndexResponse::NoQuorum,
+        Err(_) => ReadIndexResponse::NotLeader,
+    }
+}
+
 /// Executes rounds.
 pub(super) struct Round<R: AsyncRuntime> {
     pub host: Host,
@@ -356,11 +385,7 @@ impl<R: AsyncRuntime> Round<R> {
     ) {
         let known = self.known_leader();
         let mut outcome = self.confirm_own_leadership().await;
-        let response = match &outcome {
-            Ok(at) => ReadIndexResponse::At(*at),
-            Err(Unconfirmed::NoQuorum) => ReadIndexResponse::NoQuorum,
-            Err(_) => ReadIndexResponse::NotLeader,
-        };
+        let response = response_of(&outcome);
         for peer in peers {
             // The connection may be gone.
             let _ = peer.send(response);
@@ -368,7 +393,7 @@ impl<R: AsyncRuntime> Round<R> {
         if let Err(Unconfirmed::NotLeader(Some((leader, member)))) = &outcome
             && readers.iter().any(|reader| !reader.is_closed())
         {
-            outcome = self.ask_leader(*leader, member, known).await;
+            outcome = self.ask_leader(*leader, member, known, &[]).await;
         }
         // Sending fails if the actor has ended. Then there will be no more rounds.
         match outcome {
@@ -392,7 +417,9 @@ impl<R: AsyncRuntime> Round<R> {
     pub async fn alone(&self) -> Option<LogId> {
         let known = self.known_leader();
         match self.confirm_own_leadership().await {
-            Err(Unconfirmed::NotLeader(Some((leader, member)))) => self.ask_leader(leader, &member, known).await.ok(),
+            Err(Unconfirmed::NotLeader(Some((leader, member)))) => {
+                self.ask_leader(leader, &member, known, ALONE).await.ok()
+            }
             outcome => outcome.ok(),
         }
     }
@@ -427,12 +454,18 @@ impl<R: AsyncRuntime> Round<R> {
     }
 
     /// Asks the leader. Stops waiting if another leader becomes known.
-    async fn ask_leader(&self, leader: NodeId, member: &Member, known: KnownLeader) -> Result<LogId, Unconfirmed> {
+    async fn ask_leader(
+        &self,
+        leader: NodeId,
+        member: &Member,
+        known: KnownLeader,
+        tail: &[u8],
+    ) -> Result<LogId, Unconfirmed> {
         let target = PeerTarget { node: leader, address: member.peer.clone() };
         // The leader may first have to complete a heartbeat and a round. Its voters may be farther away than this node.
         let round_trip = self.peers.round_trips().into_values().fold(self.peers.round_trip(leader), Duration::max);
         let wait = self.ask_within + round_trip * 3;
-        let body = codec::encode(&ReadIndexRequest { wait_ms: wait.as_millis() as u64 });
+        let body = [&codec::encode(&ReadIndexRequest { wait_ms: wait.as_millis() as u64 }), tail].concat().into();
         let deadline = self.host.clock.now().after(wait + round_trip);
         let call = pin!(self.peers.call(&target, Lane::Control, self.group, FrameKind::ReadIndex, body, deadline));
         let mut status = self.status.clone();
