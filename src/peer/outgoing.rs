@@ -152,6 +152,7 @@ struct Actor {
 impl Actor {
     async fn run(mut self) {
         while self.wait_for_work().await {
+            let due = self.context.host.clock.now().after(CONNECT_MAX.get());
             match self.open().await {
                 Ok(link) => {
                     let (why, was_useful) = self.use_link(link).await;
@@ -165,10 +166,11 @@ impl Actor {
                         // The peer was reachable a moment ago, so the next call may connect immediately.
                         self.backoff.succeeded();
                     } else {
-                        self.back_off(PeerError::Unreachable(why));
+                        self.back_off(PeerError::Unreachable(why), self.context.host.clock.now());
                     }
                 }
-                Err(error) => self.back_off(error),
+                // The extra time of a patient attempt is a part of the pause.
+                Err(error) => self.back_off(error, due.min(self.context.host.clock.now())),
             }
         }
     }
@@ -183,7 +185,7 @@ impl Actor {
         true
     }
 
-    fn back_off(&mut self, error: PeerError) {
+    fn back_off(&mut self, error: PeerError, from: Monotonic) {
         let what = error.to_string();
         if self.trouble.as_ref() != Some(&what) {
             // Refusals are logged separately.
@@ -193,7 +195,7 @@ impl Actor {
             self.trouble = Some(what);
         }
         let pause = self.context.with_rng(|rng| self.backoff.pause_after_failure(rng));
-        self.calls.fail_until(self.context.host.clock.now().after(pause), error);
+        self.calls.fail_until(from.after(pause), error);
     }
 
     async fn open(&mut self) -> Result<Link, PeerError> {
