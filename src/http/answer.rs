@@ -22,10 +22,8 @@ use crate::wire::{self, Slug};
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache");
-const VARY: HeaderValue =
-    HeaderValue::from_static("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version");
-/// Of a response that is compressed because its client has asked. Every client accepts the other one.
-const VARY_WITH_ENCODING: HeaderValue = HeaderValue::from_static(
+/// The same in all responses, so that a 304 has that of the 200 (RFC 9110, section 15.4.5).
+const VARY: HeaderValue = HeaderValue::from_static(
     "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
 );
 
@@ -50,7 +48,7 @@ pub(super) const HEADERS: &[Header] = &[
     Header {
         name: "Vary",
         description: "The request headers that the response depends on.",
-        example: "Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
+        example: "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
         required: true,
     },
     Header {
@@ -174,8 +172,7 @@ pub(super) fn complete(response: &mut Response, context: &Context, method: &Meth
         headers.remove(header::CONTENT_LENGTH);
     }
     headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
-    let is_negotiated = headers.contains_key(header::CONTENT_ENCODING) && headers.contains_key(header::VARY);
-    headers.insert(header::VARY, if is_negotiated { VARY_WITH_ENCODING } else { VARY });
+    headers.insert(header::VARY, VARY);
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);
     refusal

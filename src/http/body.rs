@@ -69,8 +69,11 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 /// Whether the body has this media type. Fails if the body is compressed or not in UTF-8.
 fn is(headers: &HeaderMap, media_type: &str) -> Result<bool, Problem> {
     let refuse = |detail: String| Err(Problem::new(Slug::UnsupportedMediaType, detail));
-    if let Some(coding) = headers.get(header::CONTENT_ENCODING).filter(|coding| *coding != "identity") {
-        return refuse(format!("send the body without Content-Encoding {coding:?}"));
+    let mut codings = headers.get_all(header::CONTENT_ENCODING).iter();
+    if let Some(coding) = codings.find(|coding| !coding.as_bytes().eq_ignore_ascii_case(b"identity")) {
+        // The header tells this refusal from that of a media type (RFC 9110, section 12.5.3).
+        return refuse(format!("send the body without Content-Encoding {coding:?}"))
+            .map_err(|problem| problem.header(header::ACCEPT_ENCODING, HeaderValue::from_static("identity")));
     }
     let mut given = headers.get_all(header::CONTENT_TYPE).iter();
     let (content_type, another) = (given.next().and_then(|value| value.to_str().ok()), given.next());

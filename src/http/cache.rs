@@ -3,6 +3,9 @@
 //! A reader names a response by a key, and by the version of the entries that it has just read from the state. So a
 //! change needs no message to the cache. The key includes the grants of the reader. Readers keep nothing that contains a
 //! secret.
+//!
+//! A list ends with the revision that was read, which each write to another namespace changes. Its compressed copy must
+//! then be made again. That work has a budget, beyond which clients get the plain body.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -12,7 +15,8 @@ use bytes::Bytes;
 use serde::Serialize;
 use tokio::sync::{OnceCell, SetOnce};
 
-use super::gzip::Beginning;
+use super::gzip::{self, Preference};
+use crate::base::Monotonic;
 use crate::base::limits::limits;
 use crate::host::Host;
 
@@ -21,6 +25,12 @@ limits! {
     BYTES_MAX: usize = 32 << 20;
     /// How long readers wait for the first one, before they read for themselves.
     FIRST_READER_WAIT: Duration = Duration::from_millis(500);
+    /// A shorter body fits into a few packets, and is not worth compressing.
+    COMPRESSED_BYTES_MIN: usize = 4 << 10;
+    /// The bytes that are compressed again in one period, because only the end of their body has changed.
+    RECOMPRESSED_BYTES_MAX: usize = 4 << 20;
+    /// The period of that budget.
+    RECOMPRESSION_PERIOD: Duration = Duration::from_secs(1);
 }
 /// The memory of a slot besides its key and its body.
 const SLOT_BYTES: usize = 512;
@@ -28,6 +38,13 @@ const SLOT_BYTES: usize = 512;
 pub(super) struct Cache {
     host: Host,
     slots: Mutex<Slots>,
+    recompressed: Mutex<Spent>,
+}
+
+/// The part of the budget that was used in the current period.
+struct Spent {
+    since: Monotonic,
+    bytes: usize,
 }
 
 /// Two generations. When the young one is full, the old one is dropped, with all that nobody has asked for since.
@@ -50,7 +67,13 @@ pub(super) struct Encoded {
     pub bytes: Bytes,
     /// The length of the part that is the same in all responses.
     shared: usize,
-    compressed: OnceCell<Beginning>,
+    compressed: Mutex<Option<Arc<Compressed>>>,
+}
+
+/// The compressed copy of a body with this end.
+struct Compressed {
+    end: Box<[u8]>,
+    bytes: OnceCell<Bytes>,
 }
 
 /// The place for a response that is not in the cache.
@@ -62,7 +85,8 @@ pub(super) struct Vacancy<'a> {
 
 impl Cache {
     pub fn new(host: &Host) -> Cache {
-        Cache { host: host.clone(), slots: Mutex::default() }
+        let recompressed = Mutex::new(Spent { since: host.clock.now(), bytes: 0 });
+        Cache { host: host.clone(), slots: Mutex::default(), recompressed }
     }
 
     fn slots(&self) -> MutexGuard<'_, Slots> {
@@ -82,6 +106,39 @@ impl Cache {
             }
         }
         Err(Vacancy { cache: self, key, slot })
+    }
+
+    /// Like [`Encoded::plain`], in the format of gzip. `None` if this client should get the plain body.
+    pub async fn compressed(&self, body: &Encoded, end: &[u8], preference: Preference) -> Option<Bytes> {
+        let (bytes, is_optional) = (body.bytes.len(), preference == Preference::Gzip);
+        if preference == Preference::Plain || (is_optional && bytes < COMPRESSED_BYTES_MIN.get()) {
+            return None;
+        }
+        let copy = match &mut *body.compressed.lock().expect("no holder of this lock can panic") {
+            Some(copy) if *copy.end == *end => copy.clone(),
+            Some(_) if is_optional && !self.may_recompress(bytes) => return None,
+            kept => kept.insert(Arc::new(Compressed { end: end.into(), bytes: OnceCell::new() })).clone(),
+        };
+        let compress = || {
+            let plain = body.plain(end);
+            // Compressing takes much longer than other computations over as many bytes.
+            self.host.compute(16 * bytes, move || gzip::compress(&plain, gzip::FAST))
+        };
+        Some(Box::pin(copy.bytes.get_or_init(compress)).await.clone())
+    }
+
+    /// Takes these bytes from the budget, unless it is used up.
+    fn may_recompress(&self, bytes: usize) -> bool {
+        let mut spent = self.recompressed.lock().expect("no holder of this lock can panic");
+        let now = self.host.clock.now();
+        if now.since(spent.since) >= RECOMPRESSION_PERIOD.get() {
+            *spent = Spent { since: now, bytes: 0 };
+        }
+        let is_allowed = spent.bytes < RECOMPRESSED_BYTES_MAX.get();
+        if is_allowed {
+            spent.bytes += bytes;
+        }
+        is_allowed
     }
 }
 
@@ -126,7 +183,7 @@ impl Vacancy<'_> {
     /// Keeps a body that was read at the version of this place. Other responses can replace its last `end_bytes`.
     pub fn fill(self, bytes: Vec<u8>, end_bytes: usize) -> Arc<Encoded> {
         let shared = bytes.len() - end_bytes;
-        let body = Arc::new(Encoded { bytes: bytes.into_boxed_slice().into(), shared, compressed: OnceCell::new() });
+        let body = Arc::new(Encoded { bytes: bytes.into_boxed_slice().into(), shared, compressed: Mutex::default() });
         let _ = self.slot.body.set(Some(body.clone()));
         let slot = Slot { version: self.slot.version.clone(), body: SetOnce::new_with(Some(Some(body.clone()))) };
         self.cache.slots().add(self.key.clone(), Arc::new(slot));
@@ -145,14 +202,6 @@ impl Encoded {
     pub fn plain(&self, end: &[u8]) -> Bytes {
         let (shared, own_end) = self.bytes.split_at(self.shared);
         if own_end == end { self.bytes.clone() } else { [shared, end].concat().into() }
-    }
-
-    /// Like [`Encoded::plain`], in the format of gzip.
-    pub async fn compressed(&self, host: &Host, end: &[u8]) -> Bytes {
-        let shared = self.bytes.slice(..self.shared);
-        // Compressing takes much longer than other computations over as many bytes.
-        let compress = || host.compute(16 * shared.len(), move || Beginning::new(&shared));
-        self.compressed.get_or_init(compress).await.with_end(end)
     }
 }
 
@@ -190,6 +239,21 @@ mod tests {
         let _stuck = cache.find(name(&3), b"").await;
         assert!(!is_kept(&cache, 3, b"", 1).await);
         assert!(is_kept(&cache, 3, b"", 1).await);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_body_is_compressed_once_for_each_end_within_a_budget() {
+        let (cache, bytes) = (Cache::new(&fake::host().host), RECOMPRESSED_BYTES_MAX.get() / 2);
+        let body = cache.find(name(&0), b"").await.err().unwrap().fill(vec![0; bytes], 1);
+        for end in [[0], [1], [2]] {
+            let first = cache.compressed(&body, &end, Preference::Gzip).await.unwrap();
+            assert!(gzip::decompress(&first) == Some(body.plain(&end)));
+            assert_eq!(cache.compressed(&body, &end, Preference::Gzip).await.unwrap().as_ptr(), first.as_ptr());
+        }
+        assert!(cache.compressed(&body, &[3], Preference::Gzip).await.is_none());
+        assert!(cache.compressed(&body, &[3], Preference::OnlyGzip).await.is_some());
+        tokio::time::advance(RECOMPRESSION_PERIOD.get()).await;
+        assert!(cache.compressed(&body, &[4], Preference::Gzip).await.is_some());
     }
 
     #[tokio::test(start_paused = true)]

@@ -91,6 +91,12 @@ pub(super) fn is_known(headers: &HeaderMap, etag: &HeaderValue) -> Result<bool, 
     Ok(single(etag.as_bytes()).is_some_and(|current| known.contains(&current)))
 }
 
+/// Whether the client names this ETag in exactly this form, weak or strong. The ETag must not contain a comma.
+pub(super) fn is_known_as(headers: &HeaderMap, etag: &HeaderValue) -> bool {
+    let values = headers.get_all(header::IF_NONE_MATCH).iter();
+    values.flat_map(|value| value.as_bytes().split(|byte| *byte == b',')).any(|tag| tag.trim_ascii() == etag.as_bytes())
+}
+
 /// The problem of a write whose condition did not hold. `current` is the current revision, or `None` if nothing
 /// exists.
 pub(super) fn failed(current: Option<LogId>) -> Problem {

@@ -1,20 +1,18 @@
 //! The files of the web console. Their source is in `src/console`.
 
-use std::io::Write;
 use std::sync::OnceLock;
 
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-use flate2::write::GzEncoder;
+use flate2::Compression;
 
 use super::admit::Call;
-use super::endpoint::{Access, Endpoint, Header, answer, in_path, local, text};
-use super::gzip::is_accepted;
+use super::endpoint::{Access, Endpoint, answer, in_path, local, text};
 use super::openapi::forms::one_of;
 use super::problem::{LOCATION, Problem};
-use super::swagger::{NO_SNIFFING, POLICY, compressed, file};
-use super::{HttpState, conditional, shape};
+use super::swagger::{NO_SNIFFING, POLICY, file};
+use super::{HttpState, conditional, gzip, shape};
 use crate::base::sha256;
 use crate::wire::Slug;
 
@@ -48,10 +46,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
         description: "Compressed, if the request accepts `gzip`.",
         parameters: &[in_path("asset", || one_of(&ASSETS.each_ref().map(|asset| asset.name)))],
         has_etag: true,
-        answers: &[answer(200, "A script, a style sheet, the icon or the licences.", &[text("*/*")]).with(&[
-            Header { name: "Content-Encoding", description: "If it is compressed.", example: "gzip", required: false },
-            NO_SNIFFING,
-        ])],
+        answers: &[answer(200, "A script, a style sheet, the icon or the licences.", &[text("*/*")])
+            .with(&[gzip::CONTENT_ENCODING, NO_SNIFFING])],
         problems: &[Slug::NotFound],
         ..local("GET", "/ui/{asset}", Access::Open, |_, c| Box::pin(asset(c)))
     },
@@ -117,17 +113,13 @@ fn origin(url: &str) -> Option<&str> {
 async fn asset(call: Call) -> Result<Response, Problem> {
     let found = ASSETS.iter().find(|asset| asset.name == call.param("asset"));
     let asset = found.ok_or_else(|| Problem::new(Slug::NotFound, "the console has no file of this name: see /ui"))?;
-    let (etag, gzip) = asset.derived.get_or_init(|| {
-        let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
-        let gzip = encoder.write_all(asset.content).and_then(|()| encoder.finish());
-        (shape::content_etag(&sha256(&[asset.content])), gzip.expect("it writes to memory").into())
+    let (etag, compressed) = asset.derived.get_or_init(|| {
+        (shape::content_etag(&sha256(&[asset.content])), gzip::compress(asset.content, Compression::default()))
     });
-    let mut response = conditional::read(&call.headers, etag.clone(), None, || match is_accepted(&call.headers) {
-        true => compressed(file(asset.content_type, gzip.clone())),
+    conditional::read(&call.headers, etag.clone(), None, || match gzip::is_preferred(&call.headers) {
+        true => gzip::mark(file(asset.content_type, compressed.clone())),
         false => file(asset.content_type, asset.content.into()),
-    })?;
-    response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
-    Ok(response)
+    })
 }
 
 #[cfg(test)]

@@ -11,13 +11,7 @@ use super::problem::Problem;
 use super::{HttpState, conditional, gzip, shape};
 use crate::api::{ReadAnswer, Selection};
 use crate::base::LogId;
-use crate::base::limits::limits;
 use crate::model::Grants;
-
-limits! {
-    /// A shorter body fits into a few packets, and is not compressed.
-    COMPRESSED_BYTES_MIN: usize = 4 << 10;
-}
 
 /// A request for a list or a file.
 pub(super) struct Asked<'a> {
@@ -45,6 +39,9 @@ impl<'a> Asked<'a> {
         };
         let etag = (self.etag)(changed);
         if conditional::is_known(self.headers, &etag)? {
+            // A cache applies a 304 with a strong ETag only to a body with a strong one (RFC 9111, section 4.3.4).
+            let weak = gzip::is_preferred(self.headers).then(|| shape::weak(etag.clone()));
+            let etag = weak.filter(|weak| conditional::is_known_as(self.headers, weak)).unwrap_or(etag);
             return conditional::read(self.headers, etag, applied, || unreachable!("the client has this ETag")).map(Ok);
         }
         let entries = (api.identity().group, namespace, prefix, content.value_type, &content.labels, is_effective);
@@ -69,15 +66,12 @@ impl<'a> Asked<'a> {
         etag: HeaderValue,
         applied: Option<LogId>,
     ) -> Result<Response, Problem> {
+        let compressed = self.state.cache().compressed(body, end, gzip::Preference::of(self.headers)).await;
         let mut response = shape::empty(StatusCode::OK, applied);
-        let headers = response.headers_mut();
-        headers.insert(header::CONTENT_TYPE, content_type(self.media_type));
-        let (bytes, etag) = if body.bytes.len() >= COMPRESSED_BYTES_MIN.get() && gzip::is_accepted(self.headers) {
-            headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-            headers.insert(header::VARY, HeaderValue::from_static("Accept-Encoding"));
-            (Box::pin(body.compressed(self.state.host(), end)).await, shape::weak(etag))
-        } else {
-            (body.plain(end), etag)
+        response.headers_mut().insert(header::CONTENT_TYPE, content_type(self.media_type));
+        let (response, bytes, etag) = match compressed {
+            Some(bytes) => (gzip::mark(response), bytes, shape::weak(etag)),
+            None => (response, body.plain(end), etag),
         };
         conditional::read(self.headers, etag, applied, || response.map(|_| Body::from(bytes)))
     }

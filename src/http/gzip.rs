@@ -1,78 +1,123 @@
-//! Compressed bodies (RFC 1952) that share their beginning.
+//! Compressed bodies (RFC 1952), and the clients that get them (RFC 9110, section 12.5.3).
 
-use std::io::Write;
+use std::io::{Read, Write};
 
-use axum::http::{HeaderMap, header};
+use axum::http::{HeaderMap, HeaderValue, header};
+use axum::response::Response;
 use bytes::Bytes;
-use flate2::write::DeflateEncoder;
-use flate2::{Compression, Crc};
+use flate2::Compression;
+use flate2::bufread::GzDecoder;
+use flate2::write::GzEncoder;
 
-/// Deflate, without a name and a time.
-const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
-/// Begins the last block, which is not compressed (RFC 1951, section 3.2.4).
-const LAST_BLOCK: u8 = 1;
+use super::endpoint::Header;
 
-/// Whether `Accept-Encoding` names gzip, with a weight above 0 (RFC 9110, section 12.5.3).
-pub(super) fn is_accepted(headers: &HeaderMap) -> bool {
+pub(super) const CONTENT_ENCODING: Header =
+    Header { name: "Content-Encoding", description: "If the body is compressed.", example: "gzip", required: false };
+
+/// For bodies that change.
+pub(super) const FAST: Compression = Compression::new(3);
+
+/// What `Accept-Encoding` asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Preference {
+    /// Also if the client accepts neither form: a server may disregard the header (RFC 9110, section 12.4.1).
+    Plain,
+    Gzip,
+    /// The client refuses a plain body.
+    OnlyGzip,
+}
+
+impl Preference {
+    pub fn of(headers: &HeaderMap) -> Preference {
+        let (named, any) = (weight(headers, &["gzip", "x-gzip"]), weight(headers, &["*"]));
+        let Some(gzip) = named.or(any).filter(|weight| *weight > 0.0) else { return Preference::Plain };
+        match weight(headers, &["identity"]).or(any) {
+            Some(0.0) => Preference::OnlyGzip,
+            // With equal weights, only a client that names gzip gets it.
+            Some(plain) if plain > gzip || (plain == gzip && named.is_none()) => Preference::Plain,
+            _ => Preference::Gzip,
+        }
+    }
+}
+
+pub(super) fn is_preferred(headers: &HeaderMap) -> bool {
+    Preference::of(headers) != Preference::Plain
+}
+
+/// The weight of the first valid element with one of these names.
+fn weight(headers: &HeaderMap, names: &[&str]) -> Option<f32> {
     let values = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|value| value.to_str().ok());
-    values.flat_map(|value| value.split(',')).any(|coding| {
-        let (name, weight) = coding.split_once(';').unwrap_or((coding, "q=1"));
-        let weight = weight.split_once('=').and_then(|(_, weight)| weight.trim().parse::<f32>().ok());
-        name.trim().eq_ignore_ascii_case("gzip") && weight > Some(0.0)
+    values.flat_map(|value| value.split(',')).find_map(|element| {
+        let (coding, weight) = element.split_once(';').unwrap_or((element, "q=1"));
+        names.iter().find(|name| name.eq_ignore_ascii_case(coding.trim()))?;
+        let (_, weight) = weight.split_once('=').filter(|(name, _)| name.trim().eq_ignore_ascii_case("q"))?;
+        weight.trim().parse().ok().filter(|weight| (0.0..=1.0).contains(weight))
     })
 }
 
-/// A body without its end.
-pub(super) struct Beginning {
-    bytes: Box<[u8]>,
-    checksum: Crc,
+pub(super) fn compress(plain: &[u8], level: Compression) -> Bytes {
+    let mut encoder = GzEncoder::new(Vec::new(), level);
+    let bytes = encoder.write_all(plain).and_then(|()| encoder.finish()).expect("writing to memory cannot fail");
+    bytes.into_boxed_slice().into()
 }
 
-impl Beginning {
-    pub fn new(plain: &[u8]) -> Beginning {
-        let (mut encoder, mut checksum) = (DeflateEncoder::new(HEADER.to_vec(), Compression::new(3)), Crc::new());
-        checksum.update(plain);
-        // A flush ends at a whole byte.
-        encoder.write_all(plain).and_then(|()| encoder.flush()).expect("writing to memory cannot fail");
-        Beginning { bytes: encoder.get_ref()[..].into(), checksum }
-    }
+/// Only for data of the program itself: the result has no limit. `None` unless it is exactly one valid member.
+pub(super) fn decompress(mut compressed: &[u8]) -> Option<Bytes> {
+    let mut plain = Vec::new();
+    GzDecoder::new(&mut compressed).read_to_end(&mut plain).ok()?;
+    compressed.is_empty().then(|| plain.into())
+}
 
-    /// The whole body. `end` has less than 64 KiB.
-    pub fn with_end(&self, end: &[u8]) -> Bytes {
-        let mut checksum = Crc::new();
-        checksum.combine(&self.checksum);
-        checksum.update(end);
-        let length = u16::try_from(end.len()).expect("the end of a body is short");
-        let (sum, amount) = (checksum.sum().to_le_bytes(), checksum.amount().to_le_bytes());
-        [&*self.bytes, &[LAST_BLOCK], &length.to_le_bytes(), &(!length).to_le_bytes(), end, &sum, &amount]
-            .concat()
-            .into()
-    }
+/// Marks a response whose body is compressed.
+pub(super) fn mark(mut response: Response) -> Response {
+    response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
+    response
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read;
-
-    use proptest::prelude::*;
-
     use super::*;
+    use crate::base::sha256;
 
-    proptest! {
-        #[test]
-        fn a_body_is_its_beginning_and_its_end(part in ".*", times in 0..300_usize, end in ".*") {
-            let (beginning, mut plain) = (part.repeat(times), String::new());
-            let body = Beginning::new(beginning.as_bytes()).with_end(end.as_bytes());
-            flate2::read::GzDecoder::new(&body[..]).read_to_string(&mut plain).unwrap();
-            prop_assert_eq!(plain, beginning + &end);
+    /// The length of the input at which the compressor writes its first block.
+    fn end_of_first_block(data: &[u8]) -> usize {
+        let (mut compressor, mut output) = (flate2::Compress::new(FAST, false), [0]);
+        let last = data.chunks(1).position(|byte| {
+            compressor.compress(byte, &mut output, flate2::FlushCompress::None).unwrap();
+            compressor.total_out() > 0
+        });
+        last.expect("the data has several blocks")
+    }
+
+    #[test]
+    fn irregular_data_is_whole_at_all_sizes_around_the_buffers() {
+        let noise = Vec::from_iter((0..4_200_u32).flat_map(|n| sha256(&[&n.to_le_bytes()])));
+        for data in [hex::encode(&noise).into_bytes(), noise] {
+            // The compressor looks 258 bytes ahead. Its window and its buffers have 32 or 64 KiB.
+            let edges = [(end_of_first_block(&data), 260), (8, 8), (32 << 10, 8), (64 << 10, 8), (128 << 10, 8)];
+            let around = edges.into_iter().flat_map(|(edge, distance)| edge - distance..=edge + distance);
+            for length in around.chain((0..data.len()).step_by(9_973)) {
+                let plain = &data[..length];
+                assert!(decompress(&compress(plain, FAST)).is_some_and(|it| it == plain), "{length} bytes");
+            }
         }
     }
 
     #[test]
-    fn only_a_client_that_names_gzip_gets_it() {
-        let accepts =
-            |text: &str| is_accepted(&HeaderMap::from_iter([(header::ACCEPT_ENCODING, text.parse().unwrap())]));
-        assert!(["gzip", "br, GZip", "deflate, gzip ; q=0.5"].into_iter().all(accepts));
-        assert!(!["", "identity", "*", "gzip;q=0", "gzip;q=0.0, br", "gzipped"].into_iter().any(accepts));
+    fn the_weights_of_both_forms_decide() {
+        let plain = ["", "identity", "*", "br", "gzipped", "gzip;q=0", "gzip;q=0.0, *", "gzip;q=0.5, identity"];
+        for (expected, texts) in [
+            (Preference::Plain, &plain[..]),
+            (Preference::Plain, &["gzip;q=0.5, *", "identity;q=0", "*;q=0", "gzip;level=1", "gzip;q=inf", "gzip;q="]),
+            (Preference::Gzip, &["gzip", "br, GZip", "x-gzip", ",deflate, gzip ; Q=0.5", "identity, gzip", "br\ngzip"]),
+            (Preference::Gzip, &["identity;q=0.5, *", "gzip, identity;q=0.001, *;q=0"]),
+            (Preference::OnlyGzip, &["gzip, identity;q=0", "gzip;q=0.1, *;q=0", "*, identity;q=0.000"]),
+        ] {
+            for text in texts {
+                let lines = text.split('\n').map(|line| (header::ACCEPT_ENCODING, line.parse().unwrap()));
+                assert_eq!(Preference::of(&HeaderMap::from_iter(lines)), expected, "{text:?}");
+            }
+        }
+        assert_eq!(Preference::of(&HeaderMap::new()), Preference::Plain);
     }
 }

@@ -15,7 +15,7 @@ use super::parts::{self, Part};
 use super::problem::Problem;
 use super::query::{CURSOR, LIMIT};
 use super::secrets::{self, REVEAL};
-use super::{HttpState, accept, conditional, file, past, shape};
+use super::{HttpState, accept, conditional, file, gzip, past, shape};
 use crate::api::{Disclosure, Hidden, ListAnswer, ListRequest, ReadError, Selection};
 use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
@@ -61,7 +61,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         200,
         "A page, or a file.",
         &[file::LIST_OR_FILE, text("application/yaml"), text("text/plain"), text("text/x-java-properties")],
-    )],
+    )
+    .with(&[gzip::CONTENT_ENCODING])],
     problems: &[
         Slug::InvalidCursor,
         Slug::CursorExpired,
@@ -101,8 +102,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let place = match at.is_none() && page.cursor.is_none() {
         false => None,
         true => match asked.known(("list", &shown, limit)).await? {
-            Ok(response) if response.status().is_success() => return Ok(secrets::private(response, may_have_secrets)),
-            Ok(response) => return Ok(response),
+            Ok(response) => return Ok(secrets::private(response, may_have_secrets)),
             Err(place) => Some(place),
         },
     };
@@ -122,9 +122,9 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
         return Ok(secrets::private(asked.keep(place, first.bytes, answer.applied).await?, may_have_secrets));
     }
     conditional::read(&call.headers, etag(changed), answer.applied, || {
-        let page = parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false));
-        secrets::private(page, may_have_secrets)
+        parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
     })
+    .map(|response| secrets::private(response, may_have_secrets))
 }
 
 /// Writes an [`EntryList`](crate::wire::EntryList) in parts.

@@ -38,7 +38,7 @@ const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
 /// Headers of every response. They are checked, but not shown.
 const OF_EVERY_ANSWER: &[(&str, Option<&str>)] = &[
     ("cache-control", Some("private, no-cache")),
-    ("vary", Some("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version")),
+    ("vary", Some("Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version")),
     ("x-request-id", None),
     ("date", None),
 ];

@@ -18,6 +18,7 @@ const TOO_SLOW: u16 = 408;
 
 /// The headers that only problems have.
 pub(super) const HEADERS: &[Header] = &[
+    ACCEPT_ENCODING,
     WWW_AUTHENTICATE,
     RETRY_AFTER,
     // This header needs its own name: the ETag of other responses is required.
@@ -34,6 +35,13 @@ const WWW_AUTHENTICATE: Header = Header {
     description: "How to authenticate.",
     example: "Bearer realm=\"confman\"",
     required: true,
+};
+
+const ACCEPT_ENCODING: Header = Header {
+    name: "Accept-Encoding",
+    description: "If the body was refused because it is compressed.",
+    example: "identity",
+    required: false,
 };
 
 const RETRY_AFTER: Header =
@@ -87,6 +95,7 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
         307 => &[LOCATION],
         401 => &[WWW_AUTHENTICATE],
         400 | 403 | 404 | 409 | 410 | 412 | 413 | 422 => &[VERSION, session::HEADER],
+        415 => &[ACCEPT_ENCODING],
         429 => &[RETRY_AFTER],
         503 => &[RETRY_AFTER, VERSION, session::HEADER],
         _ => &[],

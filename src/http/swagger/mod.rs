@@ -1,20 +1,20 @@
 //! Swagger UI, a page to try the REST API. The vendored crate contains the archive of its release. The node sends two
-//! files of that archive without decompressing them.
+//! files of that archive as they are, and decompresses them only for a client that does not ask for gzip.
 
 mod archive;
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use axum::body::{Body, Bytes};
-use axum::http::{HeaderName, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use axum::response::Response;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
-use super::HttpState;
 use super::admit::Call;
 use super::endpoint::{Access, Endpoint, Header, answer, in_path, local, text};
 use super::openapi::forms::one_of;
 use super::problem::Problem;
+use super::{HttpState, gzip};
 use crate::wire::Slug;
 
 /// The files that the page loads.
@@ -31,17 +31,11 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getSwaggerAsset",
         summary: "Get a file that the page loads",
-        description: "Compressed, as all browsers accept it.",
+        description: "The large files are compressed, if the request accepts `gzip`.",
         parameters: &[in_path("asset", || one_of(ASSETS))],
-        answers: &[answer(200, "A style sheet or a script.", &[text("*/*")]).with(&[
-            Header {
-                name: "Content-Encoding",
-                description: "The large files are always compressed.",
-                example: "gzip",
-                required: false,
-            },
-            NO_SNIFFING,
-        ])],
+        answers: &[
+            answer(200, "A style sheet or a script.", &[text("*/*")]).with(&[gzip::CONTENT_ENCODING, NO_SNIFFING])
+        ],
         problems: &[Slug::NotFound],
         ..local("GET", "/swagger/{asset}", Access::Open, |s, c| Box::pin(asset(s, c)))
     },
@@ -72,12 +66,28 @@ const CONTENT_SECURITY_POLICY: HeaderValue = HeaderValue::from_static(
 const NOSNIFF: HeaderValue = HeaderValue::from_static("nosniff");
 const X_CONTENT_TYPE_OPTIONS: HeaderName = HeaderName::from_static("x-content-type-options");
 
-static STYLE: LazyLock<Bytes> = LazyLock::new(|| vendored("dist/swagger-ui.css"));
-static BUNDLE: LazyLock<Bytes> = LazyLock::new(|| vendored("dist/swagger-ui-bundle.js"));
+static STYLE: LazyLock<Vendored> = LazyLock::new(|| Vendored::at("dist/swagger-ui.css"));
+static BUNDLE: LazyLock<Vendored> = LazyLock::new(|| Vendored::at("dist/swagger-ui-bundle.js"));
 
-/// A file of the vendored archive, as gzip.
-fn vendored(path: &str) -> Bytes {
-    archive::gzip_of(SWAGGER_UI_VENDORED, path).expect("a test has found this file in this archive").into()
+/// A file of the vendored archive.
+struct Vendored {
+    compressed: Bytes,
+    plain: OnceLock<Bytes>,
+}
+
+impl Vendored {
+    fn at(path: &str) -> Vendored {
+        let found = archive::gzip_of(SWAGGER_UI_VENDORED, path).expect("a test has found this file in this archive");
+        Vendored { compressed: found.into(), plain: OnceLock::new() }
+    }
+
+    fn response(&self, content_type: &'static str, headers: &HeaderMap) -> Response {
+        if gzip::is_preferred(headers) {
+            return gzip::mark(file(content_type, self.compressed.clone()));
+        }
+        let plain = self.plain.get_or_init(|| gzip::decompress(&self.compressed).expect("a test has decompressed it"));
+        file(content_type, plain.clone())
+    }
 }
 
 pub(super) async fn page(_: HttpState, _: Call) -> Result<Response, Problem> {
@@ -90,8 +100,8 @@ pub(super) async fn asset(_: HttpState, call: Call) -> Result<Response, Problem>
     const SCRIPT: &str = "text/javascript; charset=utf-8";
     match call.param("asset") {
         "start.js" => Ok(file(SCRIPT, START.into())),
-        "swagger-ui.css" => Ok(compressed(file("text/css; charset=utf-8", STYLE.clone()))),
-        "swagger-ui-bundle.js" => Ok(compressed(file(SCRIPT, BUNDLE.clone()))),
+        "swagger-ui.css" => Ok(STYLE.response("text/css; charset=utf-8", &call.headers)),
+        "swagger-ui-bundle.js" => Ok(BUNDLE.response(SCRIPT, &call.headers)),
         _ => Err(Problem::new(Slug::NotFound, "the page loads nothing of this name: see /swagger")),
     }
 }
@@ -100,10 +110,5 @@ pub(super) fn file(content_type: &'static str, body: Bytes) -> Response {
     let mut response = Response::new(Body::from(body));
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));
     response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, NOSNIFF);
-    response
-}
-
-pub(super) fn compressed(mut response: Response) -> Response {
-    response.headers_mut().insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     response
 }

@@ -1,12 +1,7 @@
 //! Lists and files that are asked for again.
 
-use std::io::Read;
-
-use axum::body::{Body, to_bytes};
-use axum::http::{HeaderMap, Request};
-use tower::ServiceExt;
-
-use super::{ADMIN, Rest};
+use super::Rest;
+use super::compression::{fetch, revalidate};
 use crate::base::{Level, RequestId};
 use crate::model::Op;
 use crate::secrets::{MasterKey, MasterKeys};
@@ -37,39 +32,13 @@ fn a_response_with_a_secret_is_not_kept() {
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter","secret":true}"#).status, 201);
     let show_it = || {
         ["/api/v1/config/a", "/api/v1/config/a?format=json", "/v1/kv/a/?recurse&stale"].map(|path| {
-            let body = String::from_utf8(with_gzip(&rest, path).1).unwrap();
+            let body = String::from_utf8(fetch(&rest, "GET", path, &["Accept-Encoding: gzip, *;q=0"]).body().to_vec())
+                .unwrap();
             body.contains("hunter") || body.contains("aHVudGVy")
         })
     };
     assert_eq!(show_it(), [true; 3]);
+    revalidate(&rest, "/api/v1/config/a", "Accept-Encoding: gzip");
     rest.state.groups().vault().set_master_keys(keys(2));
     assert_eq!(show_it(), [false; 3]);
-}
-
-fn with_gzip(rest: &Rest, path: &str) -> (HeaderMap, Vec<u8>) {
-    let (name, key) = ADMIN.split_once(": ").unwrap();
-    let request = Request::get(path).header(name, key).header("accept-encoding", "gzip").body(Body::empty()).unwrap();
-    let router = rest.router.clone();
-    rest.world.run(async move {
-        let (parts, body) = router.oneshot(request).await.unwrap().into_parts();
-        (parts.headers, to_bytes(body, usize::MAX).await.unwrap().to_vec())
-    })
-}
-
-#[test]
-fn a_large_body_is_compressed_for_a_client_that_asks() {
-    let rest = Rest::node(1);
-    rest.put("/api/v1/config/a/k", &format!(r#"{{"value":"{}"}}"#, "v".repeat(5_000)));
-    for path in ["/api/v1/config/a", "/api/v1/config/a?format=json"].repeat(2) {
-        rest.put("/api/v1/config/b/k", r#"{"value":"v"}"#);
-        let ((headers, body), mut text) = (with_gzip(&rest, path), String::new());
-        flate2::read::GzDecoder::new(&body[..]).read_to_string(&mut text).unwrap();
-        assert_eq!(text, rest.send(&format!("GET {path}"), &[ADMIN], "").body);
-        assert!(body.len() < 1_000 && headers["content-encoding"] == "gzip");
-        let [etag, vary] = ["etag", "vary"].map(|name| headers[name].to_str().unwrap());
-        assert!(etag.starts_with("W/") && vary.contains("Accept-Encoding"), "{headers:?}");
-        let again = rest.send(&format!("GET {path}"), &[ADMIN, &format!("If-None-Match: {etag}")], "");
-        assert_eq!(again.status, 304);
-    }
-    assert!(!with_gzip(&rest, "/api/v1/config/b").0.contains_key("content-encoding"));
 }

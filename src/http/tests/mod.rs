@@ -2,6 +2,7 @@
 
 mod backup;
 mod cache;
+mod compression;
 mod conditions;
 mod consistency;
 mod entries;
@@ -204,7 +205,7 @@ impl Seen {
         assert!(caching == Some("no-store") || !self.body.contains("hunter2"), "a secret may be cached");
         assert_eq!(
             self.header("vary"),
-            Some("Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version")
+            Some("Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version")
         );
         let id = self.header("x-request-id").expect("every answer has a request id");
         assert_eq!(self.headers.get_all("x-request-id").iter().count(), 1);

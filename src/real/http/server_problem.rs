@@ -80,7 +80,10 @@ impl ServerProblem {
         let mut set = |name, value| headers.insert(name, HeaderValue::from_static(value));
         set(header::CONTENT_TYPE, "application/problem+json");
         set(header::CACHE_CONTROL, "private, no-cache");
-        set(header::VARY, "Accept, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version");
+        set(
+            header::VARY,
+            "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
+        );
         set(header::CONNECTION, "close");
         if *status == StatusCode::SERVICE_UNAVAILABLE {
             set(header::RETRY_AFTER, "1");

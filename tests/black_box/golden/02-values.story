@@ -334,6 +334,7 @@ What curl -d sends when nothing is said, and other types.
 >
 > {"value":"v"}
 < 415 Unsupported Media Type
+< accept-encoding: identity
 < content-type: application/problem+json
 <
 < {

@@ -282,6 +282,7 @@
 < x-content-type-options: nosniff
 
 > leader nobody GET /swagger/swagger-ui.css
+> Accept-Encoding: gzip
 < 200 OK
 < content-encoding: gzip
 < content-type: text/css; charset=utf-8
