@@ -12,6 +12,9 @@ use super::cluster::MemberView;
 use crate::base::{Level, NodeId};
 use crate::model::Op;
 
+/// The first version that reads each level. Older versions name it when they refuse the data.
+const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] = ["0.1.0", "0.2.0", "0.3.0"];
+
 /// The formats that this node supports, and its upgrade settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Formats {
@@ -86,7 +89,9 @@ impl Upgrade {
 
     /// The operation that enables the next level.
     pub fn finish(&self) -> Op {
-        Op::RaiseLevel { level: self.newest, by: env!("CARGO_PKG_VERSION").to_owned() }
+        let first = (1..).map(Level).zip(FIRST_VERSIONS).find(|(level, _)| *level == self.newest);
+        let by = first.map_or(env!("CARGO_PKG_VERSION"), |(_, version)| version);
+        Op::RaiseLevel { level: self.newest, by: by.to_owned() }
     }
 }
 

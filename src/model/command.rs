@@ -151,7 +151,7 @@ pub enum Op {
     /// Only advances log time.
     Tick,
     /// Raises the format level of the cluster to this level, if it is lower. Proposed once all members support the
-    /// level. `by` is the version of the node that proposes it, for the error message of nodes that do not. It has no
+    /// level. `by` is the first version that supports it, for the error message of nodes that do not. It has no
     /// audit event, because no entry changes.
     RaiseLevel {
         level: Level,
