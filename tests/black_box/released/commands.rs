@@ -67,31 +67,82 @@ const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
     ("group show 1", "other"),
 ];
 
+/// Commands of the releases with format level 3. `CHANGE` is the newest change, and `NODE` is the URL of a node.
+const COMMANDS_OF_LEVEL_3: &[(&str, &str)] = &[
+    ("namespaces set heir --parent app", "app"),
+    ("get heir url", "one"),
+    ("set heir password --secret --file password.txt", "version 1"),
+    ("export heir --reveal", "hunter2"),
+    ("secrets rotate --force", "master key"),
+    ("secrets status", "master key"),
+    ("render --namespace heir --format env --out heir.env", ""),
+    ("run --namespace app -- cat heir.env", "hunter2"),
+    ("run --namespace heir --cache heir.cache -- printenv URL", "one"),
+    ("diff app heir --effective", "password"),
+    ("search imported", "app\timported"),
+    ("promote app copy --yes", "imported"),
+    ("pull pulled --namespace copy", "copy"),
+    ("set copy url drifted", "version 2"),
+    ("apply pulled --yes", "drifted"),
+    ("rollback app --to FIRST --dry-run", "imported"),
+    ("namespaces delete copy --recursive --yes", "copy"),
+    ("policy set app --approvals 1 --self-approval", "app"),
+    ("policy list", "app"),
+    ("policy show app", "app"),
+    ("policy check app", "no value violates"),
+    ("set app url urgent --override outage", "version 4"),
+    ("set app url unwanted --propose first", "change"),
+    ("change reject CHANGE", "rejected"),
+    ("change new --file txn.json --reason second", "change"),
+    ("change edit CHANGE --file txn.json --reason edited --confirm-within 1h", "change"),
+    ("change comment CHANGE agreed", "change"),
+    ("change list", "edited"),
+    ("change show CHANGE", "agreed"),
+    ("change approve CHANGE", "1 of 1 approvals"),
+    ("change publish CHANGE", "published"),
+    ("change confirm CHANGE", "confirmed"),
+    ("policy delete app", "app"),
+    ("change revert CHANGE", "reverted"),
+    ("hook set quiet NODE/health --namespace never", "whsec_"),
+    ("hook list", "never"),
+    ("hook show quiet", "never"),
+    ("hook delete quiet", "quiet"),
+];
+
 pub(super) fn its_commands_work(release: &Release) {
-    let (old, cluster, folder) = (release.binary(), Cluster::start(3, ""), release.scratch.path());
+    let (old, cluster, folder) = (release.binary(), release.prepare(3, "").run_all(), release.scratch.path());
     let first = cluster.set("app", "url", "one").header("x-confman-version").to_owned();
     let txn = r#"{"ops":[{"set":{"namespace":"app","key":"both","value":"1"}}]}"#;
     let entry = r#"{"namespace":"app","key":"imported","type":"string","value":"from a file"}"#;
-    for (name, text) in [("txn.json", txn), ("new.ndjson", entry)] {
+    for (name, text) in [("txn.json", txn), ("new.ndjson", entry), ("password.txt", "hunter2")] {
         fs::write(folder.join(name), format!("{text}\n")).expect("a file");
     }
     let output = |words: &str| {
         // Not all commands have an option for their consistency, so they ask the leader.
-        let mut command = Command::new(&old);
-        command.args(words.replace("FIRST", &first).split(' ')).current_dir(folder);
-        command.env("CONFMAN_ADDRESS", cluster.url(cluster.wait_ready())).env("CONFMAN_KEY", ADMIN);
+        let (mut command, leader) = (Command::new(&old), cluster.wait_ready());
+        let mut words = words.replace("FIRST", &first).replace("NODE", cluster.url(1));
+        if words.contains("CHANGE") {
+            words = words.replace("CHANGE", cluster.pages(leader, "/changes")[0]["id"].as_str().expect("an id"));
+        }
+        command.args(words.split(' ')).current_dir(folder);
+        command.env("CONFMAN_ADDRESS", cluster.url(leader)).env("CONFMAN_KEY", ADMIN);
         command.output().expect("the program starts")
     };
-    let newer = if release.level >= Level(2) { COMMANDS_OF_LEVEL_2 } else { &[] };
-    for (words, expected) in COMMANDS.iter().chain(newer) {
+    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3];
+    for (words, expected) in by_level[..usize::from(release.level.0)].concat() {
         let shown = printed(&output(words), 0);
         assert!(shown.contains(expected), "{words}: {shown}");
     }
-    if !newer.is_empty() {
-        // The command verifies all rows, so it must know their format level. It names the version that does.
-        let refused = output("backup all.backup");
-        assert!(String::from_utf8_lossy(&refused.stderr).contains("start confman 0.3.0 or later"));
-        assert!(!refused.status.success() && !folder.join("all.backup").exists());
+    if release.level > Level::FIRST {
+        // The command verifies all rows, so it must know their format level.
+        let backup = output("backup all.backup");
+        assert_eq!(folder.join("all.backup").exists(), release.level == Level::NEWEST, "{backup:?}");
+        if release.level == Level::NEWEST {
+            printed(&backup, 0);
+            printed(&output("restore all.backup --data restored"), 0);
+        } else {
+            release.assert_refused(&backup);
+        }
         // A slow machine needs a longer run to complete a request.
         let bench = |duration| output(&format!("bench --duration {duration} --writes 100 --keys 10 --connections 2"));
         let mut runs = ["300ms", "4s", "40s"].into_iter().map(bench);

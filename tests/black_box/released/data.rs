@@ -2,11 +2,14 @@
 
 use std::process::Command;
 
+use confman::base::Level;
 use serde_json::{Value, json};
 
-use super::{Release, items, members, read_json};
+use super::{Release, items, members, read_json, serve, serve_command};
+use crate::environments::give_keys;
+use crate::groups::run;
 use crate::support::{
-    ADMIN, Cluster, READER, SuchThat, confman, entry_url, printed, wait_for, with_long_election_timeouts,
+    ADMIN, Cluster, READER, SuchThat, binary, confman, entry_url, printed, wait_for, with_long_election_timeouts,
     with_long_request_timeouts,
 };
 
@@ -23,6 +26,7 @@ pub(super) fn its_data_opens(release: &Release) {
     for id in [1, 2, 3] {
         check_shown(&cluster, id, &shown);
     }
+    publish_drafts(&cluster, &shown);
 }
 
 /// The cluster of the release, with its data and its configuration files. They contain the addresses and keys of this
@@ -51,17 +55,13 @@ fn unpack(release: &Release) -> Cluster {
     cluster
 }
 
-/// A node must show the same namespaces, entries, histories, audits, keys and quotas as the release. No JSON fields were
-/// added to them since, so they must be equal.
+/// A node must show all that the release showed. No JSON fields were added since, so the items must be equal, except
+/// where only some of their members were recorded.
 fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
-    let get = |path: &str| {
-        cluster
-            .http
-            .get(&format!("{}/api/v1{path}", cluster.url(id)), Some(ADMIN))
-            .expect("an answer")
-            .expect(200)
-            .json()
+    let get_at = |path: &str| {
+        cluster.http.get(&format!("{}{path}", cluster.url(id)), Some(ADMIN)).expect("an answer").expect(200).json()
     };
+    let get = |path: &str| get_at(&format!("/api/v1{path}"));
     // One node of the release lags, in each group.
     for namespace in items(&shown["namespaces"]) {
         let name = namespace["path"].as_str().expect("a name").replace('/', "%2F");
@@ -74,19 +74,28 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         let escape = |text: String, c: char| text.replace(c, &format!("%{:02X}", c as u8));
         let escaped = ['/', '[', ']', '+'].into_iter().fold(what.clone(), escape);
         let path = match escaped.split(' ').collect::<Vec<_>>()[..] {
-            [list @ ("namespaces" | "keys" | "quotas")] => format!("/{list}"),
+            [list @ ("namespaces" | "keys" | "quotas" | "policies" | "changes" | "hooks")] => format!("/{list}"),
             [list @ ("config" | "audit"), namespace] => format!("/{list}/{namespace}"),
+            ["effective", namespace] => format!("/config/{namespace}?effective=true"),
+            ["consul"] => "/v1/kv/shop/dev/?recurse".to_owned(),
             ["history", namespace, key] => format!("/config/{namespace}/{key}/history"),
             ["retry" | "verify" | "groups" | "secrets"] => continue,
             _ => panic!("nobody knows how {what:?} was read"),
         };
         let now = match what.as_str() {
-            "keys" | "quotas" => items(&get(&path)["items"]).cloned().collect(),
+            "keys" | "quotas" | "policies" | "hooks" => items(&get(&path)["items"]).cloned().collect(),
+            "changes" => {
+                cluster.pages(id, &path).iter().map(|it| get(&format!("{path}/{}", text(&it["id"])))).collect()
+            }
+            "consul" => items(&get_at(&path)).cloned().collect(),
             _ => cluster.pages(id, &path),
         };
         let then = then.as_array().expect("a list");
         for (now, then) in now.iter().zip(then) {
-            assert_eq!(now, then, "{what} on node {id}");
+            match what.as_str() {
+                "hooks" | "consul" => assert!(includes(now, then), "node {id} has {now}, not {then}"),
+                _ => assert_eq!(now, then, "{what} on node {id}"),
+            }
         }
         assert_eq!(now.len(), then.len(), "{what} on node {id}");
     }
@@ -98,7 +107,7 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
     let groups = get("/groups");
     assert_eq!(items(&groups["items"]).count(), items(&shown["groups"]).count().max(1), "node {id}");
     for (now, then) in items(&groups["items"]).zip(items(&shown["groups"])) {
-        assert!(members(then).all(|(name, value)| now[name] == *value), "node {id} has {now}, not {then}");
+        assert!(includes(now, then), "node {id} has {now}, not {then}");
     }
     for (name, secret) in members(&shown["secrets"]) {
         let status = |namespace| {
@@ -110,10 +119,69 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
     }
 }
 
+fn includes(now: &Value, then: &Value) -> bool {
+    members(then).all(|(name, value)| now[name] == *value)
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+/// The approvals of the release still count, and the secrets in its drafts can be read after they are published.
+fn publish_drafts(cluster: &Cluster, shown: &Value) {
+    for draft in items(&shown["changes"]).filter(|change| change["state"] == "draft") {
+        run(cluster, &format!("change publish {} --digest {}", text(&draft["id"]), text(&draft["digest"])));
+        for diff in items(&draft["diff"]) {
+            let url = entry_url(cluster.url(1), text(&diff["namespace"]), text(&diff["key"]));
+            let answer = cluster.http.get(&format!("{url}?consistency=linearizable"), Some(ADMIN));
+            let entry = answer.expect("an answer").expect(200).json();
+            assert!(includes(&entry, &diff["proposed"]) && entry["value"] == "v1", "{entry}");
+        }
+    }
+}
+
 pub(super) fn its_backup_restores(release: &Release) {
-    let mut cluster = Cluster::prepare(1, "");
+    let mut cluster = release.prepare(1, "");
+    if release.level >= Level::ENVIRONMENTS {
+        let mut tar = Command::new("tar");
+        tar.arg("-xJOf").arg(release.folder.join("data.tar.xz")).arg("data/master.key");
+        give_keys(&mut cluster, 1, &printed(&tar.output().expect("tar runs"), 0));
+    }
     let (file, data) = (release.folder.join("cluster.backup"), cluster.node(1).data.clone());
     let (file, data) = (file.to_str().expect("a plain path"), data.to_str().expect("a plain path"));
     printed(&confman(&["restore", file, "--data", data]), 0);
-    check_shown(&cluster.run_all(), 1, &release.json("shown.json"));
+    let (cluster, shown) = (cluster.run_all(), release.json("shown.json"));
+    check_shown(&cluster, 1, &restored(shown.clone()));
+    publish_drafts(&cluster, &shown);
+}
+
+/// A restore cancels schedules, and gives all entries new indexes in Consul's API.
+fn restored(mut shown: Value) -> Value {
+    let changes = shown.get_mut("changes").and_then(Value::as_array_mut).into_iter().flatten();
+    for change in changes.filter(|change| change["state"] == "scheduled") {
+        change["state"] = json!("draft");
+        change["notice"] = json!("a backup was restored, which cancelled its schedule: publish it again");
+    }
+    for pair in shown.get_mut("consul").and_then(Value::as_array_mut).into_iter().flatten() {
+        pair.as_object_mut().expect("an object").remove("ModifyIndex");
+    }
+    shown
+}
+
+/// Only the format level decides whether the release can run a node that this version has created.
+pub(super) fn it_reads_new_data_of_its_level_and_refuses_other(release: &Release) {
+    let (old, mut cluster) = (release.binary(), release.prepare(1, "").run_all());
+    cluster.set("app", "url", "first");
+    if release.level < Level::NEWEST {
+        cluster.node(1).stop();
+        return release.assert_refused(&serve_command(cluster.node(1), &old).output().expect("the old version runs"));
+    }
+    run(&cluster, "group split app");
+    for (before, value, program) in [("first", "old", old), ("old", "new", binary())] {
+        cluster.node(1).stop();
+        serve(cluster.node(1), &program);
+        cluster.wait_ready();
+        assert_eq!(run(&cluster, "get app url --consistency linearizable").trim_end(), before);
+        run(&cluster, &format!("set app url {value}"));
+    }
 }

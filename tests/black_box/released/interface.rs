@@ -146,8 +146,8 @@ impl<'a> Comparison<'a> {
                 if media != "application/problem+json" {
                     return this.schema(side, at, &old["schema"], &new["schema"]);
                 }
-                // The releases narrow the shared schema to the problems that have examples.
-                this.schema(side, at, &old["schema"]["allOf"][0], &new["schema"]);
+                // Releases before 0.3.0 narrow the shared schema to the problems that have examples.
+                this.schema(side, at, old["schema"].pointer("/allOf/0").unwrap_or(&old["schema"]), &new["schema"]);
                 for (slug, _) in members(&old["examples"]).filter(|(slug, _)| new["examples"][slug].is_null()) {
                     this.found(at, &format!("no longer {slug}"));
                 }
@@ -171,8 +171,9 @@ impl<'a> Comparison<'a> {
             Side::Response => (old, new, "no longer always there"),
         };
         for name in items(&less["required"]).filter(|name| !items(&more["required"]).any(|more| more == *name)) {
-            // No release has secrets, and only they can be shown without their value.
-            if side == Side::Request || name != "value" || new["properties"]["secret"].is_null() {
+            // Only secrets can be shown without their value, and programs of releases before 0.3.0 have none.
+            let gained_secrets = old["properties"]["secret"].is_null() && !new["properties"]["secret"].is_null();
+            if side == Side::Request || name != "value" || !gained_secrets {
                 self.found(&format!("{at}, {}", name.as_str().expect("a name")), what);
             }
         }

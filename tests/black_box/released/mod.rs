@@ -10,28 +10,34 @@ mod upgrade;
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 use confman::base::Level;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::skip;
+use crate::environments::{KEY_FILE, give_keys, master_key};
+use crate::support::node::Node;
+use crate::support::{Cluster, skip};
 
-/// Declares all tests for one release.
-macro_rules! release {
-    ($name:ident, $commit:literal, $version:literal, $level:literal) => {
-        mod $name {
-            release!(@tests $commit, $version, $level:
+const HOOKS: &str = "[hooks]\nallow = [\"127.0.0.0/8\"]\n";
+
+/// Declares all tests for each release, oldest first.
+macro_rules! releases {
+    ($($name:ident: $commit:literal, $version:literal, $level:literal;)*) => {
+        const LEVELS: &[(&str, Level)] = &[$(($version, Level($level))),*];
+        $(mod $name {
+            releases!(@tests $commit, $version, $level:
                 data::its_data_opens,
                 data::its_backup_restores,
+                data::it_reads_new_data_of_its_level_and_refuses_other,
                 upgrade::its_cluster_is_upgraded_node_by_node_under_load,
                 interface::its_rest_interface_is_all_there,
                 commands::its_commands_and_flags_are_all_there,
                 commands::its_commands_work,
                 commands::its_commands_work_on_a_split_cluster
             );
-        }
+        })*
     };
     (@tests $commit:literal, $version:literal, $level:literal: $($module:ident::$test:ident),*) => {$(
         #[test]
@@ -43,8 +49,11 @@ macro_rules! release {
     )*};
 }
 
-release!(version_0_1, "17a4461", "0.1.0", 1);
-release!(version_0_2, "97891c7", "0.2.0", 2);
+releases! {
+    version_0_1: "17a4461", "0.1.0", 1;
+    version_0_2: "97891c7", "0.2.0", 2;
+    version_0_3: "4294e64", "0.3.0", 3;
+}
 
 struct Release {
     folder: PathBuf,
@@ -74,9 +83,40 @@ impl Release {
         old
     }
 
+    /// Writes the configuration files of a cluster that both the release and this version can run.
+    fn prepare(&self, count: u64, settings: &str) -> Cluster {
+        if self.level < Level::ENVIRONMENTS {
+            return Cluster::prepare(count, settings);
+        }
+        let mut cluster = Cluster::prepare(count, &format!("{settings}\n{KEY_FILE}\n{HOOKS}"));
+        (1..=count).for_each(|id| give_keys(&mut cluster, id, &master_key('1')));
+        cluster
+    }
+
+    /// Checks that its program has refused data of the newest level, and has named the first version that reads it.
+    fn assert_refused(&self, output: &Output) {
+        let first = LEVELS.iter().find(|(_, level)| *level == Level::NEWEST);
+        let advice = match self.level {
+            Level::FIRST => "newer release".to_owned(),
+            _ => format!("start confman {} or later", first.map_or(env!("CARGO_PKG_VERSION"), |(version, _)| version)),
+        };
+        let said = String::from_utf8_lossy(&output.stderr) + String::from_utf8_lossy(&output.stdout);
+        assert!(!output.status.success() && said.contains(&advice), "{said}");
+    }
+
     fn json(&self, name: &str) -> Value {
         read_json(&self.folder.join(name))
     }
+}
+
+fn serve_command(node: &Node, binary: &Path) -> Command {
+    let mut command = Command::new(binary);
+    command.arg("serve").arg("--config").arg(&node.config);
+    command
+}
+
+fn serve(node: &mut Node, binary: &Path) {
+    node.run_command(serve_command(node, binary));
 }
 
 fn read_json(file: &Path) -> Value {

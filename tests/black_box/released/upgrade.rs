@@ -2,18 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use confman::base::Level;
 use serde_json::json;
 
-use super::Release;
-use crate::groups::run_with;
+use super::{Release, serve, serve_command};
+use crate::groups::{run, run_with};
 use crate::members::ask;
 use crate::support::http::{Answer, Http};
 use crate::support::load::Load;
-use crate::support::node::Node;
 use crate::support::{ADMIN, Cluster, READER, SuchThat, binary, printed, wait_for};
 
 /// Small logs, so that a node that was down for a second or two receives a snapshot.
@@ -25,16 +23,23 @@ const KEYS_PER_CLIENT: usize = 10;
 
 pub(super) fn its_cluster_is_upgraded_node_by_node_under_load(release: &Release) {
     let old = release.binary();
-    let mut cluster = Cluster::prepare(3, SMALL_LOGS);
+    let mut cluster = release.prepare(3, SMALL_LOGS);
     cluster.nodes.iter_mut().for_each(|node| serve(node, &old));
     cluster.wait_ready();
     if release.level >= Level::GROUPS {
         printed(&run_with(&old, &cluster, "group split split"), 0);
     }
+    if release.level >= Level::ENVIRONMENTS {
+        for words in
+            ["namespaces set load --owner us", "namespaces set heir --parent load", "policy set reviewed --approvals 1"]
+        {
+            printed(&run_with(&old, &cluster, words), 0);
+        }
+    }
     wait_versions(&cluster, release.version);
     let (urls, load) = (cluster.urls(), Load::default());
     let written: BTreeMap<_, _> = std::thread::scope(|scope| {
-        let clients = (0..NAMESPACES.len()).map(|n| Client::new(n, &urls));
+        let clients = (0..NAMESPACES.len()).map(|n| Client::new(n, &urls, release.level));
         let clients: Vec<_> = clients.map(|client| scope.spawn(|| client.run(&load))).collect();
         load.during(|| {
             upgrade(&mut cluster, &old);
@@ -53,8 +58,14 @@ pub(super) fn its_cluster_is_upgraded_node_by_node_under_load(release: &Release)
         }
     }
     cluster.converge();
+    if release.level >= Level::ENVIRONMENTS {
+        let (values, _) = &written["/config/load/c1-0"];
+        assert_eq!(run(&cluster, "get heir c1-0").trim_end(), values[values.len() - 1]);
+        let refused = run_with(&binary(), &cluster, "set reviewed key value");
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("approval"), "{refused:?}");
+    }
     if release.level < Level::NEWEST {
-        finish(&mut cluster, &old, release.level);
+        finish(&mut cluster, &old, release);
     }
 }
 
@@ -65,12 +76,6 @@ fn wait_versions(cluster: &Cluster, version: &str) {
         shown.such_that(|shown| (0..3).all(|n| shown["nodes"][n]["version"] == version))
     });
     assert_eq!(shown["alarms"], json!([]));
-}
-
-fn serve(node: &mut Node, binary: &Path) {
-    let mut command = Command::new(binary);
-    command.arg("serve").arg("--config").arg(&node.config);
-    node.run_command(command);
 }
 
 /// Each version leads the other for a while, and sends it a snapshot.
@@ -98,7 +103,7 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
 
 /// New features are refused until an operator finishes the upgrade. Afterwards, the old version refuses the data, says
 /// which version can read it, and changes nothing.
-fn finish(cluster: &mut Cluster, old: &Path, level: Level) {
+fn finish(cluster: &mut Cluster, old: &Path, release: &Release) {
     let labelled = json!({ "value": "v", "labels": { "env": "prod" } }).to_string();
     let put = |cluster: &Cluster, id: u64, path: String, body: &str| {
         let url = format!("{}/api/v1/{path}", cluster.url(id));
@@ -107,8 +112,10 @@ fn finish(cluster: &mut Cluster, old: &Path, level: Level) {
     let set = |cluster: &Cluster, id: u64| put(cluster, id, format!("config/load/routes%5B{id}%5D"), &labelled);
     let set_policy = |cluster: &Cluster, id: u64| put(cluster, id, format!("policies/p{id}"), r#"{"approvals":1}"#);
     for id in [1, 2, 3] {
-        assert_eq!(set_policy(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
-        if level == Level::FIRST {
+        if release.level < Level::REVIEWS {
+            assert_eq!(set_policy(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
+        }
+        if release.level < Level::LABELS {
             assert_eq!(set(cluster, id).expect(409).slug(), "upgrade-in-progress", "node {id}");
         }
     }
@@ -119,11 +126,7 @@ fn finish(cluster: &mut Cluster, old: &Path, level: Level) {
     }
     cluster.converge();
     cluster.node(1).stop();
-    let config = cluster.node(1).config.clone();
-    let refused = Command::new(old).arg("serve").arg("--config").arg(config).output().expect("the old version runs");
-    let said = String::from_utf8_lossy(&refused.stderr).into_owned() + &String::from_utf8_lossy(&refused.stdout);
-    let advice = if level == Level::FIRST { "newer release" } else { "start confman 0.3.0 or later" };
-    assert!(!refused.status.success() && said.contains(advice), "{said}");
+    release.assert_refused(&serve_command(cluster.node(1), old).output().expect("the old version runs"));
     serve(cluster.node(1), &binary());
     cluster.wait_ready();
     cluster.converge();
@@ -142,6 +145,7 @@ fn wait_purged(cluster: &Cluster) {
 /// A client that writes and reads, and repeats requests that got no response.
 struct Client<'a> {
     n: usize,
+    writes_secrets: bool,
     http: Http,
     urls: &'a [String],
     /// The node that received the last request.
@@ -149,8 +153,9 @@ struct Client<'a> {
 }
 
 impl Client<'_> {
-    fn new(n: usize, urls: &[String]) -> Client<'_> {
-        Client { n, http: Http::with_patience(Duration::from_secs(8)), urls, node: n }
+    fn new(n: usize, urls: &[String], level: Level) -> Client<'_> {
+        let writes_secrets = n > 0 && level >= Level::ENVIRONMENTS;
+        Client { n, writes_secrets, http: Http::with_patience(Duration::from_secs(8)), urls, node: n }
     }
 
     /// By the path of each entry: its acknowledged values, oldest first, and the version of the last one.
@@ -163,8 +168,9 @@ impl Client<'_> {
             let (values, last) = written.entry(path.clone()).or_default();
             values.push(value.clone());
             let (path, once) = (format!("/api/v1{path}"), format!("c{}-{sequence}", self.n));
-            let body = json!({ "value": value }).to_string();
-            let set = self.ask("PUT", &path, ("Idempotency-Key", &once), Some(&body));
+            let body =
+                if self.writes_secrets { json!({ "value": value, "secret": true }) } else { json!({ "value": value }) };
+            let set = self.ask("PUT", &path, ("Idempotency-Key", &once), Some(&body.to_string()));
             assert!(matches!(set.status, 200 | 201), "{once}: {} {}", set.status, set.body);
             assert_eq!(set.json()["version"], values.len(), "{once} was done once: {}", set.body);
             let revision = set.header("x-confman-version");
