@@ -80,7 +80,7 @@ spec:
       containers:
         - name: confman
           # Write the name that the image has in your registry.
-          image: confman:0.3.0
+          image: confman:0.4.0
           args: [serve]
           env:
             - name: CONFMAN_NODE
