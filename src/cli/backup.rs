@@ -1,5 +1,6 @@
 //! `confman backup`: writes the state of a running cluster at one revision to a file.
 
+use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -15,6 +16,7 @@ use super::connection::{ConnectionOptions, Endpoints};
 use super::offline::{self, Seekable};
 use super::progress::Progress;
 use super::{Failure, output};
+use crate::client::Staleness;
 use crate::inspect::{Report, SnapshotReport};
 use crate::real::{self, ClientTls};
 
@@ -22,6 +24,7 @@ use crate::real::{self, ClientTls};
 const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// The transfer fails if no data arrives for this time.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+const PATH: &str = "/api/v1/backup";
 /// Maximum size of a response that is not a backup.
 const REFUSAL_BYTES_MAX: usize = 64 << 10;
 
@@ -117,38 +120,52 @@ fn check(path: &Path) -> Result<SnapshotReport, Failure> {
     }
 }
 
-/// Receives a backup from one node after the other, until one sends it. Returns the revision that the node announced.
+/// Receives a backup from the first current node, or else from the first one that sends it. Returns the revision that the
+/// node announced.
 async fn receive(endpoints: &Endpoints, partial: &PartialFile) -> Result<String, Failure> {
     let tls = endpoints.tls.load()?;
     let mut last = Failure::invalid("no address");
-    for address in &endpoints.addresses {
-        match request_from(address, endpoints, tls.as_ref()).await {
-            Ok(response) => return write(response, partial).await,
-            Err(failure) if failure.exit_code == UNAVAILABLE => last = failure,
-            Err(failure) => return Err(failure),
+    let mut attempts = VecDeque::from_iter(endpoints.addresses.iter().map(|it| (it.trim_end_matches('/'), true)));
+    while let Some((base, is_linearizable)) = attempts.pop_front() {
+        last = match request_from(base, is_linearizable, endpoints, tls.as_ref()).await {
+            Ok(response) if response.status() == 200 => {
+                if !is_linearizable {
+                    output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
+                }
+                return write(response, partial).await;
+            }
+            Ok(response) => {
+                attempts.extend((is_linearizable && response.status() == 503).then_some((base, false)));
+                refusal(&format!("{base}{PATH}"), response).await
+            }
+            Err(failure) => failure,
+        };
+        if last.exit_code != UNAVAILABLE {
+            break;
         }
     }
     Err(last)
 }
 
 async fn request_from(
-    address: &str,
+    base: &str,
+    is_linearizable: bool,
     endpoints: &Endpoints,
     tls: Option<&ClientTls>,
 ) -> Result<Response<Incoming>, Failure> {
-    let base = address.trim_end_matches('/');
-    let url = format!("{base}/api/v1/backup");
-    let mut request = Request::get("/api/v1/backup");
+    let url = format!("{base}{PATH}");
+    // The node has to give up on the majority long before this command gives up on the node.
+    let linearizable = format!("{PATH}?consistency=linearizable&timeout={}ms", (endpoints.timeout / 6).as_millis());
+    let mut request = Request::get(if is_linearizable { &linearizable } else { PATH });
     if let Some(key) = &endpoints.key {
         request = request.header("x-api-key", key);
     }
     let request = request.body(Bytes::new()).map_err(|error| Failure::invalid(format!("invalid API key: {error}")))?;
     let response = tokio::time::timeout(endpoints.timeout, real::begin_response(base, tls, request)).await;
-    let response = response.unwrap_or_else(|_| Err("no response in time".to_owned())).map_err(|why| Failure {
+    response.unwrap_or_else(|_| Err("no response in time".to_owned())).map_err(|why| Failure {
         exit_code: UNAVAILABLE,
         ..Failure::failed(format!("{url}: {why}")).advise("Set --address to a running node, like http://10.0.0.1:7400")
-    })?;
-    if response.status() == 200 { Ok(response) } else { Err(refusal(&url, response).await) }
+    })
 }
 
 /// Writes the backup to the file. Returns the revision that the node announced.

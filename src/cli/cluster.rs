@@ -17,6 +17,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const GROUPS_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often the state of a node that is catching up is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// A distant node learns of a new member late. The member counts as removed if this many polls in a row lack it.
+const ABSENT_POLLS_MAX: u32 = 10;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -215,12 +217,18 @@ fn change_members(
                 "node {node} is catching up. You can stop this command: the leader completes the change"
             ));
         }
+        let mut absent_polls = 0;
         while changed.pending {
             tokio::time::sleep(POLL_INTERVAL).await;
             let members = client.members().await?;
             let Some(member) = members.items.iter().find(|member| member.id == node) else {
+                absent_polls += 1;
+                if absent_polls < ABSENT_POLLS_MAX {
+                    continue;
+                }
                 return Err(Failure::refused(format!("node {node} was removed in the meantime")));
             };
+            absent_polls = 0;
             // The successor of a learner stays a learner.
             let is_done = replaced.map_or(member.voter, |old| members.items.iter().all(|member| member.id != old));
             changed.pending = !is_done || members.changing;

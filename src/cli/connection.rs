@@ -183,6 +183,9 @@ fn run_boxed<'a>(
     runtime.block_on(async {
         let client = Client::new(config, host);
         work(client.clone()).await;
+        if let Some(staleness) = client.take_staleness() {
+            output::note(&staleness.to_string());
+        }
         if let Some(node) = client.written_to() {
             target.tell_of_write(&node);
         }
@@ -195,7 +198,8 @@ fn run_boxed<'a>(
 pub(super) struct ReadOptions {
     #[command(flatten)]
     connection: ConnectionOptions,
-    /// eventual: the state of the node that responds. linearizable: the latest state, confirmed by a quorum.
+    /// eventual: the state of a current node, or else stale data with a warning. linearizable: the latest state,
+    /// confirmed by a quorum.
     #[arg(long, value_name = "MODE", value_enum, default_value = "eventual", help_heading = "Consistency")]
     consistency: Mode,
     /// Wait until the node has applied this version, such as the revision printed by `confman set`.

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::{Failure, namespaces, output};
-use crate::client::{Client, Feed, LiveError, Selection};
+use crate::client::{Client, Feed, LiveError, Selection, Source, Start};
 use crate::real;
 use crate::wire::Entry;
 
 /// Changes that follow each other within this time cause one update: an import is several transactions.
-pub(super) const QUIET_PERIOD: Duration = Duration::from_millis(500);
+const QUIET_PERIOD: Duration = Duration::from_millis(500);
 
 #[derive(clap::Args)]
 pub(super) struct FeedOptions {
@@ -22,7 +22,7 @@ pub(super) struct FeedOptions {
     /// Leave out what the namespace inherits.
     #[arg(long)]
     own: bool,
-    /// Keep the last good configuration in this file, and start from it if no node responds.
+    /// Keep the last good configuration in this file, and start from it if no current node responds.
     #[arg(long, value_name = "FILE", conflicts_with = "min_version")]
     pub cache: Option<PathBuf>,
     /// Keep secrets in the cache, in plain text. A cache that lacks a secret starts nothing.
@@ -35,6 +35,35 @@ impl FeedOptions {
         let selection = Selection { namespace: self.namespace.clone(), prefix: self.prefix.clone(), own: self.own };
         Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets)
     }
+}
+
+/// What a command that follows changes says at the end of an outage.
+pub(super) const RECOVERED: &str = "recovered: receiving changes from a current node again";
+
+/// Reads the first entries, and warns if they may be old.
+pub(super) async fn start(feed: &mut Feed) -> Result<Start, Failure> {
+    let start = feed.start().await?;
+    feed.forget_staleness();
+    match &start.source {
+        Source::CurrentNode => {}
+        Source::StaleNode(staleness) => output::note(&staleness.to_string()),
+        Source::Cache { age } => {
+            let warning = LiveError::StartedFromCache { age: *age };
+            output::note(&format!("{warning}. No current node has responded in time (see --timeout)"));
+        }
+    }
+    Ok(start)
+}
+
+/// Waits for the next entries, and reports the end of an outage.
+pub(super) async fn next(feed: &mut Feed) -> Result<Vec<Entry>, LiveError> {
+    let was_current = feed.is_current();
+    let next = feed.next(QUIET_PERIOD).await;
+    feed.forget_staleness();
+    if feed.is_current() && !was_current {
+        output::note(RECOVERED);
+    }
+    next
 }
 
 /// Writes the cache, and warns if it will not help in an outage.

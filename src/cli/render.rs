@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, io};
 
 use clap::builder::PossibleValuesParser;
@@ -13,11 +13,12 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 use super::connection::ReadOptions;
-use super::feed::{FeedOptions, QUIET_PERIOD, keep};
+use super::feed::{self, FeedOptions, keep};
 use super::signals::{self, Signals};
 use super::template::Template;
 use super::{Failure, output};
-use crate::client::{Client, Start};
+use crate::base::WallTime;
+use crate::client::{Client, Source, Start};
 use crate::real::{Readers, replace_file};
 use crate::wire::{Entry, FileFormat, FileWriter};
 
@@ -55,7 +56,7 @@ pub(super) struct Arguments {
 
 const EXAMPLES: &str = "\
 Replaces the file atomically, and only if its content differs. The file is never empty or incomplete. If an entry is a
-secret, only the owner can read the file.
+secret, only the owner can read the file. Entries of a stale node or of the cache do not replace a file that may be newer.
 
 Examples:
   confman render --namespace payments --format properties --out application.properties
@@ -116,19 +117,25 @@ struct Renderer<'a> {
 impl Renderer<'_> {
     async fn run(&mut self, client: &Client) -> Result<(), Stop> {
         let mut feed = self.arguments.source.feed(client);
-        let Start { entries, warning } = self.unless_stopped(feed.start()).await?.map_err(Failure::from)?;
-        self.unwritten = Some(self.render(&entries)?);
-        match warning {
-            Some(warning) => output::note(&warning.to_string()),
-            None => keep(&feed, &entries).await,
+        let Start { entries, source } = self.unless_stopped(feed::start(&mut feed)).await??;
+        let (out, content) = (&self.arguments.out, self.render(&entries)?);
+        if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) {
+            self.unwritten = Some(content);
+        } else {
+            output::note(&format!("the file is unchanged: {} may be newer than these entries", out.display()));
         }
-        self.write()?;
+        // The file comes first, so that it does not look newer than the cache.
+        let written = self.write();
+        if !matches!(source, Source::Cache { .. }) {
+            keep(&feed, &entries).await;
+        }
+        written?;
         if !self.arguments.watch {
             return self.exec().await;
         }
         loop {
             let next = {
-                let mut next = pin!(feed.next(QUIET_PERIOD));
+                let mut next = pin!(feed::next(&mut feed));
                 loop {
                     self.catch_up().await?;
                     if let Ok(next) = self.unless_stopped(timeout(RETRY_PAUSE, next.as_mut())).await? {
@@ -139,6 +146,8 @@ impl Renderer<'_> {
             match next.map_err(Failure::from).and_then(|entries| Ok((self.render(&entries)?, entries))) {
                 Ok((content, entries)) => {
                     self.unwritten = Some(content);
+                    // `catch_up` repeats a failed write, and reports it.
+                    let _ = self.write();
                     keep(&feed, &entries).await;
                 }
                 Err(failure) => output::note(&format!("the file is unchanged: {}", failure.what)),
@@ -220,6 +229,15 @@ impl Renderer<'_> {
             Either::Right((done, _)) => Ok(done),
         }
     }
+}
+
+/// When the file was modified. `None` if writing `text` loses nothing: the file is missing, empty or the same.
+fn other_content_since(path: &Path, text: &str) -> Option<WallTime> {
+    if fs::read(path).is_ok_and(|old| old.is_empty() || old == text.as_bytes()) {
+        return None;
+    }
+    let modified = fs::metadata(path).ok()?.modified().ok()?;
+    Some(WallTime(modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64))
 }
 
 /// Returns whether the content has changed. A file with the same content is replaced only to hide its secrets.

@@ -12,7 +12,7 @@ use futures_util::future::{Either, select};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use super::feed::{QUIET_PERIOD, keep};
+use super::feed::{self, keep};
 use super::job::Job;
 use super::run::{Arguments, Variables};
 use super::signals::{self, Request, Signals};
@@ -137,7 +137,7 @@ async fn changed_variables(arguments: &Arguments, feed: &mut Feed, current: &Var
 /// Waits for the next entries. If the command can be started with them, they are cached.
 async fn next_variables(arguments: &Arguments, feed: &mut Feed) -> Result<Variables, Failure> {
     let entries = loop {
-        match feed.next(QUIET_PERIOD).await {
+        match feed::next(feed).await {
             Err(LiveError::Client(error)) => {
                 output::note(&format!("the command continues, but changes cannot be received: {error}"));
             }

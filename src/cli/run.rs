@@ -7,9 +7,9 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
 use super::connection::ReadOptions;
-use super::feed::{FeedOptions, keep};
-use super::{Failure, output, restart};
-use crate::client::{Feed, Start};
+use super::feed::{self, FeedOptions, keep};
+use super::{Failure, restart};
+use crate::client::{Feed, Source, Start};
 use crate::wire::{self, Entry};
 
 #[derive(clap::Args)]
@@ -64,11 +64,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
 impl Arguments {
     /// The first variables, from the cluster or from the cache.
     pub async fn start(&self, feed: &mut Feed) -> Result<Variables, Failure> {
-        let Start { entries, warning } = feed.start().await?;
+        let Start { entries, source } = feed::start(feed).await?;
         let variables = self.variables(&entries)?;
-        if let Some(warning) = warning {
-            output::note(&warning.to_string());
-        } else if self.source.cache.is_some() {
+        if self.source.cache.is_some() && !matches!(source, Source::Cache { .. }) {
             restart::check_size(self, &variables).await?;
             keep(feed, &entries).await;
         }

@@ -7,9 +7,10 @@ use futures_util::future::{Either, select};
 use super::Failure;
 use super::connection::{ConnectionOptions, Format};
 use super::entries::{for_output, inheriting};
+use super::feed::RECOVERED;
 use super::output::{self, Screen, plain};
 use super::signals::{self, Signals};
-use crate::client::{Error, Watch};
+use crate::client::{Client, Error, Watch};
 use crate::wire::{WatchAction, WatchEvent, WatchMessage};
 
 #[derive(clap::Args)]
@@ -52,11 +53,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let client = for_output(inheriting(client, *own), format);
         let began = pin!(client.watch(namespace.as_deref(), prefix, from.as_deref()));
         let mut watch = match select(began, pin!(signals.next_stop())).await {
-            Either::Left((watch, _)) => watch.map_err(watch_failure)?,
+            Either::Left((watch, _)) => watch.map_err(watch_failure)?.reporting_outages(),
             Either::Right(_) => return Ok(()),
         };
         let (signal, closed) = (pin!(signals.next_stop()), pin!(output::closed()));
-        let by_signal = match select(pin!(print(&mut watch, format)), select(signal, closed)).await {
+        let by_signal = match select(pin!(print(&client, &mut watch, format)), select(signal, closed)).await {
             Either::Left((Err(failure), _)) => return Err(failure),
             Either::Right((end, _)) => matches!(end, Either::Left(_)),
         };
@@ -78,25 +79,31 @@ struct Line<'a> {
 }
 
 /// Prints changes until an error occurs.
-async fn print(watch: &mut Watch, format: Format) -> Result<std::convert::Infallible, Failure> {
-    let mut is_reported = false;
+async fn print(client: &Client, watch: &mut Watch, format: Format) -> Result<std::convert::Infallible, Failure> {
+    let mut is_reported = client.take_staleness().inspect(|it| output::remark(&it.to_string())).is_some();
     loop {
-        match watch.next().await {
-            Ok(message) if format == Format::Json => {
+        // A message that was received earlier says nothing new about the nodes.
+        let polls = watch.is_drained();
+        let (message, warning) = match (watch.step().await, client.take_staleness()) {
+            (Ok(message), staleness) => (message, staleness.map(|staleness| staleness.to_string())),
+            (Err(Error::Unavailable { why }), _) => {
+                (None, Some(format!("no node responds, waiting to resume after {}: {why}", watch.position())))
+            }
+            (Err(error), _) => return Err(watch_failure(error)),
+        };
+        // An outage has one line at its start, and one at its end.
+        if warning.is_some() != is_reported && (warning.is_some() || polls) {
+            is_reported = warning.is_some();
+            output::remark(warning.as_deref().unwrap_or(RECOVERED));
+        }
+        match message {
+            Some(message) if format == Format::Json => {
                 let position = Some(watch.position()).filter(|position| position.contains(','));
                 output::print_json(&Line { message, position })?;
             }
-            Ok(message) => output::print(&table(message))?,
-            Err(Error::Unavailable { why }) => {
-                // Printed once per outage.
-                if !std::mem::replace(&mut is_reported, true) {
-                    output::remark(&format!("no node responds, waiting to resume after {}: {why}", watch.position()));
-                }
-                continue;
-            }
-            Err(error) => return Err(watch_failure(error)),
+            Some(message) => output::print(&table(message))?,
+            None => {}
         }
-        is_reported = false;
     }
 }
 

@@ -24,10 +24,28 @@ pub(super) struct Cached {
     /// The addresses identify the cluster: nothing else is known of it while no node responds.
     pub addresses: Vec<String>,
     pub selection: Selection,
+    /// For entries of a stale node, the last time at which they were definitely current.
     pub written_at: WallTime,
+    /// Files of version 0.3.0 lack it, and that version ignores it.
+    #[serde(default)]
+    pub provenance: Provenance,
     pub entries: Vec<Entry>,
     /// The keys of the secrets that are left out.
     pub withheld: Vec<String>,
+}
+
+/// How the entries of a cache were read.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct Provenance {
+    /// Empty if it is unknown.
+    pub revision: String,
+    /// Whether the node was stale.
+    pub is_stale: bool,
+    /// How long a current node last took to respond.
+    pub response_time_ms: u64,
+    /// The number of starts since then that have waited in vain for a current node.
+    pub timeouts: u32,
 }
 
 impl Cached {

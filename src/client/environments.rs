@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::{Method, Response};
 
-use super::exchange::Call;
+use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, Pages, Written, path};
 use crate::wire::{

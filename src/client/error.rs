@@ -36,6 +36,15 @@ impl Error {
         }
     }
 
+    /// Whether the cluster is away. A proxy without nodes can respond with anything, but its 401 and 403 are refusals.
+    pub(super) fn is_outage(&self) -> bool {
+        match self {
+            Error::Invalid(_) => false,
+            Error::Refused(refusal) => refusal.problem.is_none() && !matches!(refusal.status, 401 | 403),
+            Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Unexpected { .. } => true,
+        }
+    }
+
     /// The kind of the refusal.
     pub fn slug(&self) -> Option<Slug> {
         match self {

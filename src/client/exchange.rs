@@ -1,13 +1,18 @@
 //! Executes one operation: asks nodes until one responds or the deadline has passed.
 
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, IF_MATCH, IF_NONE_MATCH};
-use http::{Method, Request, Response, StatusCode};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue};
+use http::{Request, Response, StatusCode};
 use rand::RngExt;
 
+use super::call::Call;
 use super::settings::{Consistency, Credentials};
+use super::staleness::StaleResponse;
+use super::transfer::transfer;
 use super::verdict::{Kind, Verdict, is_unusable_redirect, judge, refuses_session, unknown_version};
 use super::{Client, Error, Session};
 use crate::base::{Monotonic, RequestId, SessionToken, WallTime};
@@ -15,7 +20,7 @@ use crate::host::{Connection, SendError, until};
 
 const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-const X_CONFMAN_VERSION: HeaderName = HeaderName::from_static("x-confman-version");
+pub(super) const X_CONFMAN_VERSION: HeaderName = HeaderName::from_static("x-confman-version");
 const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-confman-min-version");
 const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
 const X_CONFMAN_SESSION: HeaderName = HeaderName::from_static("x-confman-session");
@@ -28,82 +33,35 @@ const LEADERS_MAX: usize = 1024;
 /// The pause after the first unsuccessful round. It doubles after each further round.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The timeout for connecting to a node, with TLS. It grows on a slow link.
+const CONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(2);
+const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(8);
 const NO_CONNECTION_IN_TIME: &str = "no connection in time";
 /// A write is not repeated after this time, whatever its timeout is: nodes forget idempotency keys after 24 hours of
 /// their time, and would then execute the write again.
 const WRITE_RETRY_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 
-/// A request that is not addressed to a node yet.
-#[derive(Clone)]
-pub(super) struct Call {
-    pub method: Method,
-    /// Path and query.
-    pub path: String,
-    /// JSON. Empty if there is no body.
-    pub body: Bytes,
-    pub kind: Kind,
-    /// How long the node may hold the request before it responds (long polling).
-    long_poll: Duration,
-    /// The request reads replicated state: the node accepts a `timeout` for waiting until it is new enough.
-    reads_state: bool,
-    condition: Option<(HeaderName, String)>,
-}
-
-impl Call {
-    pub fn get(path: String) -> Call {
-        Call::new(Method::GET, path, Bytes::new(), Kind::Read)
-    }
-
-    /// A read of replicated state.
-    pub fn read_state(path: String) -> Call {
-        Call { reads_state: true, ..Call::get(path) }
-    }
-
-    /// Lets the node hold the request for this time.
-    pub fn with_long_poll(self, long_poll: Duration) -> Call {
-        Call { long_poll, ..self }
-    }
-
-    pub fn with_path(self, path: String) -> Call {
-        Call { path, ..self }
-    }
-
-    /// A write with an idempotency key.
-    pub fn write(method: Method, path: String, body: impl Into<Bytes>) -> Call {
-        Call::new(method, path, body.into(), Kind::Write)
-    }
-
-    /// Executes the write only if the current revision is this one, or, with `None`, if nothing exists.
-    pub fn if_revision(self, revision: Option<&str>) -> Call {
-        let condition = match revision {
-            Some(revision) => (IF_MATCH, format!("\"{revision}\"")),
-            None => (IF_NONE_MATCH, "*".to_owned()),
-        };
-        Call { condition: Some(condition), ..self }
-    }
-
-    /// A cluster change. It has no idempotency key.
-    pub fn cluster_change(method: Method, path: String, body: impl Into<Bytes>) -> Call {
-        Call::new(method, path, body.into(), Kind::ClusterChange)
-    }
-
-    /// The path without its last segment. For an entry, that names its namespace.
-    fn parent(&self) -> &str {
-        self.path.rsplit_once('/').map_or("", |(parent, _)| parent)
-    }
-
-    fn new(method: Method, path: String, body: Bytes, kind: Kind) -> Call {
-        Call { method, path, body, kind, long_poll: Duration::ZERO, reads_state: false, condition: None }
-    }
-}
-
 /// The state of an operation, across its attempts.
-struct Operation<'a> {
-    call: &'a Call,
+#[derive(Clone)]
+pub(super) struct Operation<'a> {
+    pub call: &'a Call,
     request_id: RequestId,
     idempotency_key: Option<HeaderValue>,
-    /// The deadline. Time that nodes spend in long polling is added to it.
-    deadline: Monotonic,
+    /// No attempt begins after this time. Only a long poll, or a transfer that makes progress, ends after it.
+    pub deadline: Monotonic,
+    pub timeout: Duration,
+    connect_timeout: Duration,
+    /// The number of rounds that have failed.
+    pub failed_rounds: u32,
+    /// How long a node may wait until its state is new enough.
+    pub node_timeout: Duration,
+    pub is_linearizable: bool,
+    /// Decided once: what the session learns during the operation confirms no other node.
+    pub prefers_confirmation: bool,
+    /// The node has failed to confirm that it is current, so its response counts as stale.
+    pub is_unconfirmed: bool,
+    /// Set when the transfer of any attempt makes progress.
+    pub has_progress: Arc<AtomicBool>,
     /// Set if an attempt may have been executed: the reason why its outcome is unknown.
     in_doubt: Option<String>,
     /// The reason that the last responding node gave for refusing the request.
@@ -114,21 +72,37 @@ struct Operation<'a> {
 }
 
 /// The result of an attempt: one node, and those that it redirects to.
-enum Attempt {
+pub(super) enum Attempt {
     Done(Result<Response<Bytes>, Error>),
-    Retry {
-        /// Includes the address of the node.
-        why: String,
-        after: Option<Duration>,
-        in_doubt: bool,
-        /// Whether the reason comes from a node.
-        from_node: bool,
-    },
+    Stale(StaleResponse),
+    Retry(Retry),
+}
+
+/// Why an attempt has no result.
+pub(super) struct Retry {
+    /// Includes the address of the node.
+    why: String,
+    after: Option<Duration>,
+    in_doubt: bool,
+    /// The status of the response, if there was one.
+    pub status: Option<StatusCode>,
+}
+
+/// The result of asking each node once.
+pub(super) enum Round {
+    Done(Result<Response<Bytes>, Error>),
+    Failed(Vec<Retry>),
 }
 
 impl Operation<'_> {
+    /// The timeout for one node. A node that hangs must not use up the whole timeout of the operation.
+    fn attempt_timeout(&self) -> Duration {
+        self.timeout / 2
+    }
+
     /// The error at the deadline.
     fn timed_out(self, mut reasons: Vec<String>) -> Error {
+        reasons.dedup();
         let is_in_doubt = self.in_doubt.is_some();
         for earlier in self.refused.into_iter().chain(self.in_doubt) {
             if !reasons.contains(&earlier) {
@@ -148,29 +122,28 @@ impl Client {
         let mut pause = PAUSE_MIN;
         let mut earlier_reasons = None;
         loop {
-            let (mut reasons, mut not_before) = (Vec::new(), Duration::ZERO);
-            for base in self.nodes_in_order(call) {
-                match self.attempt(&mut operation, base).await {
-                    Attempt::Done(result) => return result,
-                    Attempt::Retry { why, after, in_doubt, from_node } => {
-                        if from_node {
-                            operation.refused = Some(why.clone());
-                        }
-                        if in_doubt {
-                            operation.in_doubt.get_or_insert_with(|| why.clone());
-                        }
-                        reasons.push(why);
-                        not_before = not_before.max(after.unwrap_or_default());
-                    }
-                }
-                if clock.now() >= operation.deadline {
-                    break;
-                }
+            let round = match call.kind {
+                Kind::Read => self.read_round(&operation).await,
+                Kind::Write | Kind::ClusterChange => self.write_round(&mut operation).await,
+            };
+            let retries = match round {
+                Round::Done(result) => return result,
+                Round::Failed(retries) => retries,
+            };
+            if let Some(refusal) = retries.iter().rfind(|retry| retry.status.is_some()) {
+                operation.refused = Some(refusal.why.clone());
+            }
+            let not_before = retries.iter().filter_map(|retry| retry.after).max().unwrap_or_default();
+            let reasons = Vec::from_iter(retries.into_iter().map(|retry| retry.why));
+            operation.failed_rounds += 1;
+            // If no node can be reached in time, the link may be slow.
+            if operation.refused.is_none() && reasons.iter().any(|why| why.ends_with(NO_CONNECTION_IN_TIME)) {
+                operation.connect_timeout = (operation.connect_timeout * 2).min(CONNECT_TIMEOUT_MAX);
             }
             let wait = not_before.max(self.jittered(pause));
             pause = (pause * 2).min(PAUSE_MAX);
             let next_round = clock.now().after(wait);
-            if next_round >= operation.deadline {
+            if next_round >= operation.deadline || call.probe_limit().is_some() {
                 // If the deadline has interrupted a connect, the round before it says more, like an invalid certificate.
                 let is_cut_short = clock.now() >= operation.deadline
                     && reasons.last().is_some_and(|why| why.ends_with(NO_CONNECTION_IN_TIME));
@@ -181,17 +154,49 @@ impl Client {
         }
     }
 
+    /// Asks one node after the other.
+    async fn write_round(&self, operation: &mut Operation<'_>) -> Round {
+        let mut retries = Vec::new();
+        for base in self.nodes_in_order(operation.call) {
+            match self.attempt(operation, base).await {
+                Attempt::Done(result) => return Round::Done(result),
+                Attempt::Stale(_) => unreachable!("only the response to a read is stale"),
+                Attempt::Retry(retry) => {
+                    if retry.in_doubt {
+                        operation.in_doubt.get_or_insert_with(|| retry.why.clone());
+                    }
+                    retries.push(retry);
+                }
+            }
+            if self.inner.host.clock.now() >= operation.deadline {
+                break;
+            }
+        }
+        Round::Failed(retries)
+    }
+
     fn operation<'a>(&self, call: &'a Call) -> Result<Operation<'a>, Error> {
-        let timeout = self.inner.config.timeout;
+        let timeout = self.timeout;
         let (idempotency_key, timeout) = match call.kind {
             Kind::Write => (Some(self.idempotency_key()?), timeout.min(WRITE_RETRY_MAX)),
             Kind::Read | Kind::ClusterChange => (None, timeout),
         };
+        let connect_timeout =
+            self.session(|session| session.connect_time * 2).clamp(CONNECT_TIMEOUT_MIN, CONNECT_TIMEOUT_MAX);
         Ok(Operation {
             call,
             request_id: self.request_id.clone().unwrap_or_else(|| self.new_request_id()),
             idempotency_key,
-            deadline: self.inner.host.clock.now().after(timeout),
+            deadline: self.inner.host.clock.now().after(call.probe_limit().unwrap_or(timeout)).after(call.long_poll),
+            timeout,
+            connect_timeout: call.probe_limit().unwrap_or(connect_timeout),
+            failed_rounds: 0,
+            // Less than the timeout of an attempt, so that the client gets the node's explanation.
+            node_timeout: timeout / 5 * 2,
+            is_linearizable: call.kind == Kind::Read && self.inner.config.consistency == Consistency::Linearizable,
+            prefers_confirmation: self.prefers_confirmation(call),
+            is_unconfirmed: false,
+            has_progress: Arc::default(),
             in_doubt: None,
             refused: None,
             needs_forwarding: false,
@@ -208,9 +213,9 @@ impl Client {
     }
 
     /// Sends the request to one node, and follows its redirects.
-    async fn attempt(&self, operation: &mut Operation<'_>, first: String) -> Attempt {
+    pub(super) async fn attempt(&self, operation: &mut Operation<'_>, first: String) -> Attempt {
         let call = operation.call;
-        let (mut base, mut path) = (first.clone(), self.path(call));
+        let (mut base, mut path) = (first.clone(), self.path(operation));
         // Names the node that failed, which may be another one than the first, and who redirected to it.
         let with_address = |base: &str, why: String| {
             let source = if base == first { String::new() } else { format!(" (the leader according to {first})") };
@@ -223,6 +228,13 @@ impl Client {
                 Err(error) => return Attempt::Done(Err(error)),
             };
             let outcome = self.send(&base, request, operation).await;
+            let verdict = judge(call.kind, operation.in_doubt.is_some(), &base, &outcome);
+            // The session learns nothing from a response that may be discarded.
+            if let (Verdict::Done, Ok(response)) = (&verdict, &outcome)
+                && let Some(stale) = StaleResponse::detect(operation, &base, response, self.inner.host.clock.now())
+            {
+                return Attempt::Stale(stale);
+            }
             if let Ok(response) = &outcome {
                 self.learn_version(response);
                 // Another key may have another principal, for which the idempotency key is new.
@@ -231,7 +243,7 @@ impl Client {
                     continue;
                 }
             }
-            match judge(call.kind, operation.in_doubt.is_some(), &base, &outcome) {
+            match verdict {
                 Verdict::Done => {
                     self.prefer(&base);
                     self.remember_leader(call, &base);
@@ -252,12 +264,8 @@ impl Client {
                 }
                 Verdict::Retry { why, after, in_doubt } => {
                     self.avoid(&base);
-                    return Attempt::Retry {
-                        why: with_address(&base, why),
-                        after,
-                        in_doubt,
-                        from_node: outcome.is_ok(),
-                    };
+                    let status = outcome.ok().map(|response| response.status());
+                    return Attempt::Retry(Retry { why: with_address(&base, why), after, in_doubt, status });
                 }
                 Verdict::Failed(error) => {
                     if error.may_have_happened() {
@@ -269,7 +277,7 @@ impl Client {
         }
         self.avoid(&base);
         let why = with_address(&first, "redirect loop between nodes".to_owned());
-        Attempt::Retry { why, after: None, in_doubt: false, from_node: false }
+        Attempt::Retry(Retry { why, after: None, in_doubt: false, status: None })
     }
 
     fn key(&self) -> Option<String> {
@@ -284,9 +292,9 @@ impl Client {
         true
     }
 
-    /// Path and query for the first node. Its timeout is shorter than that of the client, so that the client gets its
-    /// explanation.
-    fn path(&self, call: &Call) -> String {
+    /// Path and query for the first node.
+    fn path(&self, operation: &Operation<'_>) -> String {
+        let call = operation.call;
         let separator = if call.path.contains('?') { '&' } else { '?' };
         if let Some(reason) = self.override_reason.as_ref().filter(|_| call.kind == Kind::Write) {
             return format!("{}{separator}override={}", call.path, super::path::escaped(reason));
@@ -294,13 +302,7 @@ impl Client {
         if !call.reads_state {
             return call.path.clone();
         }
-        let timeout = self.attempt_timeout().mul_f64(0.8);
-        format!("{}{separator}timeout={}ms", call.path, timeout.as_millis().max(1))
-    }
-
-    /// The timeout for one node. A node that hangs must not use up the whole timeout of the operation.
-    fn attempt_timeout(&self) -> Duration {
-        self.inner.config.timeout / 2
+        format!("{}{separator}timeout={}ms", call.path, operation.node_timeout.as_millis().max(1))
     }
 
     /// Sends a request to one node, over an idle connection or a new one.
@@ -308,7 +310,7 @@ impl Client {
         &self,
         base: &str,
         request: Request<Bytes>,
-        operation: &mut Operation<'_>,
+        operation: &Operation<'_>,
     ) -> Result<Response<Bytes>, SendError> {
         let or_timeout =
             |outcome: Option<_>| outcome.unwrap_or_else(|| Err(SendError::Broken("no response in time".to_owned())));
@@ -321,11 +323,14 @@ impl Client {
             }
         }
         let clock = &*self.inner.host.clock;
-        let config = &self.inner.config;
-        let connect_deadline = clock.now().after(config.connect_timeout).min(operation.deadline);
+        let began = clock.now();
+        let connect_deadline = began.after(operation.connect_timeout).min(operation.deadline);
         let connecting = self.inner.host.transport.connect(base);
         match until(clock, connect_deadline, connecting).await {
-            Some(Ok(connection)) => or_timeout(self.send_over(base, connection, request, operation).await),
+            Some(Ok(connection)) => {
+                self.session(|session| session.connect_time = clock.now().since(began));
+                or_timeout(self.send_over(base, connection, request, operation).await)
+            }
             Some(Err(why)) => Err(SendError::NotSent(why)),
             None => Err(SendError::NotSent(NO_CONNECTION_IN_TIME.to_owned())),
         }
@@ -337,7 +342,7 @@ impl Client {
         base: &str,
         mut connection: Box<dyn Connection>,
         request: Request<Bytes>,
-        operation: &mut Operation<'_>,
+        operation: &Operation<'_>,
     ) -> Option<Result<Response<Bytes>, SendError>> {
         let (call, deadline) = (operation.call, operation.deadline);
         let clock = &*self.inner.host.clock;
@@ -346,14 +351,17 @@ impl Client {
             return Some(Err(SendError::NotSent("the timeout passed before it was sent".to_owned())));
         }
         let attempt_deadline = match call.kind {
-            Kind::Read | Kind::Write => now.after(self.attempt_timeout()).min(deadline),
+            Kind::Read | Kind::Write => now.after(operation.attempt_timeout()).min(deadline),
             // It is not retried on another node, so it gets all the remaining time.
             Kind::ClusterChange => deadline,
         };
-        let outcome = until(clock, attempt_deadline.after(call.long_poll), connection.send(request)).await;
-        operation.deadline = deadline.after(clock.now().since(now).min(call.long_poll));
-        if matches!(outcome, Some(Ok(_))) {
-            self.inner.pool.give_back(base, connection);
+        let attempt_deadline = attempt_deadline.after(call.long_poll);
+        let outcome = transfer(clock, &mut *connection, request, attempt_deadline, &operation.has_progress).await;
+        match outcome {
+            Some(Ok(_)) => self.inner.pool.give_back(base, connection),
+            Some(Err(_)) => {}
+            // The other connections to this node are probably silent, too.
+            None => self.inner.pool.close(base),
         }
         outcome
     }
@@ -384,13 +392,15 @@ impl Client {
         if has_time && (call.kind.is_write() || config.consistency != Consistency::Eventual) {
             request = request.header(X_CONFMAN_SESSION, seen.to_string());
         }
-        if !call.kind.is_write() && config.consistency != Consistency::Eventual {
-            if let Some(version) = Some(seen.versions).filter(|versions| !versions.is_empty() && !has_time) {
-                request = request.header(X_CONFMAN_MIN_VERSION, version.to_string());
-            }
-            if config.consistency == Consistency::Linearizable {
-                request = request.header(X_CONFMAN_CONSISTENCY, "linearizable");
-            }
+        if !call.kind.is_write()
+            && config.consistency != Consistency::Eventual
+            && !seen.versions.is_empty()
+            && !has_time
+        {
+            request = request.header(X_CONFMAN_MIN_VERSION, seen.versions.to_string());
+        }
+        if operation.is_linearizable {
+            request = request.header(X_CONFMAN_CONSISTENCY, "linearizable");
         }
         if let Some((name, value)) = &call.condition {
             request = request.header(name, value);
@@ -404,7 +414,7 @@ impl Client {
 
     /// Remembers the newest version of the session. If that version no longer exists after a restore, starts a new
     /// session.
-    fn learn_version(&self, response: &Response<Bytes>) {
+    pub(super) fn learn_version(&self, response: &Response<Bytes>) {
         let header = response.headers().get(X_CONFMAN_SESSION).or(response.headers().get(X_CONFMAN_VERSION));
         let told: SessionToken = header.and_then(|value| value.to_str().ok()?.parse().ok()).unwrap_or_default();
         let unknown = unknown_version(response);
@@ -420,7 +430,7 @@ impl Client {
     }
 
     /// The nodes, in the order in which to ask them. Writes go to the leader first.
-    fn nodes_in_order(&self, call: &Call) -> Vec<String> {
+    pub(super) fn nodes_in_order(&self, call: &Call) -> Vec<String> {
         let addresses = &self.inner.config.addresses;
         self.session(|session| {
             let leader = session
@@ -447,7 +457,7 @@ impl Client {
     }
 
     /// The next operation starts with this node.
-    fn prefer(&self, base: &str) {
+    pub(super) fn prefer(&self, base: &str) {
         let index = self.inner.config.addresses.iter().position(|address| address == base);
         self.session(|session| session.preferred = index.unwrap_or(session.preferred));
     }

@@ -2,21 +2,25 @@
 //!
 //! The feed reads all entries, watches from the revision of that read, and reads again after a change. It also reads
 //! again after any error. That one rule covers outages, compacted history, splits and restores.
+//!
+//! Only the first entries can be old. A majority confirms all later reads, so that a feed never goes back in time.
+
+mod start;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Serialize};
 
-use super::cache::Cached;
-use super::{Client, ClientConfig, Error};
-use crate::base::Monotonic;
-use crate::host::{CacheFile, ClientHost, Clock, until};
+pub(crate) use self::start::{Source, Start};
+use super::cache::{Cached, Provenance};
+use super::call::Confirmation;
+use super::staleness::age_text;
+use super::{Client, Error, Staleness};
+use crate::base::{Monotonic, WallTime};
+use crate::host::{CacheFile, Clock, until};
 use crate::wire::{Entry, Slug};
 
-/// With a usable cache, the nodes have the timeout divided by this to respond: 0.7 s by default.
-const PROBE_DIVISOR: u32 = 15;
 /// If the changes do not stop, the entries are read after this time.
 const QUIET_PERIOD_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The pause after an error that passes by itself.
@@ -51,15 +55,6 @@ pub enum LiveError {
     SecretsNotCached(Vec<String>),
 }
 
-fn age_text(age: Duration) -> String {
-    match age.as_secs() {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ 120..7200 => format!("{} min", seconds / 60),
-        seconds @ 7200..172_800 => format!("{} h", seconds / 3600),
-        seconds => format!("{} days", seconds / 86_400),
-    }
-}
-
 /// The entries to follow.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Selection {
@@ -80,50 +75,61 @@ pub(crate) struct Feed {
     pause: Option<Duration>,
     /// Set if an error was returned since the last watch began: whether it was an outage.
     reported: Option<bool>,
+    /// What the cache records about the last entries.
+    provenance: Provenance,
+    /// If the last entries are old: the last time at which they were definitely current.
+    current_at: Option<WallTime>,
 }
 
-/// The first entries of a feed.
-pub(crate) struct Start {
-    pub entries: Vec<Entry>,
-    /// Set if the entries are from the cache.
-    pub warning: Option<LiveError>,
+/// All entries at one revision.
+struct Listing {
+    entries: Vec<Entry>,
+    revision: String,
+    /// Whether the namespace does not exist.
+    is_missing: bool,
+    staleness: Option<Staleness>,
+    /// How long the first page took.
+    response_time: Duration,
 }
 
 impl Feed {
     pub fn new(client: &Client, selection: Selection, cache: Option<Arc<dyn CacheFile>>, caches_secrets: bool) -> Feed {
         let client = Client { is_effective: !selection.own, is_masked: false, ..client.clone() };
-        Feed { client, selection, cache, caches_secrets, position: None, pause: None, reported: None }
+        Feed {
+            client,
+            selection,
+            cache,
+            caches_secrets,
+            position: None,
+            pause: None,
+            reported: None,
+            provenance: Provenance::default(),
+            current_at: None,
+        }
     }
 
-    /// Reads the entries from the cluster, or in an outage from the cache.
-    pub async fn start(&mut self) -> Result<Start, LiveError> {
-        let Some(file) = &self.cache else { return Ok(Start { entries: self.read().await?, warning: None }) };
-        let bytes = file.read().await.map_err(|error| error.to_string());
-        let cached = bytes.and_then(|bytes| Cached::decode(&bytes, self.addresses(), &self.selection));
-        let cached = match cached {
-            Ok(cached) if !self.find_responding_node().await => cached,
-            cached => match self.read().await {
-                Err(LiveError::Client(outage)) if is_outage(&outage) => {
-                    cached.map_err(|why| LiveError::CacheUnusable { outage, why })?
-                }
-                read => return Ok(Start { entries: read?, warning: None }),
-            },
-        };
-        self.reported = Some(true);
-        let age = Duration::from_millis(self.clock().wall().0.saturating_sub(cached.written_at.0));
-        Ok(Start { entries: cached.entries, warning: Some(LiveError::StartedFromCache { age }) })
+    /// Whether the last entries are from a current node, and no error has interrupted the feed since.
+    pub fn is_current(&self) -> bool {
+        self.position.is_some()
+    }
+
+    /// For a caller that reports stale entries itself. See [`Client::take_staleness`].
+    #[cfg(feature = "program")]
+    pub fn forget_staleness(&self) {
+        self.client.take_staleness();
     }
 
     /// Waits until the entries may have changed, and then until none has changed for `quiet_period`. Returns all of
     /// them. An error that lasts is returned once. Call this again after an error.
     pub async fn next(&mut self, quiet_period: Duration) -> Result<Vec<Entry>, LiveError> {
+        self.client = self.client.reporting_outages();
         loop {
             let error = match self.step(quiet_period).await {
                 Err(LiveError::Client(error)) => error,
                 outcome => return outcome,
             };
             let needs_only_read = error.oldest().is_some() || error.slug() == Some(Slug::VersionUnknown);
-            let is_outage = is_outage(&error);
+            let is_outage = error.is_outage();
             self.pause = Some(if needs_only_read || is_outage { OUTAGE_PAUSE } else { REFUSAL_PAUSE });
             if !needs_only_read && self.reported.replace(is_outage) != Some(is_outage) {
                 return Err(error.into());
@@ -134,12 +140,16 @@ impl Feed {
     /// Writes the cache. Call this only with entries from the cluster that have proved usable. An error is a warning.
     pub async fn keep(&self, entries: &[Entry]) -> Result<(), LiveError> {
         let Some(file) = &self.cache else { return Ok(()) };
+        let written_at = if self.provenance.is_stale { self.current_at } else { Some(self.clock().wall()) };
+        // A start from the cache has to tell the age of the entries.
+        let Some(written_at) = written_at else { return Ok(()) };
         let (secrets, entries): (Vec<Entry>, Vec<Entry>) =
             entries.iter().cloned().partition(|entry| entry.secret && !self.caches_secrets);
         let cached = Cached {
             addresses: self.addresses().to_vec(),
             selection: self.selection.clone(),
-            written_at: self.clock().wall(),
+            written_at,
+            provenance: self.provenance.clone(),
             entries,
             withheld: secrets.into_iter().map(|entry| entry.key).collect(),
         };
@@ -160,50 +170,48 @@ impl Feed {
             let (clock, burst) = (self.clock(), Burst::new(self.clock(), quiet_period));
             while burst.has_next(clock, watch.next()).await {}
         }
-        self.read().await
+        let listing = self.read(Confirmation::Required).await?;
+        self.reported.take_if(|is_outage| *is_outage);
+        self.accept(listing)
     }
 
     /// Reads all entries at one revision. Fails if this client may not read one of the secrets.
-    async fn read(&mut self) -> Result<Vec<Entry>, LiveError> {
+    async fn read(&self, confirmation: Confirmation) -> Result<Listing, Error> {
         let Selection { namespace, prefix, .. } = &self.selection;
-        let (mut pages, mut entries, mut revision) = (self.client.list(namespace, prefix)?, Vec::new(), None);
-        while let Some(page) = pages.next_page().await? {
-            let at = revision.get_or_insert(page.revision.unwrap_or_default());
+        let mut pages = self.client.list(namespace, prefix)?.with_confirmation(confirmation);
+        let began = self.clock().now();
+        let mut next = pages.next_page().await?;
+        let response_time = self.clock().now().since(began);
+        let revision = next.as_ref().and_then(|page| page.revision.clone()).unwrap_or_default();
+        let mut entries = Vec::new();
+        while let Some(page) = next {
             entries.extend(page.items);
             // Another node may have a master key that the node of the page lacks.
             for key in &page.withheld {
-                entries.extend(self.client.get_at(namespace, key, at).await?);
+                entries.extend(self.client.get_at(namespace, key, &revision).await?);
             }
+            next = pages.next_page().await?;
         }
         entries.sort_by(|one: &Entry, other| one.key.cmp(&other.key));
         let is_missing = entries.is_empty() && self.client.namespace(namespace).await?.is_none();
-        self.position = revision;
-        if is_missing { Err(LiveError::NotFound(namespace.clone())) } else { Ok(entries) }
+        Ok(Listing { entries, revision, is_missing, staleness: pages.staleness(), response_time })
     }
 
-    /// Asks all nodes at once, so that one that hangs does not hide the others. A refusal is a response. The next
-    /// request goes to the node that responded first.
-    async fn find_responding_node(&self) -> bool {
-        let probes = (0..self.addresses().len()).map(|index| async move { (index, self.probe(index).await) });
-        let mut probes = FuturesUnordered::from_iter(probes);
-        let deadline = self.clock().now().after(self.client.inner.config.timeout / PROBE_DIVISOR);
-        while let Some(Some((index, outcome))) = until(self.clock(), deadline, probes.next()).await {
-            if !outcome.is_err_and(|error| is_outage(&error)) {
-                self.client.session(|session| session.preferred = index);
-                return true;
-            }
+    /// Continues the feed from a listing. After a stale one, the next step is another read.
+    fn accept(&mut self, listing: Listing) -> Result<Vec<Entry>, LiveError> {
+        if listing.staleness.is_some() {
+            self.provenance.is_stale = true;
+        } else {
+            let response_time_ms = listing.response_time.as_millis() as u64;
+            self.provenance = Provenance { response_time_ms, ..Provenance::default() };
+            self.position = Some(listing.revision.clone());
         }
-        false
-    }
-
-    /// Reads one entry from one node.
-    async fn probe(&self, index: usize) -> Result<(), Error> {
-        let ClientHost { transport, clock, entropy } = &self.client.inner.host;
-        let host = ClientHost { transport: transport.clone(), clock: clock.clone(), entropy: entropy.clone() };
-        let addresses = vec![self.addresses()[index].clone()];
-        let client = Client::new(ClientConfig { addresses, ..self.client.inner.config.clone() }, host).masked();
-        let mut pages = client.list(&self.selection.namespace, &self.selection.prefix)?.with_page_size(1);
-        pages.next_page().await.map(drop)
+        self.provenance.revision = listing.revision;
+        if listing.is_missing {
+            Err(LiveError::NotFound(self.selection.namespace.clone()))
+        } else {
+            Ok(listing.entries)
+        }
     }
 
     fn addresses(&self) -> &[String] {
@@ -229,15 +237,6 @@ impl Burst {
     async fn has_next<T>(&self, clock: &dyn Clock, change: impl Future<Output = Result<T, Error>> + Send) -> bool {
         let now = clock.now();
         now < self.deadline && matches!(until(clock, now.after(self.quiet_period), change).await, Some(Ok(_)))
-    }
-}
-
-/// Whether the cluster is away. A proxy without nodes can respond with anything, but its 401 and 403 are refusals.
-fn is_outage(error: &Error) -> bool {
-    match error {
-        Error::Invalid(_) => false,
-        Error::Refused(refusal) => refusal.problem.is_none() && !matches!(refusal.status, 401 | 403),
-        Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Unexpected { .. } => true,
     }
 }
 

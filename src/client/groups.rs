@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::Method;
 
-use super::exchange::Call;
+use super::call::Call;
 use super::operations::parse;
 use super::{Client, Error};
 use crate::wire::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest};

@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
@@ -10,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use super::Client;
-use super::feed::{Feed, LiveError, Selection, Start};
+use super::feed::{Feed, LiveError, Selection, Source, Start};
+use super::{Client, Error};
 use crate::host::CacheFile;
 use crate::wire::{Entry, ValueType};
 
@@ -64,8 +65,9 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
         self
     }
 
-    /// Keeps the last good entries in a [file](crate::real::cache_file). The view starts from it if no node responds
-    /// within a fifteenth of the client's timeout.
+    /// Keeps the last good entries in a [file](crate::real::cache_file). The view starts from it if no current node
+    /// responds in time, and no stale node has newer entries. It waits for a fifteenth of the client's timeout, and for
+    /// up to half of it if earlier starts have found the cluster slow or silent.
     pub fn with_cache(self, cache: Arc<dyn CacheFile>) -> Self {
         LiveBuilder { cache: Some(cache), ..self }
     }
@@ -78,21 +80,28 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
     /// Reads the first value. The view changes only while [`LiveUpdates::run`] is running.
     pub async fn start(self) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
         let mut feed = Feed::new(&self.client, self.selection, self.cache, self.caches_secrets);
-        let Start { entries, mut warning } = feed.start().await?;
+        let Start { entries, source } = feed.start().await?;
         let (sender, receiver) = watch::channel(Arc::new(deserialize(&entries)?));
-        if warning.is_none() {
-            warning = feed.keep(&entries).await.err();
-        }
-        Ok((Live(receiver), LiveUpdates { feed, sender, current: as_json(&entries), warning }))
+        let warnings = match source {
+            Source::CurrentNode => Vec::from_iter(feed.keep(&entries).await.err()),
+            Source::StaleNode(staleness) => {
+                let stale = LiveError::Client(Error::Unavailable { why: staleness.to_string() });
+                [stale].into_iter().chain(feed.keep(&entries).await.err()).collect()
+            }
+            Source::Cache { age } => vec![LiveError::StartedFromCache { age }],
+        };
+        let is_current = Arc::new(AtomicBool::new(feed.is_current()));
+        let live = Live(receiver, is_current.clone());
+        Ok((live, LiveUpdates { feed, sender, is_current, current: as_json(&entries), warnings }))
     }
 }
 
 /// The last good value of a namespace. Cheap to clone.
-pub struct Live<T>(watch::Receiver<Arc<T>>);
+pub struct Live<T>(watch::Receiver<Arc<T>>, Arc<AtomicBool>);
 
 impl<T> Clone for Live<T> {
     fn clone(&self) -> Self {
-        Live(self.0.clone())
+        Live(self.0.clone(), self.1.clone())
     }
 }
 
@@ -100,6 +109,12 @@ impl<T> Live<T> {
     /// The current value, which shows one revision. Never waits for the cluster.
     pub fn get(&self) -> Arc<T> {
         self.0.borrow().clone()
+    }
+
+    /// Whether the value follows the cluster. It is false after a start from the cache or a stale node, and after an
+    /// error that keeps the value from changing, until the view has recovered.
+    pub fn is_current(&self) -> bool {
+        self.1.load(Ordering::Relaxed) && self.0.has_changed().is_ok()
     }
 
     /// Waits for a newer value than this function last returned. `None` if the updates have been dropped.
@@ -114,17 +129,18 @@ impl<T> Live<T> {
 pub struct LiveUpdates<T> {
     feed: Feed,
     sender: watch::Sender<Arc<T>>,
+    is_current: Arc<AtomicBool>,
     /// The JSON of the current value.
     current: String,
-    /// The warning of the start.
-    warning: Option<LiveError>,
+    /// The warnings of the start.
+    warnings: Vec<LiveError>,
 }
 
 impl<T: DeserializeOwned> LiveUpdates<T> {
     /// Updates the view until all its clones are dropped. After an error, it calls `report` and continues, and the view
     /// keeps its value.
     pub async fn run(mut self, mut report: impl FnMut(LiveError)) {
-        self.warning.take().into_iter().for_each(&mut report);
+        self.warnings.drain(..).for_each(&mut report);
         loop {
             let next = match select(pin!(self.feed.next(QUIET_PERIOD)), pin!(self.sender.closed())).await {
                 Either::Left((next, _)) => next,
@@ -137,13 +153,18 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
     }
 
     async fn update(&mut self, next: Result<Vec<Entry>, LiveError>) -> Result<(), LiveError> {
-        let entries = next?;
-        let json = as_json(&entries);
+        let published = next.and_then(|entries| self.publish(&entries).map(|()| entries));
+        self.is_current.store(published.is_ok(), Ordering::Relaxed);
+        self.feed.keep(&published?).await
+    }
+
+    fn publish(&mut self, entries: &[Entry]) -> Result<(), LiveError> {
+        let json = as_json(entries);
         if json != self.current {
-            self.sender.send_replace(Arc::new(deserialize(&entries)?));
+            self.sender.send_replace(Arc::new(deserialize(entries)?));
             self.current = json;
         }
-        self.feed.keep(&entries).await
+        Ok(())
     }
 }
 

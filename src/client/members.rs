@@ -5,7 +5,7 @@ use http::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::exchange::Call;
+use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error};
 use crate::wire::{

@@ -16,7 +16,7 @@
 //!
 //! Every operation has a deadline. Until then, the client asks one node after the other. After it has asked all of
 //! them, it pauses for 50 ms, and twice as long after each further round, up to 1 s. If a node has sent `Retry-After`,
-//! the pause is at least that long.
+//! the pause is at least that long. A read does not wait for a node that is late: it also asks the next one.
 //!
 //! Every write has an idempotency key, which is the same for all attempts. Nodes execute the write once, and return the
 //! first result to all attempts. Therefore the client can repeat a write until a node reports its outcome. Cluster
@@ -42,6 +42,9 @@
 //! from a backup, the state that a session has seen may be gone: its next read fails once, with [`Error::Refused`] and
 //! [`Slug::VersionUnknown`](crate::wire::Slug::VersionUnknown). The read after that starts a new session.
 //!
+//! A read prefers current nodes. If none responds, it returns the newest stale data, and [`Client::take_staleness`]
+//! says so.
+//!
 //! # Files
 //!
 //! | file | contents |
@@ -50,17 +53,21 @@
 //! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `environments.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
-//! | `exchange.rs` | executes one operation: nodes, rounds, deadlines |
+//! | `call.rs`, `exchange.rs` | one operation, and its execution: nodes, rounds, deadlines |
+//! | `read.rs`, `staleness.rs` | the search for a current node; stale responses |
+//! | `transfer.rs` | a deadline that follows progress |
 //! | `pool.rs` | idle connections |
 //! | `path.rs` | URL paths for names |
 //! | `pages.rs` | lists, page by page |
 //! | `watch.rs` | changes, revision by revision |
 //! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
+//! | `feed/start.rs` | the choice between the nodes and that file |
 //! | `live.rs` | those entries as a value of the caller's type |
 //! | `error.rs` | errors; each says whether a write may have been executed |
 
 mod api_keys;
 mod cache;
+mod call;
 mod environments;
 mod error;
 mod exchange;
@@ -73,29 +80,35 @@ mod pages;
 mod path;
 mod pool;
 mod quotas;
+mod read;
 mod reviews;
 mod settings;
+mod staleness;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod verdict;
 mod watch;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use self::pool::Pool;
+use self::read::Fallback;
 use crate::base::{RequestId, SessionToken, WallTime};
 use crate::host::{ClientHost, Rng};
 
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
 #[cfg(feature = "program")]
-pub(crate) use feed::{Feed, Selection, Start};
+pub(crate) use feed::{Feed, Selection, Source, Start};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
 pub use reviews::{ChangeStep, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
+pub use staleness::Staleness;
 pub use watch::Watch;
 
 /// A client for one cluster. Cheap to clone: clones share their connections and their session.
@@ -112,6 +125,8 @@ pub struct Client {
     is_effective: bool,
     /// See [`Client::masked`].
     is_masked: bool,
+    /// The timeout of an operation: that of the configuration, or less.
+    timeout: Duration,
 }
 
 struct Inner {
@@ -137,6 +152,12 @@ struct Session {
     renewed_key: Option<String>,
     /// The node that has taken the last write.
     written_to: Option<String>,
+    /// How long the last new connection took.
+    connect_time: Duration,
+    /// Set while reads find no current node.
+    fallback: Option<Fallback>,
+    /// See [`Client::take_staleness`].
+    staleness: Option<Staleness>,
 }
 
 impl Client {
@@ -145,6 +166,7 @@ impl Client {
         let pool = Pool::new(host.clock.clone());
         let inner = Inner { config, host, pool, session: Mutex::default(), rng };
         Client {
+            timeout: inner.config.timeout,
             inner: Arc::new(inner),
             request_id: None,
             idempotency_key: None,

@@ -3,8 +3,8 @@ use http::{Method, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::call::Call;
 use super::environments::Shows;
-use super::exchange::Call;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
 use crate::wire::{

@@ -5,10 +5,10 @@ use futures_util::stream::{self, TryStreamExt};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use super::call::{Call, Confirmation};
 use super::environments::Shows;
-use super::exchange::Call;
 use super::operations::{found, parse};
-use super::{Client, Error, path};
+use super::{Client, Error, Staleness, path};
 use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::wire::Pagination;
 
@@ -21,6 +21,9 @@ pub struct Pages<T> {
     limit: usize,
     next: Next,
     shows: Shows,
+    /// Of the first page, which determines the revision of all.
+    confirmation: Confirmation,
+    staleness: Option<Staleness>,
     items: PhantomData<fn() -> T>,
 }
 
@@ -63,12 +66,23 @@ impl<T: DeserializeOwned> Pages<T> {
             limit: PAGE_ITEMS_MAX,
             next: Next::First,
             shows: Shows::Neither,
+            confirmation: Confirmation::BySession,
+            staleness: None,
             items: PhantomData,
         }
     }
 
     pub(super) fn showing(self, shows: Shows) -> Pages<T> {
         Pages { shows, ..self }
+    }
+
+    pub(super) fn with_confirmation(self, confirmation: Confirmation) -> Pages<T> {
+        Pages { confirmation, ..self }
+    }
+
+    /// Set if the first page was stale.
+    pub(super) fn staleness(&self) -> Option<Staleness> {
+        self.staleness.clone()
     }
 
     /// Sets the maximum number of items per page. The default is 1000, which is also the limit.
@@ -91,10 +105,13 @@ impl<T: DeserializeOwned> Pages<T> {
             Next::After(cursor) => query.push(("cursor", cursor)),
             Next::End => return Ok(None),
         }
+        let call = Call { confirmation: self.confirmation, ..Call::read_state(path::with_query(&self.path, &query)) };
         // A list can belong to something that does not exist, like the history of a key that was never set.
-        let response =
-            found(self.client.show(Call::read_state(path::with_query(&self.path, &query)), self.shows).await?)?;
+        let response = found(self.client.show(call, self.shows).await?)?;
         let WirePage { items, revision, pagination, withheld } = parse(&response, false)?;
+        if matches!(self.next, Next::First) {
+            (self.confirmation, self.staleness) = (Confirmation::BySession, response.extensions().get().cloned());
+        }
         let unexpected = |what: &str| Error::Unexpected { what: what.to_owned(), may_have_happened: false };
         let cursor = pagination.next_cursor.filter(|_| pagination.has_more);
         self.next = match (&cursor, &self.next) {

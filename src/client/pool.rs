@@ -54,6 +54,11 @@ impl Pool {
         }
     }
 
+    /// Closes the idle connections to a node. Behind a load balancer, a new one may lead to a better node.
+    pub fn close(&self, base: &str) {
+        self.lock().remove(base);
+    }
+
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Vec<Idle>>> {
         self.idle.lock().expect("no holder of this lock can panic")
     }

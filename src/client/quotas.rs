@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::Method;
 
-use super::exchange::Call;
+use super::call::Call;
 use super::{Client, Deleted, Error, path};
 use crate::wire::{Quota, QuotaList, SetQuotaRequest};
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use http::Method;
 use serde::de::DeserializeOwned;
 
-use super::exchange::Call;
+use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
 use crate::wire::{

@@ -5,8 +5,6 @@ use std::time::Duration;
 
 /// The default timeout of an operation, including retries.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The timeout for connecting to a node. After it, the client asks the next one.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The configuration of a client.
 #[derive(Clone)]
@@ -18,7 +16,6 @@ pub struct ClientConfig {
     pub(super) credentials: Credentials,
     pub(super) consistency: Consistency,
     pub(super) timeout: Duration,
-    pub(super) connect_timeout: Duration,
 }
 
 /// See [`ClientConfig::with_key_renewal`].
@@ -30,7 +27,7 @@ pub enum Consistency {
     /// The state of the node that responds. Recent writes, also your own, may be missing.
     Eventual,
     /// At least as new as all earlier responses to this client and its clones, from any node: a session reads its own
-    /// writes, and never goes back in time.
+    /// writes, and never goes back in time. If it begins with a read, that is linearizable where possible.
     #[default]
     Session,
     /// The latest state: at least as new as every response to any client before the read began. Each read needs a
@@ -77,7 +74,6 @@ impl ClientConfig {
             credentials: Credentials::ApiKey,
             consistency: Consistency::default(),
             timeout: TIMEOUT,
-            connect_timeout: CONNECT_TIMEOUT,
         })
     }
 
@@ -107,6 +103,7 @@ impl ClientConfig {
     }
 
     /// Sets the timeout of an operation, including retries. The default is 10 s. Each page of a list is one operation.
+    /// A large request or response may take longer, as long as its bytes keep moving.
     pub fn with_timeout(self, timeout: Duration) -> ClientConfig {
         ClientConfig { timeout, ..self }
     }

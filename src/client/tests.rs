@@ -1,5 +1,7 @@
 //! Tests the rules for retries with a scripted network.
 
+mod cut_off;
+mod links;
 mod watch;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -21,7 +23,7 @@ use crate::wire::ValueType;
 /// |---|---|
 /// | `refuse`, `silent` | the connection is refused, or never established |
 /// | `unsent`, `break`, `hang` | the request is not sent, the connection breaks, or no response arrives |
-/// | `held` | responds after 15 s |
+/// | `held` | responds after 4 s |
 /// | `200` | responds with this status, like Confman |
 /// | `200!` | responds with this status, like another server |
 /// | `200.` | closes the connection after the response |
@@ -102,7 +104,7 @@ impl Connection for FakeConnection {
                 "unsent" => return Err(SendError::NotSent("closed before".to_owned())),
                 "break" => return Err(SendError::Broken("connection reset".to_owned())),
                 "hang" => std::future::pending().await,
-                "held" => tokio::time::sleep(Duration::from_secs(15)).await,
+                "held" => tokio::time::sleep(Duration::from_secs(4)).await,
                 _ => {}
             }
             let word = if word == "held" { "200" } else { word };
@@ -328,17 +330,17 @@ async fn a_refusal_is_not_retried() {
 async fn a_read_is_retried_until_the_deadline() {
     check(&["break", "200"], Read, expect!["GET a, GET b: v, 0 s"]).await;
     check(&["504", "200"], Read, expect!["GET a, GET b: v, 0 s"]).await;
-    check(&["hang", "200"], Read, expect!["GET a, GET b: v, 5 s"]).await;
-    check(&["500", "503!", "200"], Read, expect!["GET a, GET b, GET c: v, 0 s"]).await;
+    check(&["hang", "200"], Read, expect!["GET a, GET b: v, 0 s"]).await;
+    check(&["500", "503!", "200"], Read, expect!["GET a, GET b, GET b, GET c: v, 0 s"]).await;
     check(
         &["hang hang"],
         Read,
         expect!["GET a, GET a: unavailable: http://a:1: no response in time [may have happened: false], 10 s"],
     )
     .await;
-    check(&["silent silent silent silent silent silent"], Read, expect!["connect a, connect a, connect a, connect a, connect a: unavailable: http://a:1: no connection in time [may have happened: false], 10 s"]).await;
+    check(&["silent silent silent silent silent silent"], Read, expect!["connect a, connect a, connect a: unavailable: http://a:1: no connection in time [may have happened: false], 10 s"]).await;
     // The deadline interrupts the last connect, which must not hide the reason before it.
-    check(&["silent silent silent silent refuse silent"], Read, expect!["connect a, connect a, connect a, connect a, connect a, connect a: unavailable: http://a:1: connection refused [may have happened: false], 10 s"]).await;
+    check(&["silent silent refuse silent"], Read, expect!["connect a, connect a, connect a, connect a: unavailable: http://a:1: connection refused [may have happened: false], 10 s"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -461,13 +463,13 @@ async fn a_session_asks_for_the_newest_version_it_has_seen() {
     client.seen("1:8").unwrap();
     assert!(client.seen("nine").is_err());
     write(&client).await;
-    assert_eq!(consistency_headers(&net), ["- -", "1:7 -", "- -"], "a write needs no version");
+    assert_eq!(consistency_headers(&net), ["- linearizable", "1:7 -", "- -"], "a write needs no version");
     assert!(client.get_at("n", "k", "1:3").await.is_err(), "an unknown revision does not end the session");
     assert!(read(&client).await.contains("409"), "the session's version no longer exists");
     assert_eq!(read(&client).await, "v");
     assert_eq!(
         consistency_headers(&net)[3..],
-        ["1:9 -", "1:9 -", "- -"],
+        ["1:9 -", "1:9 -", "- linearizable"],
         "the error occurs once, then a new session starts"
     );
 }
@@ -507,7 +509,7 @@ async fn lists_are_read_to_the_end() {
     let all = client.list("n", "p").expect("a list").with_page_size(2).all().await.expect("all pages");
     assert_eq!(keys(all), ["a", "b", "c"]);
     let queries: Vec<String> = net.state().requests.iter().map(|one| one.uri().to_string()).collect();
-    assert_eq!(queries[0], "/api/v1/config/n?limit=2&prefix=p&timeout=4000ms");
+    assert_eq!(queries[0], "/api/v1/config/n?limit=2&prefix=p&timeout=2000ms");
     assert_eq!(queries[1], "/api/v1/config/n?limit=2&prefix=p&cursor=x%2By&timeout=4000ms");
 
     net.state().bodies = [page(&["a"], Some("x")), page(&["b"], Some("x"))].into();

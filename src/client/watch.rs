@@ -3,16 +3,20 @@ use std::time::Duration;
 
 use futures_util::{Stream, stream};
 
+use super::call::{Call, Confirmation};
 use super::environments::Shows;
-use super::exchange::Call;
 use super::operations::{found, parse};
 use super::{Client, Error, path};
-use crate::base::{LogId, VersionVector};
+use crate::base::{LogId, Monotonic, VersionVector};
 use crate::wire::{WatchMessage, WatchPage};
 
-/// How long a node may hold a request if nothing changes. After such an empty response the next node is asked.
-/// Therefore a node that is cut off from the others can delay changes only for this time.
-const LONG_POLL: Duration = Duration::from_secs(15);
+/// How long a node may hold a request if nothing changes. Only then can the client notice that the node is cut off.
+/// With the search for another node, that has to take less than 10 s.
+const LONG_POLL: Duration = Duration::from_secs(4);
+/// A caller that drops each poll early never sees a node fail. Its watch changes the node after this time.
+const DROPPED_POLLS_MAX: Duration = Duration::from_secs(3);
+/// With this timeout, and the long polls around it, an outage is reported within 30 s.
+const REPORTING_TIMEOUT_MAX: Duration = Duration::from_secs(12);
 
 /// Receives changes of entries, revision by revision: each change exactly once, and in order. See [`Client::watch`].
 pub struct Watch {
@@ -25,6 +29,10 @@ pub struct Watch {
     ready: VecDeque<WatchMessage>,
     /// The revision from which to poll next.
     next: String,
+    /// A long poll without changes proves nothing: a majority has to confirm the node of the next one.
+    confirmation: Confirmation,
+    /// No long poll has ended since this time.
+    polling_since: Option<Monotonic>,
 }
 
 impl Client {
@@ -39,7 +47,15 @@ impl Client {
         let parameters = parameters.into_iter().filter(|(_, value)| !value.is_empty());
         let query = parameters.map(|(name, value)| (name, value.to_owned())).collect();
         let position = from.unwrap_or_default().to_owned();
-        let mut watch = Watch { client: self.clone(), query, next: position.clone(), position, ready: VecDeque::new() };
+        let mut watch = Watch {
+            client: self.clone(),
+            query,
+            next: position.clone(),
+            position,
+            ready: VecDeque::new(),
+            confirmation: Confirmation::BySession,
+            polling_since: None,
+        };
         watch.poll(Duration::ZERO).await?;
         if from.is_none() {
             // Changes in the first response happened before the watch started.
@@ -48,23 +64,49 @@ impl Client {
         }
         Ok(watch)
     }
+
+    /// A client for a caller that reports errors and continues. A long timeout would delay the report and the recovery.
+    pub(crate) fn reporting_outages(&self) -> Client {
+        Client { timeout: self.timeout.min(REPORTING_TIMEOUT_MAX), ..self.clone() }
+    }
 }
 
 impl Watch {
     /// Waits for the next revision that changes watched entries, and returns all of its changes. After an error, or if
     /// this future was dropped, it can be called again, and continues at the same position on any node.
+    ///
+    /// The watch leaves a node that is cut off within 10 s. If it finds no current node within the client's timeout,
+    /// the error is [`Error::Unavailable`].
     pub async fn next(&mut self) -> Result<WatchMessage, Error> {
         loop {
-            if let Some(message) = self.ready.pop_front() {
-                self.position =
-                    if self.ready.is_empty() { self.next.clone() } else { advanced(&self.position, &message.revision) };
+            if let Some(message) = self.step().await? {
                 return Ok(message);
             }
-            self.poll(LONG_POLL).await?;
-            if self.ready.is_empty() {
-                self.position.clone_from(&self.next);
-            }
         }
+    }
+
+    /// Like [`Watch::next`], with at most one long poll.
+    pub(crate) async fn step(&mut self) -> Result<Option<WatchMessage>, Error> {
+        if self.is_drained() {
+            self.long_poll().await?;
+        }
+        let message = self.ready.pop_front();
+        self.position = match &message {
+            Some(message) if !self.ready.is_empty() => advanced(&self.position, &message.revision),
+            _ => self.next.clone(),
+        };
+        Ok(message)
+    }
+
+    /// See [`Client::reporting_outages`].
+    #[cfg(feature = "program")]
+    pub(crate) fn reporting_outages(self) -> Watch {
+        Watch { client: self.client.reporting_outages(), ..self }
+    }
+
+    /// Whether all received changes were returned.
+    pub(crate) fn is_drained(&self) -> bool {
+        self.ready.is_empty()
     }
 
     /// The revision up to which all changes were returned. Another watch can continue `from` there. In a watch
@@ -78,6 +120,19 @@ impl Watch {
         stream::try_unfold(self, |mut watch| async move { Ok(Some((watch.next().await?, watch))) })
     }
 
+    async fn long_poll(&mut self) -> Result<(), Error> {
+        let now = self.client.inner.host.clock.now();
+        if now.since(*self.polling_since.get_or_insert(now)) >= DROPPED_POLLS_MAX {
+            self.client.prefer_next_node();
+            // The caller may not wait long enough for a majority.
+            (self.polling_since, self.confirmation) = (Some(now), Confirmation::BySession);
+        }
+        let outcome = self.poll(LONG_POLL).await;
+        self.polling_since = None;
+        self.confirmation = if self.ready.is_empty() { Confirmation::Required } else { Confirmation::BySession };
+        outcome
+    }
+
     /// Requests the changes after `next`.
     async fn poll(&mut self, wait: Duration) -> Result<(), Error> {
         let wait_text = format!("{}ms", wait.as_millis());
@@ -86,7 +141,8 @@ impl Watch {
         if !self.next.is_empty() {
             query.push(("from", &self.next));
         }
-        let call = Call::get(path::with_query("/api/v1/watch", &query)).with_long_poll(wait);
+        let call = Call::read_state(path::with_query("/api/v1/watch", &query));
+        let call = Call { long_poll: wait, confirmation: self.confirmation, ..call };
         let shows =
             if self.query.iter().any(|(name, _)| *name == "namespace") { Shows::Namespace } else { Shows::Secrets };
         let WatchPage { events, next, withheld } = parse(&found(self.client.show(call, shows).await?)?, false)?;
@@ -110,9 +166,6 @@ impl Watch {
             Some(last) => last.withheld = withheld,
             None if withheld.is_empty() => {}
             None => ready.push_back(WatchMessage { revision: next.clone(), events: Vec::new(), withheld }),
-        }
-        if !wait.is_zero() && next == self.next {
-            self.client.prefer_next_node();
         }
         // The positions within the page derive from the one that was sent, which may name more groups.
         (self.ready, self.position) = (ready, std::mem::replace(&mut self.next, next));

@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use bytes::Bytes;
 use http::{Request, Response};
@@ -19,6 +20,10 @@ pub trait Connection: Send {
     /// Sends a request, whose URI is a path and a query, and reads the whole response. The caller needs a timeout, as
     /// for connecting.
     fn send(&mut self, request: Request<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, SendError>>;
+    /// Counts the bytes that are sent and received. With it, a large transfer may take as long as it makes progress.
+    fn byte_counter(&self) -> Option<Arc<AtomicU64>> {
+        None
+    }
 }
 
 /// Why a request has no response.

@@ -1,9 +1,11 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
@@ -16,6 +18,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::clock::SystemClock;
+use super::counted::Counted;
 use super::entropy::SystemEntropy;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
@@ -27,8 +30,11 @@ use crate::host::{BoxFuture, ClientHost, Connection, SendError, Transport};
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 /// After this time without data, TCP keep-alive checks whether the node is still there.
 const KEEPALIVE_AFTER: Duration = Duration::from_secs(10);
-/// How long to wait for each address of a host. The last one has no limit here.
+/// How long to wait for an address of a host before the next one is tried, too.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(500);
+/// The system buffers only this much of a request before sending it, so that written bytes show the progress of the link.
+#[cfg(target_os = "linux")]
+const UNSENT_BYTES_MAX: u32 = 32 << 10;
 
 /// How long to wait for the error of a connection that is closing.
 #[cfg(feature = "tls")]
@@ -103,25 +109,32 @@ pub(super) async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream,
     let addresses: Vec<SocketAddr> = lookup_host(&address).await.map_err(|error| error.to_string())?.collect();
     let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
     tune(&stream, KEEPALIVE_AFTER).map_err(|error| error.to_string())?;
+    // Some sandboxes lack the option. Without it, a large request on a thin link needs a longer timeout.
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(&stream).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
     Ok(stream)
 }
 
 /// Tries the addresses in order. One that does not respond does not keep the client from the next one.
 pub(super) async fn connect_to_any(addresses: &[SocketAddr]) -> io::Result<TcpStream> {
-    let Some((last, others)) = addresses.split_last() else {
-        return Err(io::Error::other("the host has no address"));
-    };
-    for address in others {
-        if let Ok(Ok(stream)) = timeout(NEXT_ADDRESS_AFTER, TcpStream::connect(address)).await {
-            return Ok(stream);
+    let (mut untried, mut attempts) = (addresses.iter().copied(), FuturesUnordered::new());
+    let mut last_error = io::Error::other("the host has no address");
+    loop {
+        attempts.extend(untried.next().map(TcpStream::connect));
+        match timeout(NEXT_ADDRESS_AFTER, attempts.next()).await {
+            Ok(Some(Ok(stream))) => return Ok(stream),
+            Ok(Some(Err(error))) => last_error = error,
+            Ok(None) => return Err(last_error),
+            // The attempt continues: the link may be slow.
+            Err(_) => {}
         }
     }
-    TcpStream::connect(last).await
 }
 
 pub(super) struct HttpConnection {
     sender: SendRequest<Full<Bytes>>,
     host: HeaderValue,
+    bytes: Arc<AtomicU64>,
     /// Until the first response: the task of the connection, which has the error if it ends between two requests.
     task: Option<JoinHandle<hyper::Result<()>>>,
 }
@@ -160,9 +173,11 @@ impl HttpConnection {
         S: AsyncRead + AsyncWrite + Send + Unpin + 'static,
     {
         let host = HeaderValue::from_str(authority).map_err(|error| error.to_string())?;
+        let bytes = Arc::<AtomicU64>::default();
+        let stream = Counted { stream, bytes: bytes.clone() };
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|error| error.to_string())?;
         // Ends with the connection, or when the sender is dropped.
-        Ok(HttpConnection { sender, host, task: Some(tokio::spawn(connection)) })
+        Ok(HttpConnection { sender, host, bytes, task: Some(tokio::spawn(connection)) })
     }
 
     /// Sends a request, and reads the headers of the response.
@@ -192,6 +207,10 @@ impl HttpConnection {
 impl Connection for HttpConnection {
     fn is_open(&self) -> bool {
         !self.sender.is_closed()
+    }
+
+    fn byte_counter(&self) -> Option<Arc<AtomicU64>> {
+        Some(self.bytes.clone())
     }
 
     fn send(&mut self, request: Request<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, SendError>> {

@@ -8,6 +8,7 @@ mod blocked;
 mod cache;
 mod client;
 mod clock;
+mod counted;
 #[cfg(feature = "node")]
 mod data_dir;
 mod entropy;

@@ -154,6 +154,49 @@ fn a_command_from_the_cache_catches_up() {
 }
 
 #[test]
+fn a_node_without_a_majority_replaces_nothing_newer_and_is_reported() {
+    let mut cluster = Cluster::start_for_failover(3, "");
+    let behind = cluster.follower();
+    let others = Vec::from_iter((1..=3).filter(|node| *node != behind));
+    let mut app = App::of(&cluster);
+    app.addresses = format!("{},{}", cluster.url(behind), app.addresses);
+    let watcher = App::of(&cluster);
+    let _watching = watcher.start("watch --timeout 5s", "app");
+    wait_for("the watch", || {
+        cluster.set("app", "a", "older");
+        cluster.set("app", "a", "old");
+        watcher.read("log").such_that(|log| log.contains("old"))
+    });
+    cluster.converge();
+    others.iter().for_each(|node| cluster.node(*node).kill());
+    // Another cluster stands for the majority: the first node hears nothing of its writes.
+    let majority = Cluster::start(1, "");
+    majority.set("app", "a", "new");
+    let with_majority = format!("--address {},{} {PATIENT}", cluster.url(behind), majority.url(1));
+    assert_eq!(app.says(&format!("get app a {with_majority}"), 0, ""), "new");
+    app.says(&format!("render -n app --format env --out out {with_majority}"), 0, "wrote");
+
+    std::thread::scope(|scope| {
+        scope.spawn(|| assert_eq!(app.says("get app a", 0, "may be stale"), "old"));
+        scope.spawn(|| assert_eq!(app.says("run -n app printenv A", 0, "may be stale"), "old\n"));
+        scope.spawn(|| app.says("get app b", 1, "may be stale"));
+        scope.spawn(|| app.says("export app", 0, "may be stale"));
+        scope.spawn(|| app.says("backup backup", 0, "may be stale"));
+        scope.spawn(|| app.says("render -n app --format env --out first", 0, "may be stale"));
+        scope.spawn(|| app.says("render -n app --format env --out out", 0, "may be newer"));
+    });
+    assert_eq!([app.read("first"), app.read("out")], ["A=old\n", "A=new\n"]);
+
+    let _rendering = app.start("render -n app --format env --out out", "--watch");
+    app.wait_until_has("log", "may be newer");
+    wait_for("a warning", || watcher.read("log").such_that(|log| log.contains("node responds")));
+    others.iter().for_each(|node| cluster.node(*node).run());
+    app.wait_until_has("out", "A=old");
+    app.wait_until_has("log", "recovered");
+    watcher.wait_until_has("log", "recovered");
+}
+
+#[test]
 fn secrets_are_cached_on_request_and_rendered_for_the_owner() {
     let mut cluster = Cluster::prepare(1, KEY_FILE);
     give_keys(&mut cluster, 1, &master_key('1'));

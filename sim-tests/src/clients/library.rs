@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::http::Response;
+use bytes::Bytes;
 use confman::base::RequestId;
 use confman::client::{Client, ClientConfig, Error, Pages, Watch};
 use confman::wire::{self, Slug};
@@ -16,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::library_host::{Wire, client_host};
 use super::{Plain, Team};
-use crate::cluster::{ADMIN_KEY, url};
+use crate::cluster::{ADMIN_KEY, node_of_url, url};
 use crate::history::{Answered, Exchange};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::clients;
@@ -159,8 +160,10 @@ impl Library {
         call: impl Future<Output = Result<T, Error>>,
         shown: impl FnOnce(T) -> Option<Value>,
     ) -> Option<Answered> {
+        self.take_stale_response();
         let (began, result) = (elapsed(), call.await.map(shown));
-        let told = self.wire().last.take().map(|(node, response)| Answered::of(node, &response));
+        let last = self.wire().last.take();
+        let told = self.take_stale_response().or(last).map(|(node, response)| Answered::of(node, &response));
         if elapsed() - began > self.patience + LATE {
             self.violate(format!("{id} has taken {:?}, with a timeout of {:?}", elapsed() - began, self.patience));
         }
@@ -179,6 +182,12 @@ impl Library {
             self.wire().seen.entry(version.group()).and_modify(|seen| *seen = version.max(*seen)).or_insert(version);
         }
         told
+    }
+
+    /// The response that the client has reported as stale since the last call, with its node.
+    fn take_stale_response(&self) -> Option<(u64, Response<Bytes>)> {
+        let node = node_of_url(&self.client.as_ref()?.1.take_staleness()?.node)?;
+        self.wire().last_of.remove_entry(&node)
     }
 
     /// Waits for a message of a watch. The model checks it as a response to `request` from the position before.

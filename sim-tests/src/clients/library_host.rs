@@ -28,6 +28,8 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub(super) struct Wire {
     /// The last response, with its node.
     pub last: Option<(u64, Response<Bytes>)>,
+    /// The last response of each node. A read that finds no current node returns one of them.
+    pub last_of: BTreeMap<u64, Response<Bytes>>,
     /// The versions that the next reads must include.
     pub seen: BTreeMap<GroupId, LogId>,
 }
@@ -87,7 +89,9 @@ impl Connection for SimConnection {
         Box::pin(async move {
             match call(&self.cluster, self.place, self.node, request).await {
                 Reply::Answer(answer) => {
-                    self.wire.lock().expect("no panic under this lock").last = Some((self.node, answer.clone()));
+                    let mut wire = self.wire.lock().expect("no panic under this lock");
+                    wire.last = Some((self.node, answer.clone()));
+                    wire.last_of.insert(self.node, answer.clone());
                     Ok(answer)
                 }
                 Reply::NotDelivered(why) => Err(SendError::NotSent(why)),

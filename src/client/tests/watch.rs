@@ -33,7 +33,9 @@ fn polls(net: &Net) -> Vec<String> {
     let mut state = net.state();
     let requests = std::mem::take(&mut state.requests);
     let nodes = std::mem::take(&mut state.log);
-    let query = |request: &Request<Bytes>| request.uri().query().expect("a query").to_owned();
+    let query = |request: &Request<Bytes>| {
+        request.uri().query().and_then(|query| query.split("&timeout").next()).expect("a query").to_owned()
+    };
     nodes.iter().zip(&requests).map(|(node, request)| format!("{node} {}", query(request))).collect()
 }
 
@@ -47,11 +49,11 @@ async fn each_revision_is_returned_once_and_the_next_poll_starts_after_it() {
     assert_eq!(next(&mut watch, 4).await, ["5:2 a+b @5:2", "5:3 a @5:4", "5:5 a @5:5", "6:7 c @6:9"]);
     expect![[r#"
         GET a wait=0ms&namespace=n&prefix=p%2F&from=5%3A1
-        GET a wait=15000ms&namespace=n&prefix=p%2F&from=5%3A4
-        GET a wait=15000ms&namespace=n&prefix=p%2F&from=5%3A5
-        GET a wait=15000ms&namespace=n&prefix=p%2F&from=5%3A5
-        GET b wait=15000ms&namespace=n&prefix=p%2F&from=5%3A5
-        GET c wait=15000ms&namespace=n&prefix=p%2F&from=5%3A5"#]]
+        GET a wait=4000ms&namespace=n&prefix=p%2F&from=5%3A4
+        GET a wait=4000ms&namespace=n&prefix=p%2F&from=5%3A5
+        GET a wait=4000ms&namespace=n&prefix=p%2F&from=5%3A5
+        GET b wait=4000ms&namespace=n&prefix=p%2F&from=5%3A5
+        GET c wait=4000ms&namespace=n&prefix=p%2F&from=5%3A5"#]]
     .assert_eq(&polls(&net).join("\n"));
 }
 
@@ -71,20 +73,17 @@ async fn without_a_revision_it_starts_now() {
     let mut watch = client.watch(None, "", None).await.expect("a watch");
     assert_eq!(watch.position(), "5:4");
     assert_eq!(next(&mut watch, 1).await, ["5:5 a @5:5"]);
-    assert_eq!(polls(&net), ["GET a wait=0ms", "GET a wait=15000ms&from=5%3A4"]);
+    assert_eq!(polls(&net), ["GET a wait=0ms", "GET a wait=4000ms&from=5%3A4"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn after_an_empty_response_the_next_node_is_asked() {
-    let (client, net, host) = client(&["", "hang", ""]);
-    let nothing = || page(&[], "5:1");
-    net.state().bodies = [nothing(), nothing(), nothing(), page(&["5:2 a"], "5:2")].into();
+async fn after_an_empty_response_a_majority_confirms_the_node() {
+    let (client, net, _host) = client(&["200 200 503", ""]);
+    net.state().bodies = [page(&[], "5:1"), page(&[], "5:2"), page(&["5:3 a"], "5:3"), page(&["5:4 a"], "5:4")].into();
     let mut watch = client.watch(None, "", Some("5:1")).await.expect("a watch");
-    let began = host.host.clock.now();
-    assert_eq!(next(&mut watch, 1).await, ["5:2 a @5:2"]);
-    // b had 15 s of long polling, and a timeout of 5 s.
-    assert_eq!(host.host.clock.now().since(began).as_secs(), 20);
-    assert_eq!(net.state().log, ["GET a", "GET a", "GET b", "GET c", "GET a"]);
+    assert_eq!(next(&mut watch, 2).await, ["5:3 a @5:3", "5:4 a @5:4"]);
+    assert_eq!(net.state().log[1..], ["GET a", "GET a", "GET b", "GET b"]);
+    assert_eq!(consistency_headers(&net)[1..], ["1:7 -", "1:7 linearizable", "1:7 linearizable", "1:7 -"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -94,7 +93,7 @@ async fn a_node_that_hangs_does_not_shorten_the_long_poll_of_the_next_one() {
     let mut watch = client.watch(None, "", Some("5:1")).await.expect("a watch");
     let began = host.host.clock.now();
     assert_eq!(next(&mut watch, 1).await, ["5:2 a @5:2"]);
-    assert_eq!(host.host.clock.now().since(began).as_secs(), 20 + 15);
+    assert_eq!(host.host.clock.now().since(began).as_millis(), 4750 + 4000);
     assert_eq!(net.state().log, ["GET a", "GET a", "GET b"]);
 }
 
@@ -112,5 +111,5 @@ async fn after_an_error_or_a_dropped_future_it_continues_at_the_same_position() 
     }
     assert!(tokio::time::timeout(Duration::from_secs(1), watch.next()).await.is_err());
     assert_eq!(next(&mut watch, 1).await, ["5:2 b @5:4"]);
-    assert!(polls(&net)[1..].iter().all(|poll| poll == "GET a wait=15000ms&from=5%3A1"));
+    assert!(polls(&net)[1..].iter().all(|poll| poll == "GET a wait=4000ms&from=5%3A1"));
 }
