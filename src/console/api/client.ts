@@ -48,6 +48,8 @@ export interface Options {
   idempotencyKey?: string;
   /** Fails at the first error. */
   once?: boolean;
+  /** How long to wait for the headers of the response. */
+  headersMs?: number;
 }
 
 export interface Reply {
@@ -86,15 +88,17 @@ async function attempt(method: string, path: string, options: Options): Promise<
   if (body !== undefined) headers["Content-Type"] = "application/json";
   if (idempotencyKey !== undefined) headers["Idempotency-Key"] = idempotencyKey;
   let reply: Reply;
+  const silence = new AbortController();
+  const timer = setTimeout(() => silence.abort(), options.headersMs ?? ATTEMPT_MS);
   try {
     const response = await fetch(`${base}api/v1/${path}${search(query)}`, {
       method,
       headers: { ...headers, ...options.headers },
       body: body === undefined || typeof body === "string" ? body : JSON.stringify(body),
-      signal: AbortSignal.any([AbortSignal.timeout(ATTEMPT_MS), ...(signal ? [signal] : [])]),
+      signal: AbortSignal.any([AbortSignal.timeout(ATTEMPT_MS), silence.signal, ...(signal ? [signal] : [])]),
       // Values do not belong in the cache on the disk.
       cache: "no-store",
-    });
+    }).finally(() => clearTimeout(timer));
     reply = { status: response.status, headers: response.headers, text: await response.text() };
   } catch {
     signal?.throwIfAborted();

@@ -15,6 +15,9 @@ export interface Watcher {
 
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 2000;
+/** Only a missing response shows that the network drops packets, so polls are short. */
+const WAIT_MS = 4000;
+const HEADERS_MS = WAIT_MS + 4000;
 
 /** Reads a state and reports each change of it, until the signal aborts. It retries after every error. */
 export async function watch({ query, read, onEvents, onStatus }: Watcher, signal: AbortSignal): Promise<void> {
@@ -23,8 +26,8 @@ export async function watch({ query, read, onEvents, onStatus }: Watcher, signal
     try {
       from ??= await read();
       // A short poll shows at once that the watch has recovered. A cluster before its first write has no revision.
-      const wait = failures > 0 || !from ? "1ms" : "25s";
-      const options = { query: { ...query, reveal: false, from, wait }, signal, once: true };
+      const wait = failures > 0 || !from ? "1ms" : `${WAIT_MS}ms`;
+      const options = { query: { ...query, reveal: false, from, wait }, signal, once: true, headersMs: HEADERS_MS };
       const { events, next } = await request<Schemas["WatchPage"]>("GET", "watch", options);
       signal.throwIfAborted();
       if (events.length > 0) onEvents(events);

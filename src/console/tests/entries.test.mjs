@@ -68,6 +68,14 @@ test("the table shows effective entries, and follows the watch through errors", 
     await shows(row(page, "timeout"), `after ${status}`);
     await page.getByText("Not live").waitFor({ state: "detached" });
   }
+
+  // The network drops the packets of one poll.
+  await page.route(WATCH, () => {}, { times: 1 });
+  const abandoned = page.waitForEvent("requestfailed", { predicate: (it) => WATCH.test(it.url()), timeout: 30_000 });
+  await cluster.set("see/base", { timeout: "ends the poll" });
+  await abandoned;
+  await cluster.set("see/base", { timeout: "after silence" });
+  await shows(row(page, "timeout"), "after silence");
 });
 
 test("many edits survive a reload, and are saved at one revision", async () => {
