@@ -173,13 +173,14 @@ fn a_node_without_a_majority_replaces_nothing_newer_and_is_reported() {
     let majority = Cluster::start(1, "");
     majority.set("app", "a", "new");
     let with_majority = format!("--address {},{} {PATIENT}", cluster.url(behind), majority.url(1));
-    assert_eq!(app.says(&format!("get app a {with_majority}"), 0, ""), "new");
+    assert_eq!(app.says(&format!("get app a --consistency eventual {with_majority}"), 0, ""), "new");
     app.says(&format!("render -n app --format env --out out {with_majority}"), 0, "wrote");
 
     std::thread::scope(|scope| {
-        scope.spawn(|| assert_eq!(app.says("get app a", 0, "may be stale"), "old"));
-        scope.spawn(|| assert_eq!(app.says("run -n app printenv A", 0, "may be stale"), "old\n"));
-        scope.spawn(|| app.says("get app b", 1, "may be stale"));
+        scope.spawn(|| assert_eq!(app.says("get app a --consistency eventual", 0, "may be stale"), "old"));
+        scope
+            .spawn(|| assert_eq!(app.says("run -n app --consistency eventual printenv A", 0, "may be stale"), "old\n"));
+        scope.spawn(|| app.says("get app b --consistency eventual", 1, "may be stale"));
         scope.spawn(|| app.says("export app", 0, "may be stale"));
         scope.spawn(|| app.says("backup backup", 0, "may be stale"));
         scope.spawn(|| app.says("render -n app --format env --out first", 0, "may be stale"));
