@@ -134,8 +134,8 @@ impl PeerHandle {
         PeerHandle(Arc::new(Registry { context, links: Mutex::default(), accepting }))
     }
 
-    /// Sends a request to another node and waits for the response until `deadline`. Except on [`Lane::Control`], the
-    /// time that the network needs is added: round trips, and transfers that still advance.
+    /// Sends a request to another node and waits for the response until `deadline`. Except on [`Lane::Control`] and for
+    /// forwarded writes, the time that the network needs is added: round trips, and transfers that still advance.
     ///
     /// The request may be executed after the deadline, and more than once if its kind is idempotent. The errors of
     /// [`PeerError`] say whether it may have been executed. A node cannot call itself.

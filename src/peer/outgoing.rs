@@ -108,13 +108,17 @@ impl Outgoing {
             // It takes up to four round trips to open a link.
             let round_trip = self.context.qualities.round_trip(self.node);
             until = self.calls.last_progress(call).max(now).after(deadline.since(now)).after(round_trip * 4);
-            if self.lane == Lane::Control || until <= host.clock.now() {
+            // The deadline of a forwarded write is that of its client.
+            if self.lane == Lane::Control || kind == FrameKind::Forward || until <= host.clock.now() {
                 break round_trip;
             }
         };
         match self.calls.give_up(host.clock.now(), call, round_trip) {
             GiveUp::NotSent => Err(PeerError::Unreachable(format!("no link to {} before the deadline", self.address))),
             GiveUp::MaybeSent { link_is_dead } => {
+                if (self.lane, kind) == (Lane::Bulk, FrameKind::Forward) {
+                    self.context.qualities.failed(self.node, host.clock.now());
+                }
                 if link_is_dead {
                     let _ = self.dead_signal.try_send(());
                 }
@@ -130,7 +134,7 @@ impl Outgoing {
         match (kind, &self.heartbeats) {
             (FrameKind::Append, Some(heartbeats)) => heartbeats.record(host.clock.now().since(queued)),
             // Unlike a heartbeat, a probe waits for no disk.
-            (FrameKind::Probe, _) => qualities.sample(node, queued.max(self.calls.opened()), host.clock.now()),
+            (FrameKind::Probe, Some(_)) => qualities.sample(node, queued.max(self.calls.opened()), host.clock.now()),
             (FrameKind::SnapshotChunk, _) => qualities.advanced_to(node, host.clock.now()),
             _ => {}
         }

@@ -29,6 +29,8 @@ struct Quality {
 pub(crate) struct Transfers {
     pub to_peer: Option<Monotonic>,
     pub from_peer: Option<Monotonic>,
+    /// When a large forwarded write last got no response.
+    pub failed: Option<Monotonic>,
 }
 
 impl Quality {
@@ -73,6 +75,10 @@ impl Qualities {
 
     pub fn advanced_from(&self, node: NodeId, now: Monotonic) {
         self.lock().entry(node).or_default().transfers.from_peer = Some(now);
+    }
+
+    pub fn failed(&self, node: NodeId, now: Monotonic) {
+        self.lock().entry(node).or_default().transfers.failed = Some(now);
     }
 
     pub fn retain(&self, members: &BTreeSet<NodeId>) {

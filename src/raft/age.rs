@@ -174,15 +174,16 @@ pub(super) async fn run<R: AsyncRuntime>(ageing: Arc<Ageing>, round: Arc<Round<R
     let (mut unapplied, mut applied) = (VecDeque::<(LogId, Monotonic)>::new(), state.borrow().applied);
     loop {
         let Ok(Some(leader)) = status.wait_for(|it| it.leader.is_some()).await.map(|it| it.leader) else { return };
-        let asked = host.clock.now();
-        if let Some(at) = round.peers.transfers(leader).from_peer {
+        let (asked, transfers) = (host.clock.now(), round.peers.transfers(leader));
+        if let Some(at) = transfers.from_peer {
             ageing.progress.raise(at);
         }
         let newest = state.borrow().applied;
         if std::mem::replace(&mut applied, newest) != newest {
             ageing.made_progress();
         }
-        let next = match round.alone().await {
+        let complains = transfers.failed.is_some_and(|at| asked.since(at) <= INTERVAL.get() * 2);
+        let next = match round.alone(complains).await {
             Some(index) => {
                 unapplied.truncate(UNAPPLIED_MAX.get());
                 unapplied.push_back((index, asked));

@@ -6,6 +6,7 @@
 //! more patient each time, so that a fault of all nodes does not keep the leadership moving.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use openraft::{AsyncRuntime, Instant, RaftMetrics, ServerState};
 use tokio::sync::watch;
 
 use super::network::Network;
-use super::ping::{Fitness, ping};
+use super::ping::{Fitness, large_frames_pass, ping};
 use super::state_machine::StateMachine;
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
@@ -71,6 +72,8 @@ enum Trouble {
     NoQuorum,
     #[error("the log entries of this node do not reach a majority")]
     NoCommit,
+    #[error("large frames do not pass between this node and a majority")]
+    LargeFrames,
 }
 
 /// A log index, and since when it has had its meaning.
@@ -84,11 +87,12 @@ struct Progress {
     /// The last applied entry, while later ones are committed.
     applied: Option<Mark>,
     matched: BTreeMap<NodeId, Mark>,
+    loses_large_frames: bool,
 }
 
 impl Progress {
     fn new(began: Monotonic) -> Progress {
-        Progress { began, uncommitted: None, applied: None, matched: BTreeMap::new() }
+        Progress { began, uncommitted: None, applied: None, matched: BTreeMap::new(), loses_large_frames: false }
     }
 
     fn observe<R: AsyncRuntime>(&mut self, seen: &RaftMetrics<Types<R>>, now: Monotonic) {
@@ -114,6 +118,8 @@ pub(super) struct GiveWay<R: AsyncRuntime> {
     pub raft: openraft::Raft<Types<R>, StateMachine<R>>,
     pub network: Arc<Network>,
     pub status: watch::Receiver<RaftStatus>,
+    /// Set when a follower says that its large writes get no response. The leader would not notice that by itself.
+    pub has_complaint: Arc<AtomicBool>,
     pub election_timeout_max: Duration,
 }
 
@@ -151,9 +157,15 @@ impl<R: AsyncRuntime> GiveWay<R> {
         loop {
             self.pause().await;
             let (before, patience) = (self.metrics(vote)?, patience(self.now()));
-            let Some(trouble) = self.trouble(&before, &mut progress, patience) else { continue };
+            let Some(trouble) = self.trouble(&before, &mut progress, patience) else {
+                if self.has_complaint.swap(false, Ordering::Relaxed) {
+                    progress.loses_large_frames = !self.passes_large_frames(&before).await;
+                }
+                continue;
+            };
             let others = self.ask_others(&before).await;
-            if matches!(trouble, Trouble::NoQuorum | Trouble::NoCommit) {
+            let is_of_replication = matches!(trouble, Trouble::NoQuorum | Trouble::NoCommit);
+            if is_of_replication {
                 // They may have returned just now, or this process may have been frozen.
                 self.network.host.sleep(self.election_timeout_max / 2).await;
             }
@@ -167,7 +179,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
             let fit = BTreeSet::from_iter(others.iter().filter(|(_, it)| **it >= needed).map(|(node, _)| *node));
             let end = before.local_committed.map(|id| id.index);
             let is_up_to_date = |node| fit.contains(&node) && progress.of(node).0 >= end;
-            if matches!(trouble, Trouble::DiskHangs | Trouble::DiskFull | Trouble::StoreHangs)
+            if !is_of_replication
                 && is_majority(&seen, is_up_to_date)
                 && let Some(to) = fit.iter().max_by_key(|node| progress.of(**node).0)
             {
@@ -209,6 +221,8 @@ impl<R: AsyncRuntime> GiveWay<R> {
             Some(Trouble::NoCommit)
         } else if !has_lease && has_lasted(progress.began, self.election_timeout_max) {
             Some(Trouble::NoQuorum)
+        } else if progress.loses_large_frames {
+            Some(Trouble::LargeFrames)
         } else if self.status.borrow().storage_full && has_lasted(progress.began, stuck) {
             Some(Trouble::DiskFull)
         } else {
@@ -221,14 +235,19 @@ impl<R: AsyncRuntime> GiveWay<R> {
 
     /// The fitness of the other voters that respond.
     async fn ask_others(&self, seen: &RaftMetrics<Types<R>>) -> BTreeMap<NodeId, Fitness> {
-        let (Network { peers, group, .. }, membership) = (&*self.network, seen.membership_config.membership());
-        let ask = async |node| {
-            let to = PeerTarget { node, address: membership.get_node(&node)?.peer.clone() };
-            let deadline = self.now().after(self.election_timeout_max / 2 + peers.round_trip(node) * 5);
-            Some((node, ping(peers, &to, *group, deadline).await?))
+        let Network { peers, group, .. } = &*self.network;
+        let ask = |to: PeerTarget| async move {
+            let deadline = self.now().after(self.election_timeout_max / 2 + peers.round_trip(to.node) * 5);
+            Some((to.node, ping(peers, &to, *group, deadline).await?))
         };
-        let others = Vec::from_iter(membership.voter_ids().filter(|node| *node != seen.id));
-        join_all(others.into_iter().map(ask)).await.into_iter().flatten().collect()
+        join_all(other_voters(seen).into_iter().map(ask)).await.into_iter().flatten().collect()
+    }
+
+    async fn passes_large_frames(&self, seen: &RaftMetrics<Types<R>>) -> bool {
+        let Network { host, peers, .. } = &*self.network;
+        let test = |to: PeerTarget| async move { large_frames_pass(host, peers, &to).await.then_some(to.node) };
+        let passed = join_all(other_voters(seen).into_iter().map(test)).await;
+        is_majority(seen, |node| node == seen.id || passed.contains(&Some(node)))
     }
 
     /// The time that the other voters need for an election.
@@ -268,6 +287,12 @@ impl<R: AsyncRuntime> GiveWay<R> {
         }
         self.raft.runtime_config().elect(true);
     }
+}
+
+fn other_voters<R: AsyncRuntime>(seen: &RaftMetrics<Types<R>>) -> Vec<PeerTarget> {
+    let membership = seen.membership_config.membership();
+    let target = |node| Some(PeerTarget { node, address: membership.get_node(&node)?.peer.clone() });
+    membership.voter_ids().filter(|node| *node != seen.id).filter_map(target).collect()
 }
 
 /// Whether the voters that meet a condition are a majority. During a change, that is of the old and of the new voters.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 
@@ -20,6 +21,9 @@ use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 limits! {
     INTERVAL: Duration = Duration::from_secs(1);
     DEADLINE: Duration = Duration::from_secs(3);
+    /// The size of a large ping and of its response: more than a jumbo frame.
+    LARGE_BYTES: usize = 10_000;
+    LARGE_DEADLINE: Duration = Duration::from_secs(1);
     /// A node is unfit while a write to its log has taken this long.
     DISK_WAIT_MAX: Duration = Duration::from_millis(200);
 }
@@ -39,11 +43,14 @@ pub(super) enum Fitness {
 
 /// Whether the body of a probe is that of a ping, which [`RaftServer`](super::RaftServer) answers.
 pub(crate) fn is_ping(body: &[u8]) -> bool {
-    body == PING
+    body.starts_with(PING)
 }
 
 /// The response to a ping.
-pub(super) fn answer(status: &RaftStatus, wal: &Wal, now: Monotonic) -> Bytes {
+pub(super) fn answer(ping: Bytes, status: &RaftStatus, wal: &Wal, now: Monotonic) -> Bytes {
+    if ping != PING {
+        return ping;
+    }
     let hangs = wal.busy_since().is_some_and(|since| now.since(since) >= DISK_WAIT_MAX.get());
     Bytes::from_static(if hangs || status.storage_full { UNFIT } else { FIT })
 }
@@ -56,6 +63,22 @@ pub(super) async fn ping(peers: &PeerHandle, to: &PeerTarget, group: GroupId, de
         Ok(_) => Some(Fitness::Unknown),
         Err(_) => None,
     }
+}
+
+/// Whether large frames pass to a node and back.
+pub(super) async fn large_frames_pass(host: &Host, peers: &PeerHandle, to: &PeerTarget) -> bool {
+    let body = Bytes::from(PING.repeat(LARGE_BYTES.get()));
+    // If only this connection is dead, the timeouts of the first attempt replace it.
+    for _ in 0..2 {
+        let deadline = host.clock.now().after(LARGE_DEADLINE.get());
+        let pings =
+            [(); 3].map(|()| peers.call(to, Lane::Bulk, GroupId::MAIN, FrameKind::Probe, body.clone(), deadline));
+        if join_all(pings).await.iter().any(Result::is_ok) {
+            return true;
+        }
+        host.sleep(LARGE_DEADLINE.get() / 10).await;
+    }
+    false
 }
 
 /// Pings the other members of group 0, for as long as the node runs.

@@ -9,6 +9,7 @@
 
 use std::future::poll_fn;
 use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::task::Poll;
 use std::time::Duration;
@@ -74,6 +75,8 @@ pub(super) struct ReadIndexRequest {
 /// Follows a request that no read waits for. The leader runs its round beside the others, so that it delays no read.
 /// Versions before 0.4.0 ignore the byte.
 const ALONE: &[u8] = &[1];
+/// The same, from a follower that has forwarded a large write and got no response.
+const ALONE_WITH_COMPLAINT: &[u8] = &[2];
 
 /// The response to a [`ReadIndexRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,6 +100,8 @@ pub(super) struct ReadIndexHandle {
     peer_rounds: Arc<Semaphore>,
     confirm_within: Duration,
     ageing: Arc<Ageing>,
+    /// Set when a follower says that its large writes get no response.
+    pub has_complaint: Arc<AtomicBool>,
     confirm_alone: Arc<dyn Fn() -> BoxFuture<'static, ReadIndexResponse> + Send + Sync>,
 }
 
@@ -162,6 +167,7 @@ impl ReadIndexHandle {
             peer_rounds,
             confirm_within,
             ageing: settings.ageing,
+            has_complaint: Arc::default(),
             confirm_alone,
         }
     }
@@ -201,7 +207,9 @@ impl ReadIndexHandle {
     pub async fn respond(&self, body: &[u8]) -> Result<Bytes, String> {
         let request: ReadIndexRequest = decode(body)?;
         let wait = self.confirm_within.min(Duration::from_millis(request.wait_ms));
-        let is_alone = body.strip_prefix(&*codec::encode(&request)) == Some(ALONE);
+        let tail = body.strip_prefix(&*codec::encode(&request));
+        let is_alone = matches!(tail, Some(ALONE | ALONE_WITH_COMPLAINT));
+        self.has_complaint.fetch_or(tail == Some(ALONE_WITH_COMPLAINT), Ordering::Relaxed);
         let response = self.confirm(self.host.clock.now().after(wait), is_alone).await?;
         Ok(codec::encode(&response))
     }
@@ -414,11 +422,11 @@ impl<R: AsyncRuntime> Round<R> {
     }
 
     /// A round that no read waits for.
-    pub async fn alone(&self) -> Option<LogId> {
+    pub async fn alone(&self, complains: bool) -> Option<LogId> {
         let known = self.known_leader();
         match self.confirm_own_leadership().await {
             Err(Unconfirmed::NotLeader(Some((leader, member)))) => {
-                self.ask_leader(leader, &member, known, ALONE).await.ok()
+                self.ask_leader(leader, &member, known, if complains { ALONE_WITH_COMPLAINT } else { ALONE }).await.ok()
             }
             outcome => outcome.ok(),
         }

@@ -85,7 +85,9 @@ impl<R: AsyncRuntime> Serve for Server<R> {
         }
         Box::pin(async move {
             match kind {
-                FrameKind::Probe => Ok(ping::answer(&self.status.borrow(), &self.network.wal, self.host.clock.now())),
+                FrameKind::Probe => {
+                    Ok(ping::answer(body, &self.status.borrow(), &self.network.wal, self.host.clock.now()))
+                }
                 FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
                     Err("this replica does not vote until it has the state of its group".to_owned())
                 }

@@ -160,8 +160,13 @@ pub async fn start<R: AsyncRuntime>(
     host.spawn("raft", actor.run(messages, completions));
     host.spawn("raft-joint", watch_joint(host.clone(), status.clone(), inbox.downgrade()));
     let election_timeout_max = config.election_timeout_max;
-    let give_way =
-        GiveWay { raft: raft.clone(), network: network.clone(), status: status.clone(), election_timeout_max };
+    let give_way = GiveWay {
+        raft: raft.clone(),
+        network: network.clone(),
+        status: status.clone(),
+        has_complaint: reads.has_complaint.clone(),
+        election_timeout_max,
+    };
     host.spawn("raft-give-way", give_way.run());
     let (wal, votes_from) = (storage.wal.clone(), settings.votes_from);
     let server = RaftServer::new(Server {
