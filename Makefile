@@ -1,7 +1,7 @@
 # Everything that people and CI run. `make help` lists it.
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
-.PHONY: help check fix test contract deny dist fuzz dev bench profile
+.PHONY: help check fix test contract deny dist fuzz chaos dev bench profile
 .PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-budgets sim-night
 
 SEED ?= 1
@@ -9,6 +9,7 @@ SEEDS ?= 200
 # `swarm` runs seeds faster, and takes many minutes to build.
 PROFILE = sim
 fuzz: TIME ?= 60
+chaos: TIME ?= 5m
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
@@ -50,6 +51,10 @@ contract: ## A live cluster against its own OpenAPI document, with Schemathesis 
 
 fuzz: ## Fuzz frames, log records, snapshots, requests and imports, each for: make fuzz [TIME=60] [TARGETS="frames ..."]
 	@scripts/fuzz $(TIME) $(TARGETS)
+
+chaos: ## Real nodes under network faults and kills, by default with a fresh seed: make chaos [SEED=42] [TIME=1h]
+	cargo build --release --locked
+	@scripts/chaos --binary "$(TARGET)/release/confman" --time $(TIME) $(if $(filter file,$(origin SEED)),,--seed $(SEED)) $(ARGS)
 
 dev: ## Three real nodes on this machine, with keys and a curl to copy
 	cargo build --release --locked
