@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use openraft::AsyncRuntime;
 
+use super::fetch::{NoOffer, Offer, Sources};
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
 use crate::api::Readied;
 use crate::base::limits::limits;
@@ -19,7 +20,7 @@ use crate::raft;
 use crate::raft::{GroupStorage, RaftHandle, RaftRole};
 
 limits! {
-    /// The pause after a copy has failed, and while the disk is full.
+    /// The pause after a copy has failed, while the disk is full, and between requests for the state.
     RETRY_PAUSE: Duration = Duration::from_secs(1);
     /// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take
     /// over.
@@ -29,7 +30,7 @@ limits! {
 
 /// Keeps the replica as the registry wants it, for as long as the node runs.
 pub(super) async fn run<R: AsyncRuntime>(context: Arc<Context>, group: GroupId) {
-    if let Err(error) = (Keeper { context: context.clone(), group }).run::<R>().await {
+    if let Err(error) = (Keeper { context: context.clone(), group, sources: Sources::default() }).run::<R>().await {
         context.host.fatal(&format!("group {group}: {error}"));
     }
 }
@@ -37,6 +38,7 @@ pub(super) async fn run<R: AsyncRuntime>(context: Arc<Context>, group: GroupId) 
 struct Keeper {
     context: Arc<Context>,
     group: GroupId,
+    sources: Sources,
 }
 
 /// The storage of a replica whose record says that it runs.
@@ -50,6 +52,7 @@ struct Opened {
 impl Keeper {
     async fn run<R: AsyncRuntime>(&self) -> Result<(), StartError> {
         let Context { host, groups, .. } = &*self.context;
+        let mut offer = None;
         loop {
             let record = ReplicaRecord::read(&*host.files, self.group).await?;
             if record.is_some() {
@@ -66,11 +69,16 @@ impl Keeper {
                         // The split was cancelled.
                         return Ok(());
                     }
-                    self.create::<R>(record).await?
+                    match (offer.take(), record) {
+                        (Some(offer), Some(ReplicaRecord::Removed { vote, votes_from })) => {
+                            self.receive::<R>(offer, Some(vote), votes_from).await?
+                        }
+                        (_, record) => self.create::<R>(record).await?,
+                    }
                 }
             };
             if let Some(opened) = opened {
-                self.serve::<R>(opened).await?;
+                offer = self.serve::<R>(opened).await?;
             }
         }
     }
@@ -148,34 +156,39 @@ impl Keeper {
 
     /// Makes the replica of a first voter from that of another node, because group 0 no longer has the rows.
     async fn fetch<R: AsyncRuntime>(&self, state: &GroupState) -> Result<Option<Opened>, StartError> {
-        let Context { host, groups, config, .. } = &*self.context;
-        let mut is_refused = false;
-        for node in state.members.nodes.iter().filter(|node| **node != config.node) {
-            let Some(sent) = groups.fetch_state(*node, self.group).await else { continue };
-            let Ok(sent) = sent else {
-                is_refused = true;
-                continue;
-            };
-            self.write(ReplicaRecord::Unmade).await?;
-            let (scope, storage) = self.open::<R>().await?;
-            return match fetch::receive(&scope.host, &storage, config.storage.reserve_bytes, sent).await {
-                Ok(last) => {
-                    self.write(ReplicaRecord::Running { votes_from: state.birth }).await?;
-                    tracing::info!(from = node.0, %last, "fetched the state of a group");
-                    Ok(Some(Opened { scope, storage, votes_from: state.birth, is_newborn: false }))
-                }
-                Err(error) => {
-                    self.give_up(scope, storage, &error.to_string()).await;
-                    Ok(None)
-                }
-            };
-        }
-        if is_refused {
+        match self.sources.ask(&self.context, self.group, state.birth).await {
+            Ok(offer) => {
+                self.write(ReplicaRecord::Unmade).await?;
+                self.receive::<R>(offer, None, state.birth).await
+            }
             // Those nodes may lack the disk space for a copy. A leader needs none to send its snapshot.
-            return self.join::<R>(state.birth, None).await.map(Some);
+            Err(NoOffer::Refused) => self.join::<R>(state.birth, None).await.map(Some),
+            Err(NoOffer::Absent) => {
+                self.context.host.sleep(RETRY_PAUSE.get()).await;
+                Ok(None)
+            }
         }
-        host.sleep(RETRY_PAUSE.get()).await;
-        Ok(None)
+    }
+
+    /// Makes a replica with the state of another node. `vote` is that of an earlier replica on this node.
+    async fn receive<R: AsyncRuntime>(
+        &self,
+        offer: Offer,
+        vote: Option<Bytes>,
+        votes_from: LogId,
+    ) -> Result<Option<Opened>, StartError> {
+        let ((scope, storage), from) = (self.open::<R>().await?, offer.from.0);
+        match offer.receive::<R>(&scope.host, &storage, self.context.config.storage.reserve_bytes, vote).await {
+            Ok(last) => {
+                self.write(ReplicaRecord::Running { votes_from }).await?;
+                tracing::info!(from, %last, "fetched the state of a group");
+                Ok(Some(Opened { scope, storage, votes_from, is_newborn: false }))
+            }
+            Err(error) => {
+                self.give_up(scope, storage, &error.to_string()).await;
+                Ok(None)
+            }
+        }
     }
 
     /// Closes an unfinished copy, and pauses before the next attempt.
@@ -217,9 +230,9 @@ impl Keeper {
         }
     }
 
-    /// Runs the replica until the group has moved away.
-    async fn serve<R: AsyncRuntime>(&self, opened: Opened) -> Result<(), StartError> {
-        let (Context { groups, replicas, config, .. }, group) = (&*self.context, self.group);
+    /// Runs the replica until the group has moved away, or until another node offers the state that it lacks.
+    async fn serve<R: AsyncRuntime>(&self, opened: Opened) -> Result<Option<Offer>, StartError> {
+        let (Context { host, groups, replicas, config, .. }, group) = (&*self.context, self.group);
         let replica = Arc::new(self.start::<R>(&opened).await?);
         replicas.lock().insert(group, replica.clone());
         groups.add_replica(
@@ -233,14 +246,27 @@ impl Keeper {
         if is_newborn {
             self.elect_first_leader(&replica.raft).await;
         }
-        loop {
+        let abstains = || wal.last() < Some(votes_from);
+        let needs_state =
+            || abstains() && replica.raft.status().leader.is_none() && !groups.main().members().storage_full;
+        let mut waits_since = host.clock.now();
+        let offer = loop {
             let pause = self.context.next_check();
             // The registry of this node may be old.
             if self.has_left(&replica.raft) && groups.catch_up().await.is_ok() && self.has_left(&replica.raft) {
-                break;
+                break None;
+            }
+            if !needs_state() {
+                waits_since = host.clock.now();
+            } else if host.clock.now().since(waits_since) >= RETRY_PAUSE.get() {
+                // No leader sends the state, and the election of one may need the vote of this replica.
+                match self.sources.ask(&self.context, group, votes_from).await {
+                    Ok(offer) if needs_state() => break Some(offer),
+                    _ => waits_since = host.clock.now(),
+                }
             }
             pause.await;
-        }
+        };
         groups.remove_replica(group);
         replica.api.end_watches();
         scope.mute();
@@ -249,10 +275,17 @@ impl Keeper {
         replica.api.stop().await;
         replicas.lock().remove(&group);
         scope.close().await;
+        if offer.is_some() && !abstains() {
+            // A leader has filled the log in the meantime, and counts on it.
+            return Ok(None);
+        }
         let vote = wal.vote().expect("a replica is created with a vote");
-        self.write(ReplicaRecord::Removed { vote, votes_from: votes_from.max(wal.last().unwrap_or_default()) }).await?;
-        tracing::info!("the group has moved away: deleting its replica");
-        Ok(())
+        let votes_from = votes_from.max(wal.last().unwrap_or_default());
+        self.write(ReplicaRecord::Removed { vote, votes_from }).await?;
+        if offer.is_none() {
+            tracing::info!("the group has moved away: deleting its replica");
+        }
+        Ok(offer)
     }
 
     /// Whether the group has committed a membership without this node, and has not added it since.
