@@ -72,13 +72,19 @@ impl Watcher {
         self
     }
 
-    /// Reads all remaining changes up to these entries, which all nodes have applied. Fails after `give_up_at`.
-    pub async fn catch_up(mut self, heads: Vec<LogId>, give_up_at: Duration) -> Result<(), String> {
+    /// Reads all remaining changes up to these entries, which all nodes have applied. Fails if its position does not
+    /// advance for `patience`. The whole can take longer: with low limits, a node without replicas needs seconds for
+    /// each change.
+    pub async fn catch_up(mut self, heads: Vec<LogId>, patience: Duration) -> Result<(), String> {
+        let (mut furthest, mut give_up_at) = (0, elapsed() + patience);
         let reaches =
             |position: &[LogId], head: &LogId| position.iter().any(|it| it.group() == head.group() && it >= head);
         while self.from.as_deref().map(versions).is_none_or(|from| !heads.iter().all(|head| reaches(&from, head))) {
             let heard = self.poll(true).await;
-            if elapsed() > give_up_at {
+            let reached: u64 = versions(self.from.as_deref().unwrap_or_default()).iter().map(|it| it.index.0).sum();
+            if reached > furthest {
+                (furthest, give_up_at) = (reached, elapsed() + patience);
+            } else if elapsed() > give_up_at {
                 let why = heard.err().unwrap_or_else(|| format!("it has come to {:?}", self.from));
                 return Err(format!("watcher {} does not hear of what is up to {heads:?}: {why}", self.number));
             }

@@ -63,7 +63,7 @@ impl Course {
             let is_watched = |group: &GroupId| watcher.namespace.is_none_or(|only| group_now(cluster, only) == *group);
             let own_head = |group| Some(head(cluster, group)).filter(|head| head.group() == group);
             let heads = newest_registry(cluster).ids().filter(is_watched).filter_map(own_head).collect();
-            spawn(watcher.catch_up(heads, elapsed() + served::WITHIN))
+            spawn(watcher.catch_up(heads, served::WITHIN))
         };
         for heard in try_join_all(watchers.into_iter().map(catch_up)).await? {
             self.laws.judge(elapsed(), served::NAME, heard);
