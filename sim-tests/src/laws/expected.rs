@@ -67,6 +67,6 @@ pub fn expected(law: &'static str) -> &'static str {
         upgrade::NAME => "After an upgrade is finished, every node uses the new formats.",
         votes::NAME => "A node votes for only one candidate in a term, also after restarts.",
         waiting::NAME => "A node that has all that a request waits for responds at once.",
-        _ => super::groups::expected(law).unwrap_or_else(|| durable::expected(law)),
+        _ => super::groups::expected(law).or(super::liveness::expected(law)).unwrap_or_else(|| durable::expected(law)),
     }
 }

@@ -23,6 +23,7 @@ pub mod leaders;
 pub mod leftovers;
 pub mod linearizable;
 pub mod links;
+pub mod liveness;
 pub mod members;
 pub mod mistakes;
 pub mod plain_text;

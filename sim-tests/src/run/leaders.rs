@@ -39,10 +39,30 @@ pub(super) fn leads_a_group(cluster: &Cluster, node: u64) -> bool {
     newest_registry(cluster).groups.keys().any(|group| leads(cluster, *group).is_some_and(|(_, it)| it == node))
 }
 
-/// The replicas of another group than group 0 that serve the clients of their nodes.
+/// The replicas of a group that serve the clients of their nodes.
 pub(super) fn replicas(cluster: &Cluster, group: GroupId) -> BTreeMap<u64, GroupReport> {
     let report = |node| Some((node, cluster.node(node)?.1.groups()?.local(group)?.report().groups.swap_remove(0)));
     cluster.world().nodes().into_iter().filter_map(report).collect()
+}
+
+/// The node that has the newest claim to lead a group, and its term. A node that is cut off can be in a later term.
+pub(super) fn claims(cluster: &Cluster, group: GroupId) -> Option<(u64, u64)> {
+    let leaders = replicas(cluster, group).into_iter().filter(|(_, report)| report.role == RaftRole::Leader);
+    leaders.map(|(node, report)| (report.term.0, node)).max()
+}
+
+/// The last entry that a running node has applied in a group.
+pub(super) fn applied(cluster: &Cluster, node: u64, group: GroupId) -> Option<LogId> {
+    cluster.node(node)?.1.groups()?.main().report().groups.iter().find(|report| report.group == group)?.applied
+}
+
+/// The voters of a group, according to the node that is furthest in group 0.
+pub(super) fn voters(cluster: &Cluster, group: GroupId) -> BTreeSet<u64> {
+    if let Some(state) = newest_registry(cluster).groups.get(&group) {
+        return state.members.voters.iter().map(|node| node.0).collect();
+    }
+    let newest = cluster.observe().into_iter().max_by_key(|(_, seen)| seen.applied);
+    newest.map(|(_, seen)| seen.membership.voters).unwrap_or_default()
 }
 
 /// The newest registry of any node.

@@ -14,6 +14,7 @@ mod groups;
 mod handover;
 mod later;
 mod leaders;
+mod liveness;
 mod notice;
 mod observer;
 mod operator;
@@ -73,6 +74,7 @@ pub fn run(
     quiet: bool,
 ) -> Report {
     remember_panics(quiet);
+    let schedule = schedule.with_defaults();
     limits::set(&schedule.knobs.limits);
     let began = Instant::now();
     let mut runtime = Runtime::with_seed_and_config(schedule.scheduler(), madsim::Config::default());
@@ -190,6 +192,9 @@ impl Course {
         }
 
         self.phase("start");
+        if let Some(plan) = &schedule.liveness {
+            return Box::pin(self.stays_live(&cluster, plan)).await;
+        }
         cluster.start_all();
         self.silences_a_new_member(&cluster).await?;
         let nobody = BTreeSet::new();

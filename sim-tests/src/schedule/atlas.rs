@@ -20,6 +20,7 @@
 //!
 //! - Permanent faults, such as a stopped, paused or partitioned node, affect a minority. The others elect a leader,
 //!   converge and serve requests within 30 s.
+//! - In liveness mode, lasting faults of any kind affect a minority of the voters, and any learners.
 //! - Damage, such as flipped bits and misdirected writes, affects one node, in a run that expects `detectAndStop`.
 //!   That node detects the damage and stops, or repairs it. The others hold all laws.
 //!
@@ -68,6 +69,7 @@ pub fn check(schedule: &Schedule) -> Result<(), String> {
         fault_by_itself(schedule, fault).map_err(|what| format!("fault {}: {what}", fault.id))?;
     }
     permanent(schedule)?;
+    super::liveness::check(schedule)?;
     members(schedule)?;
     damage(schedule)?;
     operations(schedule)

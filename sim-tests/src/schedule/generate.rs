@@ -84,10 +84,14 @@ pub fn generate(seed: u64) -> Schedule {
         disturbed_ms,
         faults,
         groups: None,
+        liveness: None,
         lost: None,
         expect,
         drill: None,
     };
+    if super::liveness::has_liveness(seed) {
+        return super::liveness::instead_of(schedule);
+    }
     let mut rng = stream(seed, "schedule/trimming");
     if schedule.knobs.history != History::default() && rng.random_bool(0.5) {
         // The removal of old history takes several steps, as for a large cluster.

@@ -16,6 +16,7 @@ mod fault;
 mod generate;
 mod groups;
 pub mod limits;
+mod liveness;
 mod members;
 mod point;
 mod reviews;
@@ -34,7 +35,7 @@ pub use environments::ENVIRONMENT_SEEDS;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use generate::generate;
 pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep};
-
+pub use liveness::{Backlog, LIVENESS_SEEDS, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
 pub use reviews::REVIEW_SEEDS;
 use serde::{Deserialize, Serialize};
@@ -78,6 +79,9 @@ pub struct Schedule {
     /// The splits and moves.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<GroupPlan>,
+    /// The faults that stay, if the run is in liveness mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub liveness: Option<Liveness>,
     /// The lost messages. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,

@@ -6,6 +6,7 @@ impl Schedule {
     /// The settings and the operations on groups that are often part of the cause of a violation, one per line.
     pub fn unusual(&self) -> Vec<String> {
         let (knobs, mut lines) = (&self.knobs, Vec::new());
+        lines.extend(self.liveness.iter().flat_map(|plan| plan.unusual(knobs)));
         if knobs.history != History::default() {
             lines.push(format!("history of {} ms or {} bytes", knobs.history.retention_ms, knobs.history.bytes));
         }

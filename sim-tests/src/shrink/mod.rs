@@ -8,6 +8,7 @@
 //! that violates the law becomes part of the schedule.
 
 mod ddmin;
+mod liveness;
 mod passes;
 mod report;
 mod search;

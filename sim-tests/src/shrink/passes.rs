@@ -1,6 +1,6 @@
 use super::ddmin::ddmin;
 use super::search::Search;
-use super::{Failure, simpler};
+use super::{Failure, liveness, simpler};
 use crate::host::net::Lost;
 use crate::schedule::{Fault, Operation, Schedule};
 
@@ -41,6 +41,8 @@ fn round(search: &mut Search<'_>) {
     search.descend(simpler::shorter);
     search.pass("splits and moves");
     search.descend(simpler::fewer_group_steps);
+    search.pass("lasting faults");
+    search.descend(liveness::simpler);
     search.pass("nodes");
     search.descend(simpler::fewer_nodes);
     search.pass("faults");

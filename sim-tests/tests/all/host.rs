@@ -189,6 +189,42 @@ fn cut(from: u64, to: u64, holds: bool) -> Disturbance {
     Disturbance { from: [from].into(), to: [to].into(), effect: Effect::Cut { holds } }
 }
 
+/// Two connections from node 1 to node 2, with this effect on that direction.
+async fn two_links(world: &Arc<World>, effect: Effect) -> [(Link, Link); 2] {
+    let ((_, near), (_, far)) = (world.boot(1), world.boot(2));
+    world.net.disturb(Disturbance { effect, ..cut(1, 2, false) });
+    let link = async || (near.peers.connect("two:7500").await.unwrap(), far.peers.accept().await.unwrap());
+    [link().await, link().await]
+}
+
+#[test]
+fn connections_share_a_thin_link_and_each_keeps_its_order() {
+    in_a_world(4, |world| async move {
+        let [mut long, mut short] = two_links(&world, Effect::Thin { kbit_per_s: 800 }).await;
+        let began = elapsed();
+        long.0.sender.send(vec![vec![0; 300_000].into(), frame(1)]).await.unwrap();
+        short.0.sender.send(vec![vec![0; 100_000].into()]).await.unwrap();
+        let next = async |link: &mut Link| {
+            let frame = link.receiver.recv(1 << 20).await.unwrap().unwrap();
+            (frame.len(), (elapsed() - began).as_millis() / 100)
+        };
+        assert_eq!(next(&mut short.1).await, (100_000, 20));
+        assert_eq!(next(&mut long.1).await, (300_000, 40));
+        assert_eq!(next(&mut long.1).await, (1, 40));
+    });
+}
+
+#[test]
+fn a_connection_stalls_at_its_first_large_frame_and_another_one_works() {
+    in_a_world(4, |world| async move {
+        for (mut near, mut far) in two_links(&world, Effect::Stall).await {
+            near.sender.send(vec![frame(1), vec![0; 1_401].into(), frame(2)]).await.unwrap();
+            assert_eq!(far.receiver.recv(1 << 20).await.unwrap(), Some(frame(1)));
+            assert!(within(Duration::from_secs(20), far.receiver.recv(1 << 20)).await.is_none());
+        }
+    });
+}
+
 #[test]
 fn frames_arrive_in_order_until_the_link_is_closed() {
     in_a_world(4, |world| async move {

@@ -14,8 +14,7 @@ use progress::{Progress, line, span};
 use seeds::{Plan, first_of, today};
 use serde::Serialize;
 use sim_tests::coverage::sites;
-use sim_tests::schedule::GROUP_SEEDS;
-use sim_tests::schedule::{Schedule, generate};
+use sim_tests::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule, generate};
 use tally::Tally;
 
 use crate::child::Apart;
@@ -54,6 +53,9 @@ pub struct Arguments {
     /// Use only seeds with splits and moves of Raft groups: add 10^15 to each seed
     #[arg(long)]
     groups: bool,
+    /// Use only seeds in liveness mode, in which faults stay: add 5 * 10^15 to each seed
+    #[arg(long, conflicts_with = "groups")]
+    liveness: bool,
     /// Start no more seeds after this time: 90s, 10m, 8h
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     time_budget: Option<Duration>,
@@ -100,8 +102,8 @@ impl Arguments {
         } else {
             self.from
         };
-        let from =
-            if self.groups && !GROUP_SEEDS.contains(&from) { from.saturating_add(GROUP_SEEDS.start) } else { from };
+        let only = self.groups.then_some(GROUP_SEEDS).or(self.liveness.then_some(LIVENESS_SEEDS));
+        let from = only.filter(|only| !only.contains(&from)).map_or(from, |only| from.saturating_add(only.start));
         if let Some(folder) = &self.failures
             && let Err(error) = std::fs::create_dir_all(folder)
         {

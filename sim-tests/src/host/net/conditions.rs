@@ -53,6 +53,12 @@ pub enum Effect {
     Reordering(f64),
     /// The maximum additional delay of a frame, in microseconds.
     Delay(u64),
+    /// The additional delay of every frame, in microseconds.
+    Latency(u64),
+    /// The bandwidth, which all connections from one node to another share.
+    Thin { kbit_per_s: u64 },
+    /// Large packets are dropped. So a connection delivers nothing from its first large frame on.
+    Stall,
 }
 
 /// The conditions that apply to a message.
@@ -63,6 +69,8 @@ pub struct Conditions {
     pub loss: f64,
     pub duplication: f64,
     pub reordering: f64,
+    pub kbit_per_s: Option<u64>,
+    pub stalls: bool,
     pub delay_us: (u64, u64),
 }
 
@@ -79,6 +87,8 @@ impl Conditions {
             loss: 0.0,
             duplication: 0.0,
             reordering: 0.0,
+            kbit_per_s: None,
+            stalls: false,
             delay_us: settings.delay_us,
         };
         for disturbance in disturbances.filter(|d| d.from.contains(&from) && d.to.contains(&to)) {
@@ -91,6 +101,9 @@ impl Conditions {
                 Effect::Duplication(p) => all.duplication = all.duplication.max(p),
                 Effect::Reordering(p) => all.reordering = all.reordering.max(p),
                 Effect::Delay(us) => all.delay_us.1 += us,
+                Effect::Latency(us) => all.delay_us = (all.delay_us.0 + us, all.delay_us.1 + us),
+                Effect::Thin { kbit_per_s } => all.kbit_per_s = all.kbit_per_s.into_iter().chain([kbit_per_s]).min(),
+                Effect::Stall => all.stalls = true,
             }
         }
         all

@@ -1,10 +1,12 @@
-//! Links between nodes that can lose, delay, duplicate, reorder and hold messages, and be cut.
+//! Links between nodes that can lose, delay, duplicate, reorder and hold messages, and be thin or cut.
 
 mod conditions;
 mod disturbed;
 mod losses;
 mod lots;
 mod pipe;
+mod traffic;
+mod wire;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::poll_fn;
@@ -21,6 +23,9 @@ pub use losses::{Losses, Lost};
 pub use lots::Lot;
 use lots::Lots;
 use pipe::{End, Pipe, PipeReceiver, PipeSender};
+use traffic::Traffic;
+use wire::Wire;
+pub use wire::transmission;
 
 use crate::coverage::Point;
 use crate::runtime::{elapsed, sleep};
@@ -82,6 +87,9 @@ struct Inner {
     /// Machines without power. They respond to nothing, and do not even refuse connections.
     dark: BTreeMap<Place, ()>,
     pipes: BTreeMap<u64, Weak<Pipe>>,
+    /// The directions that have been thin.
+    wires: BTreeMap<(Place, Place), Wire>,
+    traffic: Traffic,
     tap: Option<Arc<dyn FrameTap>>,
 }
 
@@ -108,6 +116,8 @@ impl Net {
             listeners: BTreeMap::new(),
             dark: BTreeMap::new(),
             pipes: BTreeMap::new(),
+            wires: BTreeMap::new(),
+            traffic: Traffic::default(),
             tap: None,
         })))
     }
@@ -142,6 +152,11 @@ impl Net {
         inner.next_disturbance += 1;
         let number = inner.next_disturbance;
         inner.disturbed.begin(number, [disturbance.from.clone(), disturbance.to.clone()], elapsed());
+        if let Effect::Thin { .. } = disturbance.effect {
+            for (from, to) in disturbance.from.iter().flat_map(|from| disturbance.to.iter().map(|to| (*from, *to))) {
+                inner.wires.entry((from, to)).or_insert_with(|| wire::lay(self.clone(), from, to));
+            }
+        }
         inner.disturbances.insert(number, disturbance);
         number
     }

@@ -1,19 +1,21 @@
-use std::collections::BTreeMap;
-use std::future::{Future, poll_fn};
+//! The frames that travel in one direction of a connection.
+
+mod ends;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
-use std::task::{Context, Poll, Waker};
+use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::host::{BoxFuture, LinkReceiver, LinkSender};
+pub(super) use ends::{End, PipeReceiver, PipeSender};
 
+use super::wire::PACKET_BYTES;
 use super::{Lot, Net, Place, arrival};
 use crate::coverage::Point;
-use crate::host::meter::Cost;
-use crate::host::points;
-use crate::runtime::{Sleep, cause, elapsed, sleep_until, within};
+use crate::runtime::{elapsed, within};
 use crate::trace::Member;
 use crate::world::Incarnation;
 
@@ -34,6 +36,10 @@ pub(super) struct Pipe {
 struct State {
     /// Frames in transit, by the time of arrival and then by number.
     coming: BTreeMap<(Duration, u64), Item>,
+    /// Frames that wait for a thin link, each with the number of its bytes that have not passed.
+    queued: VecDeque<(u64, Item)>,
+    /// A large frame is stuck, and so is all after it.
+    stalled: bool,
     /// Frames that are held until the end of a cut.
     held: Vec<Item>,
     /// The size of all frames that are in transit or not yet read.
@@ -69,6 +75,8 @@ struct Message {
     number: u64,
     /// The event that sent the frame.
     sent: u64,
+    sent_at: Duration,
+    kind: &'static str,
     /// Whether this is the duplicate.
     again: bool,
 }
@@ -85,7 +93,7 @@ impl Item {
 impl State {
     /// Whether the receiver knows that the connection has ended, or will learn it.
     fn ends(&self) -> bool {
-        let mut items = self.coming.values().chain(&self.held);
+        let mut items = self.coming.values().chain(&self.held).chain(self.queued.iter().map(|(_, item)| item));
         self.closed || self.reset || self.abandoned || items.any(|item| !matches!(item, Item::Frame(_)))
     }
 
@@ -121,7 +129,52 @@ impl Pipe {
     }
 
     /// Sends a frame or the end of the connection, under the current conditions of the network.
-    fn put(&self, net: &Net, item: Item) {
+    fn put(self: &Arc<Pipe>, net: &Net, item: Item) {
+        let (conditions, mut state) = (net.conditions(self.from(), self.to()), self.state());
+        if state.stalled || (conditions.stalls && item.bytes() > PACKET_BYTES) {
+            state.stalled = true;
+            state.unread += item.bytes();
+            state.broken_at.get_or_insert(elapsed() + UNTAKEN_MAX);
+            self.note("held", &item, None);
+        } else if conditions.kbit_per_s.is_some() || !state.queued.is_empty() {
+            if state.queued.is_empty() {
+                net.lock().wires[&(self.from(), self.to())].send(self.clone()).ok();
+            }
+            state.unread += item.bytes();
+            state.queued.push_back((item.bytes(), item));
+        } else {
+            drop(state);
+            self.travel(net, item);
+        }
+    }
+
+    /// The size of the next packet on a thin link. A connection that has ended needs no bandwidth.
+    pub(super) fn next_packet(&self) -> u64 {
+        let mut state = self.state();
+        if state.reset || state.abandoned || !self.to.is_alive() {
+            state.queued.iter_mut().for_each(|(left, _)| *left = 0);
+        }
+        state.queued.iter().map(|(left, _)| left).sum::<u64>().min(PACKET_BYTES)
+    }
+
+    /// So many bytes have passed a thin link. Returns whether more are waiting.
+    pub(super) fn transmit(&self, net: &Net, mut bytes: u64) -> bool {
+        loop {
+            let mut state = self.state();
+            let Some((left, item)) = state.queued.pop_front() else { return false };
+            if left > bytes {
+                state.queued.push_front((left - bytes, item));
+                return true;
+            }
+            bytes -= left;
+            state.taken(item.bytes());
+            drop(state);
+            self.travel(net, item);
+        }
+    }
+
+    /// Cuts, loses, delays, duplicates or reorders what has left the sender.
+    fn travel(&self, net: &Net, item: Item) {
         let (from, to) = (self.from(), self.to());
         let is_dead = self.state().unheard.as_mut().map(|unheard| unheard.push(elapsed())).is_some();
         if is_dead {
@@ -241,12 +294,12 @@ impl Pipe {
         };
         for item in held {
             net.sometimes(Point::FrameHeld);
-            self.put(net, item);
+            self.travel(net, item);
         }
     }
 
     /// A process at one end has stopped, and its operating system still runs.
-    pub(super) fn end_of_process(&self, net: &Net, process: &Arc<Incarnation>) {
+    pub(super) fn end_of_process(self: &Arc<Pipe>, net: &Net, process: &Arc<Incarnation>) {
         if Arc::ptr_eq(&self.from, process) {
             self.put(net, Item::Close);
         } else if Arc::ptr_eq(&self.to, process) {
@@ -305,188 +358,6 @@ impl Pipe {
             }
             if elapsed() - began >= UNTAKEN_MAX {
                 return Err(io::ErrorKind::TimedOut.into());
-            }
-        }
-    }
-}
-
-/// The end of a link in one process. It closes when both halves are dropped. Until then, received frames wait to be
-/// read.
-pub(super) struct End {
-    net: Net,
-    process: Arc<Incarnation>,
-    inward: Arc<Pipe>,
-}
-
-impl End {
-    pub(super) fn new(net: Net, process: Arc<Incarnation>, inward: Arc<Pipe>) -> Arc<End> {
-        Arc::new(End { net, process, inward })
-    }
-}
-
-impl Drop for End {
-    fn drop(&mut self) {
-        if self.process.is_alive() {
-            self.inward.state().abandoned = true;
-            self.inward.refuse(&self.net);
-        }
-    }
-}
-
-/// The sending half of a link.
-pub(super) struct PipeSender {
-    pipe: Arc<Pipe>,
-    /// A send failed or was cancelled. The receiver would read the next frame as the rest of the incomplete one.
-    torn: bool,
-    end: Arc<End>,
-}
-
-impl PipeSender {
-    pub(super) fn new(end: Arc<End>, pipe: Arc<Pipe>) -> PipeSender {
-        PipeSender { pipe, torn: false, end }
-    }
-}
-
-impl LinkSender for PipeSender {
-    fn send(&mut self, frames: Vec<Bytes>) -> BoxFuture<'_, io::Result<()>> {
-        Box::pin(async move {
-            let End { net, process, .. } = &*self.end;
-            if std::mem::replace(&mut self.torn, true) {
-                return Err(io::Error::new(
-                    io::ErrorKind::BrokenPipe,
-                    "an earlier send ended in the middle of a frame",
-                ));
-            }
-            for frame in frames {
-                self.pipe.room(net, frame.len() as u64).await?;
-                if let Some(point) = points::before_frame(&frame) {
-                    process.reach(point);
-                    if !process.is_alive() {
-                        return Err(io::Error::other("this process is dead"));
-                    }
-                }
-                let sum = xxhash_rust::xxh3::xxh3_64(&frame) as u32;
-                let point = points::of_frame(&frame, true);
-                let (number, says) = (net.number(), net.says(&frame));
-                let members = [
-                    ("to", Member::Place(self.pipe.to())),
-                    ("msg", Member::Number(number)),
-                    ("link", Member::Number(self.pipe.number)),
-                    ("what", Member::Text(net.what(&frame))),
-                    ("bytes", Member::Number(frame.len() as u64)),
-                    ("says", Member::Text(&says)),
-                ];
-                let members = if says.is_empty() { &members[..5] } else { &members[..] };
-                Cost::FrameBytes.add(frame.len());
-                let sent = process.record("send", members, format_args!("{sum:08x}"));
-                let by_content = net.tap_sent(self.pipe.link(), self.pipe.from(), self.pipe.to(), &frame);
-                self.pipe.put(net, Item::Frame(Message { frame, number, sent, again: false }));
-                cause::follow(sent);
-                for point in point.into_iter().chain(by_content) {
-                    process.reach(point);
-                    if !process.is_alive() {
-                        return Err(io::Error::other("this process is dead"));
-                    }
-                }
-            }
-            self.torn = false;
-            Ok(())
-        })
-    }
-}
-
-impl Drop for PipeSender {
-    fn drop(&mut self) {
-        if self.end.process.is_alive() {
-            self.pipe.put(&self.end.net, Item::Close);
-        }
-    }
-}
-
-/// The receiving half of a link.
-pub(super) struct PipeReceiver {
-    end: Arc<End>,
-}
-
-impl PipeReceiver {
-    pub(super) fn new(end: Arc<End>) -> PipeReceiver {
-        PipeReceiver { end }
-    }
-}
-
-impl LinkReceiver for PipeReceiver {
-    fn recv(&mut self, bytes_max: usize) -> BoxFuture<'_, io::Result<Option<Bytes>>> {
-        Box::pin(Receive { receiver: self, bytes_max, timer: None })
-    }
-}
-
-struct Receive<'a> {
-    receiver: &'a mut PipeReceiver,
-    bytes_max: usize,
-    timer: Option<(Duration, Sleep)>,
-}
-
-impl Future for Receive<'_> {
-    type Output = io::Result<Option<Bytes>>;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        loop {
-            let this = &mut *self;
-            let End { net, process, inward: pipe } = &*this.receiver.end;
-            if !process.is_alive() {
-                return Poll::Ready(Err(io::Error::other("this process is dead")));
-            }
-            let mut state = pipe.state();
-            if state.closed {
-                return Poll::Ready(Ok(None));
-            }
-            if state.reset {
-                return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
-            }
-            let next = state.coming.first_key_value().map(|((at, number), _)| (*at, *number));
-            match next {
-                Some(key) if key.0 <= elapsed() => {
-                    let item = state.coming.remove(&key).expect("it was there, under this lock");
-                    state.taken(item.bytes());
-                    let Item::Frame(Message { frame, number, sent, again }) = item else {
-                        (state.closed, state.reset) = (matches!(item, Item::Close), matches!(item, Item::Reset));
-                        continue;
-                    };
-                    drop(state);
-                    if frame.len() > this.bytes_max {
-                        let what = format!("a frame of {} bytes where {} are the most", frame.len(), this.bytes_max);
-                        return Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, what)));
-                    }
-                    let members = [
-                        ("from", Member::Place(pipe.from())),
-                        ("msg", Member::Number(number)),
-                        ("link", Member::Number(pipe.number)),
-                        ("again", Member::Flag(true)),
-                    ];
-                    let members = if again { &members[..] } else { &members[..3] };
-                    process.follow_up(Some(sent), "receive", members, format_args!(""));
-                    process.hears(points::of_frame(&frame, false));
-                    if !process.is_alive() {
-                        return Poll::Ready(Err(io::Error::other("this process is dead")));
-                    }
-                    net.tap(pipe.from(), pipe.to(), &frame);
-                    return Poll::Ready(Ok(Some(frame)));
-                }
-                Some((at, _)) => {
-                    state.waker = Some(cx.waker().clone());
-                    drop(state);
-                    if this.timer.as_ref().is_none_or(|(armed, _)| *armed != at) {
-                        this.timer = Some((at, sleep_until(at)));
-                    }
-                    let (_, timer) = this.timer.as_mut().expect("armed just now");
-                    if Pin::new(timer).poll(cx).is_pending() {
-                        return Poll::Pending;
-                    }
-                }
-                None => {
-                    state.waker = Some(cx.waker().clone());
-                    return Poll::Pending;
-                }
             }
         }
     }
