@@ -114,17 +114,22 @@ impl Drop for PipeSender {
 /// The receiving half of a link.
 pub(in crate::host::net) struct PipeReceiver {
     end: Arc<End>,
+    on_partial: Box<dyn Fn() + Send + Sync>,
 }
 
 impl PipeReceiver {
     pub(in crate::host::net) fn new(end: Arc<End>) -> PipeReceiver {
-        PipeReceiver { end }
+        PipeReceiver { end, on_partial: Box::new(|| {}) }
     }
 }
 
 impl LinkReceiver for PipeReceiver {
     fn recv(&mut self, bytes_max: usize) -> BoxFuture<'_, io::Result<Option<Bytes>>> {
         Box::pin(Receive { receiver: self, bytes_max, timer: None })
+    }
+
+    fn on_partial_frame(&mut self, notify: Box<dyn Fn() + Send + Sync>) {
+        self.on_partial = notify;
     }
 }
 
@@ -143,6 +148,9 @@ impl Future for Receive<'_> {
             let End { net, process, inward: pipe } = &*this.receiver.end;
             if !process.is_alive() {
                 return Poll::Ready(Err(io::Error::other("this process is dead")));
+            }
+            if std::mem::take(&mut pipe.state().has_part) {
+                (this.receiver.on_partial)();
             }
             let mut state = pipe.state();
             if state.closed {

@@ -58,6 +58,8 @@ struct State {
     /// If the connection has died silently: the times of the frames that were sent since then.
     unheard: Option<Vec<Duration>>,
     waker: Option<Waker>,
+    /// A part of a frame has passed a thin link, and the receiver does not know it yet.
+    has_part: bool,
 }
 
 #[derive(Clone)]
@@ -159,11 +161,14 @@ impl Pipe {
 
     /// So many bytes have passed a thin link. Returns whether more are waiting.
     pub(super) fn transmit(&self, net: &Net, mut bytes: u64) -> bool {
+        let is_cut = net.conditions(self.from(), self.to()).cut;
         loop {
             let mut state = self.state();
             let Some((left, item)) = state.queued.pop_front() else { return false };
             if left > bytes {
                 state.queued.push_front((left - bytes, item));
+                state.has_part = !is_cut && state.unheard.is_none();
+                state.waker.iter().for_each(Waker::wake_by_ref);
                 return true;
             }
             bytes -= left;
