@@ -38,7 +38,7 @@ pub(super) fn mark(outcome: Result<Response, Problem>, age: Age) -> Result<Respo
 
 /// For requests that rely on new data.
 pub(super) fn stalled() -> Problem {
-    let detail = "this node gets no changes from a leader, so its data is stale: use another node. If this persists, see \
-                  GET /api/v1/cluster";
+    let detail = "this node gets no changes from a leader, so its data may be stale: use another node. If this persists, \
+                  see GET /api/v1/cluster";
     Problem::new(Slug::NoLeader, detail).retry_later()
 }

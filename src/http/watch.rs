@@ -179,6 +179,7 @@ pub(super) fn stay(visitor: Option<&AnyVisitor>) -> Result<(), Problem> {
 /// Responds to a long poll as soon as there are changes, or when the time is up.
 async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Result<Response, Problem> {
     let mut watcher = watch.value;
+    let was_cut_off = !wait.is_zero() && watcher.is_cut_off();
     let clock = &state.host().clock;
     let deadline = clock.now().after(wait);
     let mut next = loop {
@@ -188,6 +189,10 @@ async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Res
             // The client loses no change: its next poll continues from the same position.
             Err(ReadError::Stopping) => break None,
             found => break found.map_err(ended)?,
+        }
+        // A short poll can end before the node is stale.
+        if was_cut_off && watcher.is_cut_off() {
+            return Err(stale::stalled());
         }
         if clock.now() >= deadline {
             break None;

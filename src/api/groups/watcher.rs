@@ -146,19 +146,21 @@ impl GroupWatcher {
         self.parts.iter().map(token).collect()
     }
 
-    /// Whether this node has been missing changes for longer than a failover takes.
+    /// Whether this node may be missing changes.
     pub fn is_cut_off(&self) -> bool {
-        self.age().staleness == Staleness::Stalled
+        self.deciding().any(|group| self.groups.is_cut_off(group))
     }
 
-    /// It helps to go to another node only if that concerns all groups of the watch, or the registry.
     pub(super) fn age(&self) -> Age {
-        let is_first = |part: &&Part| self.parts.len() == 1 || part.group == GroupId::MAIN;
-        Age::oldest(self.parts.iter().filter(is_first).map(|part| self.groups.age(part.group)))
+        Age::oldest(self.deciding().map(|group| self.groups.age(group)))
     }
 
-    /// See [`Watcher::next`]. Instead of waiting while it [is cut off](GroupWatcher::is_cut_off), it fails with
-    /// [`ReadError::NoLeader`].
+    /// It helps to go to another node only if a fault concerns all groups of the watch, or the registry.
+    fn deciding(&self) -> impl Iterator<Item = GroupId> {
+        self.parts.iter().map(|part| part.group).filter(|group| self.parts.len() == 1 || *group == GroupId::MAIN)
+    }
+
+    /// See [`Watcher::next`]. Instead of waiting on a node that has stalled, it fails with [`ReadError::NoLeader`].
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, ReadError> {
         let mut is_late = false;
         loop {
@@ -170,7 +172,7 @@ impl GroupWatcher {
             if is_late {
                 return Ok(None);
             }
-            if self.is_cut_off() && self.groups.host().clock.now() < deadline {
+            if self.age().staleness == Staleness::Stalled && self.groups.host().clock.now() < deadline {
                 return Err(ReadError::NoLeader);
             }
             let woken = poll_fn(|cx| {
