@@ -26,7 +26,7 @@ use crate::host::{Files, StoreView};
 use crate::keys::{Steps, everything};
 use crate::log::survey::{self, LogContent, SegmentContent};
 use crate::log::{LOG_DIR, LogError, snapshot as snapshot_files};
-use crate::node::{IdentityError, ReplicaRecord, identity, restore};
+use crate::node::{IdentityError, ReplicaRecord, Served, identity, restore};
 use crate::raft;
 
 pub use report::{
@@ -66,6 +66,9 @@ pub async fn directory<R: AsyncRuntime>(
             Ok(_) => {}
             Err(error) => report.log_error(error),
         }
+    }
+    if let Err(error) = Served::read(files).await {
+        report.log_error(error);
     }
     report.directory = Some(dir);
     report

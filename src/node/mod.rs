@@ -9,6 +9,7 @@
 //! | `salvage` | makes a backup from the data directories of stopped nodes |
 //! | `identity` | the cluster and the node that a data directory belongs to |
 //! | `served` | what a node had served when it was stopped cleanly |
+//! | `small_file` | files that are replaced as a whole |
 //! | `guard` | decides which nodes may connect |
 //! | `addresses` | members whose addresses change |
 //! | `startup` | responds to clients while the node starts |
@@ -38,6 +39,7 @@ mod retention;
 pub mod salvage;
 mod served;
 mod service;
+mod small_file;
 mod startup;
 mod storage;
 #[cfg(test)]
@@ -55,7 +57,7 @@ use openraft::AsyncRuntime;
 use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
-use self::served::{Served, Stopped};
+use self::served::Stopped;
 use crate::api::ApiHandle;
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
@@ -72,6 +74,7 @@ use crate::secrets::MasterKeys;
 
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
+pub(crate) use served::Served;
 pub use startup::Startup;
 
 limits! {

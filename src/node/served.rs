@@ -1,8 +1,8 @@
 //! The file `served`: what the replicas of a node had served when it was stopped cleanly.
 //!
 //! After a crash, a replica may have served entries that it no longer knows to be committed, so it needs a leader before
-//! it serves again. With this file it needs none. The next start removes the file before any replica runs. It has a
-//! format byte, postcard, and a CRC-32C of both. An invalid one counts as a crash.
+//! it serves again. With this file it needs none. The next start removes the file before any replica runs. It is a
+//! [`small_file`]. An invalid one counts as a crash.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -10,17 +10,18 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::small_file;
 use crate::apply::ApplyHandle;
-use crate::base::limits::GROUPS_MAX;
-use crate::base::{GroupId, LogId, WallTime, encode_versioned};
-use crate::host::Host;
+use crate::base::{GroupId, LogId, WallTime};
+use crate::host::{Files, Host};
+use crate::log::LogError;
 use crate::raft::RaftHandle;
 
 const FILE: &str = "served";
 const FORMAT: u8 = 1;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Served(pub BTreeMap<GroupId, Stopped>);
+pub(crate) struct Served(pub(super) BTreeMap<GroupId, Stopped>);
 
 /// A replica at its stop. The order of fields is a stored format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,24 +47,22 @@ impl Stopped {
 
 impl Served {
     pub async fn write(&self, host: &Host) -> io::Result<()> {
-        let record = encode_versioned(FORMAT, self);
-        let bytes = [&record[..], &crc32c::crc32c(&record).to_be_bytes()].concat();
-        host.files.create(FILE).await?.write_and_sync(0, bytes.into()).await?;
+        small_file::replace(&*host.files, FILE, FORMAT, self).await?;
         host.files.sync_dir("").await
+    }
+
+    pub async fn read(files: &dyn Files) -> Result<Option<Served>, LogError> {
+        small_file::read(files, FILE, FORMAT).await
     }
 
     /// Reads the file, and removes it durably.
     pub async fn take(host: &Host) -> io::Result<Served> {
-        let bytes = match host.files.open(FILE).await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Served::default()),
-            file => file?.read_at(0, 2 * GROUPS_MAX * size_of::<Stopped>()).await.unwrap_or_default(),
-        };
-        host.files.remove(FILE).await?;
+        let Some(found) = Served::read(&*host.files).await.transpose() else { return Ok(Served::default()) };
+        small_file::remove(&*host.files, FILE).await?;
         host.files.sync_dir("").await?;
-        Ok(match bytes.split_last_chunk().filter(|(record, crc)| crc32c::crc32c(record).to_be_bytes() == **crc) {
-            Some(([FORMAT, record @ ..], _)) => postcard::from_bytes(record).unwrap_or_default(),
-            _ => Served::default(),
-        })
+        Ok(found
+            .inspect_err(|error| tracing::warn!(%error, "ignoring the record of the last stop"))
+            .unwrap_or_default())
     }
 
     /// Tells a replica that has just started if it has all that it has served.

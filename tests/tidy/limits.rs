@@ -22,7 +22,7 @@ const FIXED: &[(&str, &[&str])] = &[
     ("http/write.rs", &["HOPS_MAX"]),
     ("keys/row_map.rs", &["BLOCK_OVERHEAD_BYTES"]),
     ("log/segment.rs", &["SEGMENT_HEADER_BYTES", "FORMAT", "PREFIX_BYTES", "PIECE_BYTES"]),
-    ("node/groups/record.rs", &["BYTES_MAX"]),
+    ("node/small_file.rs", &["BYTES_MAX"]),
     ("node/identity.rs", &["FORMAT", "FILE_BYTES_MAX"]),
     ("peer/calls.rs", &["MESSAGE_BYTES_MAX"]),
     ("peer/handshake.rs", &["ADDRESSES_BYTES_MAX"]),

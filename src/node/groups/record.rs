@@ -1,6 +1,6 @@
 //! The file `groups/{group}`: what the other files of a group on this node are worth.
 //!
-//! It has a format byte, postcard, and a CRC-32C of both. It is replaced as a whole, and never removed.
+//! It is a [`small_file`], and is never removed.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -8,14 +8,14 @@ use std::io;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::base::{GroupId, LogId, encode_versioned};
+use crate::base::{GroupId, LogId};
 use crate::host::{Files, Host};
 use crate::log::{LOG_DIR, LogError};
 use crate::node::StartError;
+use crate::node::small_file::{self, remove};
 
 const DIR: &str = "groups";
 const FORMAT: u8 = 1;
-const BYTES_MAX: usize = 4 << 10;
 
 /// The order of variants is a stored format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,33 +42,19 @@ impl ReplicaRecord {
     pub async fn read(files: &dyn Files, group: GroupId) -> Result<Option<ReplicaRecord>, LogError> {
         let path = format!("{DIR}/{group}");
         let failed = |source| LogError::Io { file: path.clone(), source };
-        let damaged = |what: &str| LogError::Damaged { file: path.clone(), offset: 0, what: what.to_owned() };
-        let bytes = match files.open(&path).await {
-            Ok(file) => file.read_at(0, BYTES_MAX).await.map_err(failed)?,
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
-            Err(_) if files_of(files, LOG_DIR, group).await.map_err(failed)?.is_empty() => return Ok(None),
-            Err(_) => return Err(damaged("the file is missing, but there is a log of this group")),
-        };
-        match bytes.split_last_chunk().filter(|(record, crc)| crc32c::crc32c(record).to_be_bytes() == **crc) {
-            Some(([FORMAT, record @ ..], _)) => {
-                postcard::from_bytes(record).map(Some).map_err(|_| damaged("invalid content"))
-            }
-            Some(([found, ..], _)) => {
-                Err(LogError::NewerFormat { file: path, found: (*found).into(), known: FORMAT.into() })
-            }
-            _ => Err(damaged("invalid checksum")),
+        let record = small_file::read(files, &path, FORMAT).await?;
+        if record.is_none() && !files_of(files, LOG_DIR, group).await.map_err(failed)?.is_empty() {
+            let what = "the file is missing, but there is a log of this group".to_owned();
+            return Err(LogError::Damaged { file: path, offset: 0, what });
         }
+        Ok(record)
     }
 
     /// Replaces the record, durably.
     pub(in crate::node) async fn write(&self, files: &dyn Files, group: GroupId) -> io::Result<()> {
-        let (record, temporary) = (encode_versioned(FORMAT, self), format!("{DIR}/{group}.tmp"));
         files.create_dir(DIR).await?;
         files.sync_dir("").await?;
-        remove(files, &temporary).await?;
-        let bytes = [&record[..], &crc32c::crc32c(&record).to_be_bytes()].concat();
-        files.create(&temporary).await?.write_and_sync(0, bytes.into()).await?;
-        files.rename(&temporary, &format!("{DIR}/{group}")).await?;
+        small_file::replace(files, &format!("{DIR}/{group}"), FORMAT, self).await?;
         files.sync_dir(DIR).await
     }
 
@@ -99,10 +85,6 @@ async fn files_of(files: &dyn Files, dir: &str, group: GroupId) -> io::Result<Ve
         .filter(|name| name.starts_with(&prefix))
         .map(|name| format!("{dir}/{name}"))
         .collect())
-}
-
-async fn remove(files: &dyn Files, path: &str) -> io::Result<()> {
-    files.remove(path).await.or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 #[cfg(test)]
