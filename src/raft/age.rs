@@ -11,10 +11,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use openraft::AsyncRuntime;
+use tokio::sync::watch;
 
+use super::RaftSettings;
 use super::read_index::Round;
+use crate::apply::ApplyStatus;
 use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic, WallTime};
+use crate::base::{GroupId, LogId, Monotonic};
 use crate::host::Clock;
 
 limits! {
@@ -85,9 +88,10 @@ pub(super) struct Ageing {
     stale_after: Duration,
     started: Monotonic,
     is_newborn: bool,
-    /// The age at the start, by the time of the last applied entry...
-    estimated: Duration,
-    /// ...and by the record of a clean stop.
+    /// How long it tries to catch up before it serves its old state.
+    catch_up_wait: Duration,
+    state: watch::Receiver<ApplyStatus>,
+    /// The age at the start, by the record of a clean stop.
     recorded: OnceLock<Duration>,
     sure: Latest,
     progress: Latest,
@@ -96,9 +100,10 @@ pub(super) struct Ageing {
 }
 
 impl Ageing {
-    /// `log_time` is that of the state with which the replica starts.
-    pub fn new(clock: Arc<dyn Clock>, stale_after: Duration, log_time: WallTime, is_newborn: bool) -> Ageing {
-        let estimated = Duration::from_millis(clock.wall().0.saturating_sub(log_time.0));
+    pub fn new(clock: Arc<dyn Clock>, settings: &RaftSettings, state: watch::Receiver<ApplyStatus>) -> Ageing {
+        let (stale_after, is_newborn) = (settings.raft.stale_after(), settings.is_newborn);
+        // The other groups start later, and must be there when group 0 lets requests in.
+        let catch_up_wait = if settings.group == GroupId::MAIN { stale_after } else { stale_after / 2 };
         let (recorded, sure, progress, serves_old_state, is_closed) = Default::default();
         let started = clock.now();
         Ageing {
@@ -106,7 +111,8 @@ impl Ageing {
             stale_after,
             started,
             is_newborn,
-            estimated,
+            catch_up_wait,
+            state,
             recorded,
             sure,
             progress,
@@ -126,8 +132,14 @@ impl Ageing {
 
     pub fn age(&self) -> Age {
         let (sure, now) = (self.sure.get(), self.clock.now());
-        let at_start = || *self.recorded.get().unwrap_or(&self.estimated);
-        let time = sure.map_or_else(|| at_start().saturating_add(now.since(self.started)), |at| now.since(at));
+        let time = match (sure, self.recorded.get()) {
+            (Some(sure), _) => now.since(sure),
+            (None, Some(recorded)) => recorded.saturating_add(now.since(self.started)),
+            (None, None) => {
+                let since_last_entry = self.clock.wall().0.saturating_sub(self.state.borrow().log_time.0);
+                Duration::from_millis(since_last_entry).max(now.since(self.started))
+            }
+        };
         let is_recent = |at| now.since(at) <= self.stale_after;
         let staleness = if time <= self.stale_after && (sure.is_some() || self.is_newborn) {
             Staleness::Current
@@ -153,7 +165,8 @@ impl Ageing {
     /// See [`RaftHandle::may_serve`](super::RaftHandle::may_serve).
     pub fn may_serve(&self, is_caught_up: bool) -> bool {
         // Old clients do not know the header of stale data. So a replica that can catch up does that first.
-        if !is_caught_up && self.has_resumed() && self.age().staleness == Staleness::Stalled {
+        let has_waited = || self.clock.now().since(self.progress.get().unwrap_or(self.started)) > self.catch_up_wait;
+        if !is_caught_up && self.has_resumed() && has_waited() {
             self.serves_old_state.store(true, Ordering::Relaxed);
         }
         (is_caught_up || self.serves_old_state.load(Ordering::Relaxed)) && !self.is_closed()
@@ -175,10 +188,11 @@ pub(super) async fn run<R: AsyncRuntime>(ageing: Arc<Ageing>, round: Arc<Round<R
     loop {
         let Ok(Some(leader)) = status.wait_for(|it| it.leader.is_some()).await.map(|it| it.leader) else { return };
         let (asked, transfers) = (host.clock.now(), round.peers.transfers(leader));
-        if let Some(at) = transfers.from_peer {
+        let newest = state.borrow().applied;
+        // Bytes from the leader are progress only if the replica has applied what it has received.
+        if let Some(at) = transfers.from_peer.filter(|_| newest >= status.borrow().committed) {
             ageing.progress.raise(at);
         }
-        let newest = state.borrow().applied;
         if std::mem::replace(&mut applied, newest) != newest {
             ageing.made_progress();
         }

@@ -272,10 +272,11 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         rpc: VoteRequest<Types<R>>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types<R>>, RPCError<Types<R>>> {
-        let before = self.rivals.count();
+        let term = rpc.vote.leader_id.term;
+        let before = self.rivals.count(term);
         let response: VoteResponse<Types<R>> =
             self.call(Lane::Control, FrameKind::PreVote, RPCTypes::Vote, &rpc, time_for(&option)).await?;
-        if response.vote_granted && self.rivals.count() != before {
+        if response.vote_granted && self.rivals.count(term) != before {
             return Err(NetworkError::from_string("another candidate goes first").into());
         }
         Ok(response)

@@ -35,10 +35,12 @@ limits! {
     /// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is
     /// a pause.
     NOTICE_DELAY: Duration = Duration::from_millis(1);
-    /// The least time between small appends that are in flight together...
-    PACE_MIN: Duration = Duration::from_millis(5);
-    /// ...and their greatest number in a round trip.
+    /// The greatest number of small appends in a round trip.
     APPENDS_PER_ROUND_TRIP: u32 = 20;
+    /// Below this round trip, a late response means a busy node, which more appends would slow down...
+    LAN_ROUND_TRIP: Duration = Duration::from_millis(10);
+    /// ...so they follow each other only after this time.
+    LAN_PACE: Duration = Duration::from_millis(25);
     IN_FLIGHT_MAX: usize = 32;
     WINDOW_BYTES_MAX: usize = 4 << 20;
     /// The window shrinks if a response takes this much longer than two round trips.
@@ -139,7 +141,8 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
             let Some(appends) = appends.as_mut().filter(|_| has_room) else { return pending().await };
             if let Some(Sent { at, last, bytes, .. }) = entries {
                 if bytes < APPEND_BYTES.get() / 2 {
-                    let pace = PACE_MIN.get().max(client.round_trip() / APPENDS_PER_ROUND_TRIP.get());
+                    let far = Some(client.round_trip()).filter(|round_trip| *round_trip >= LAN_ROUND_TRIP.get());
+                    let pace = far.map_or(LAN_PACE.get(), |round_trip| round_trip / APPENDS_PER_ROUND_TRIP.get());
                     client.host.clock.sleep_until(at.after(pace)).await;
                 }
                 // A failed sync stops the node.

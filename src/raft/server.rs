@@ -97,11 +97,16 @@ impl<R: AsyncRuntime> Serve for Server<R> {
                 }
                 FrameKind::PreVote => {
                     let request: VoteRequest<Types<R>> = decode(&body)?;
+                    let term = request.vote.leader_id.term;
                     let candidate =
                         (request.last_log_id.as_ref().map(log_id_of), Reverse(request.vote.leader_id.voted_for));
                     let response = self.raft.pre_vote(request).await.map_err(text)?;
                     if response.vote_granted {
-                        self.network.rivals.granted(candidate, (self.network.wal.last(), Reverse(self.network.node)));
+                        self.network.rivals.granted(
+                            term,
+                            candidate,
+                            (self.network.wal.last(), Reverse(self.network.node)),
+                        );
                     }
                     Ok(codec::encode(&response))
                 }

@@ -91,8 +91,7 @@ pub async fn start<R: AsyncRuntime>(
     let publish = Arc::new(publish);
     let leader_contact = Arc::new(publish::LeaderContact::default());
     let stamper = Arc::new(Mutex::new(stamp::Stamper::default()));
-    let (stale_after, log_time) = (settings.raft.stale_after(), storage.apply.status().log_time);
-    let ageing = Arc::new(Ageing::new(host.clock.clone(), stale_after, log_time, settings.is_newborn));
+    let ageing = Arc::new(Ageing::new(host.clock.clone(), &settings, storage.apply.subscribe()));
     let reads = ReadIndexHandle::start(
         host,
         ReadIndexSettings {
