@@ -177,6 +177,11 @@ pub trait Peers: Send + Sync {
     fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
         BTreeMap::new()
     }
+
+    /// When a long transfer to or from a node last advanced.
+    fn last_transfer(&self, _node: NodeId) -> Option<Monotonic> {
+        None
+    }
 }
 
 impl Peers for PeerHandle {
@@ -201,5 +206,10 @@ impl Peers for PeerHandle {
 
     fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
         self.round_trips()
+    }
+
+    fn last_transfer(&self, node: NodeId) -> Option<Monotonic> {
+        let transfers = self.transfers(node);
+        transfers.to_peer.max(transfers.from_peer)
     }
 }

@@ -359,7 +359,7 @@ impl ApiHandle {
     async fn ask_members_and_health(&self) -> (Vec<MemberView>, BTreeMap<NodeId, Health>) {
         let (status, round_trips) = (&self.members(), &self.shared.backend.peers.round_trips());
         let reports = status.members.iter().map(|(&node, member)| async move {
-            let wait = REPORT_WAIT.get() + round_trips.get(&node).copied().unwrap_or_default();
+            let wait = REPORT_WAIT.get() + round_trips.get(&node).copied().unwrap_or_default() + self.congestion(node);
             let (report, health) = match self.report_of(node, member, wait).await {
                 Ok((report, health)) => (Ok(report), health),
                 Err(why) => (Err(why), Health::default()),

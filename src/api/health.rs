@@ -6,9 +6,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{ApiHandle, GroupView, Staleness};
+use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId};
 use crate::config::{RaftConfig, format_duration};
 use crate::wire::Warning;
+
+limits! {
+    /// A link counts as full for this long after a long transfer. Other frames can then be this late.
+    FULL_LINK_DELAY: Duration = Duration::from_secs(2);
+}
 
 /// A part of the report of a node, since version 0.4.0. It is sent between nodes, so the order of fields is fixed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,13 +26,20 @@ pub(crate) struct Health {
 }
 
 impl ApiHandle {
+    /// The extra time that a frame to a node may need now. Zero unless a transfer fills the link.
+    pub(super) fn congestion(&self, node: NodeId) -> Duration {
+        let (last, now) = (self.shared.backend.peers.last_transfer(node), self.shared.host.clock.now());
+        last.filter(|at| now.since(*at) < FULL_LINK_DELAY.get()).map_or(Duration::ZERO, |_| FULL_LINK_DELAY.get())
+    }
+
     pub(super) fn health(&self) -> Health {
         let (replicas, own) = (Vec::from_iter(self.all_replicas()), self.identity().node);
         let limit = self.shared.backend.consensus.config().map_or(Duration::MAX, RaftConfig::round_trip_max);
         // No timeout depends on the distance of a learner.
         let votes_with = |node| replicas.iter().map(ApiHandle::members).any(|it| it.is_voter(own) && it.is_voter(node));
         let mut slow_links = self.shared.backend.peers.round_trips();
-        slow_links.retain(|node, round_trip| *round_trip > limit && votes_with(*node));
+        slow_links
+            .retain(|node, round_trip| *round_trip > limit && votes_with(*node) && self.congestion(*node).is_zero());
         let ages = replicas.iter().map(|replica| (replica.identity().group, replica.age()));
         let stalled = ages.filter(|(_, age)| age.staleness == Staleness::Stalled);
         Health { slow_links, stalled: stalled.map(|(group, age)| (group, age.time)).collect() }
@@ -36,8 +49,8 @@ impl ApiHandle {
     pub(crate) fn warnings(&self, groups: &[GroupView], health: &BTreeMap<NodeId, Health>) -> Vec<Warning> {
         let lacking = groups.iter().filter(|group| group.lacks_majority());
         let mut warnings = Vec::from_iter(lacking.map(|group| no_majority(group, groups.len(), self.identity().node)));
-        warnings.extend(health.iter().filter_map(|(node, health)| no_progress(*node, health, groups)));
         warnings.extend(self.slow_link(health));
+        warnings.extend(health.iter().filter_map(|(node, health)| no_progress(*node, health, groups)));
         warnings
     }
 

@@ -10,7 +10,7 @@ use super::problem::Problem;
 use super::query::Query;
 use super::watch::WATCH;
 use super::{HttpState, consistency, relay, stale};
-use crate::api::{Age, Freshness, Wanted};
+use crate::api::{Age, Freshness, Staleness, Wanted};
 use crate::base::GroupId;
 use crate::model::Namespace;
 
@@ -72,7 +72,12 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
     consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
     match groups.local(group) {
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
-        None => Box::pin(relay::send(state, group, call)).await,
+        None => {
+            let is_eventual = !call.wanted.of(group).linearizable;
+            let (outcome, age) = groups.with_age(&[group], Box::pin(relay::send(state, group, call))).await;
+            // A replica marks its response itself, unless it runs version 0.3.0 or older.
+            if is_eventual && age.staleness == Staleness::Stalled { stale::mark(outcome, age) } else { outcome }
+        }
     }
 }
 

@@ -25,8 +25,8 @@ pub(super) fn milliseconds(age: Age) -> HeaderValue {
 /// Adds the header to the result of a read from a stale state. An error like `not-found` is as old as that state.
 pub(super) fn mark(outcome: Result<Response, Problem>, age: Age) -> Result<Response, Problem> {
     match outcome {
-        Ok(mut response) if age.is_stale() => {
-            response.headers_mut().insert(X_CONFMAN_STALE_MS, milliseconds(age));
+        Ok(mut response) if age.is_stale() && !response.status().is_server_error() => {
+            response.headers_mut().entry(X_CONFMAN_STALE_MS).or_insert(milliseconds(age));
             Ok(response)
         }
         Err(problem) if age.is_stale() && (400..500).contains(&problem.slug.status()) => {

@@ -20,28 +20,44 @@ impl Groups {
         if group == GroupId::MAIN {
             return self.main.age();
         }
-        self.local(group).map_or_else(|| self.remote_age(group), |replica| replica.age())
+        match self.local(group) {
+            Some(replica) => replica.age(),
+            None if self.with_row(group, |row| row.is_cut_off) => self.remote_age(group),
+            None => Age::default(),
+        }
     }
 
     /// A replica names its leader only while it is current, and a node shows no older state than it has seen.
     fn remote_age(&self, group: GroupId) -> Age {
         let limit = self.main.shared.backend.consensus.config().map_or(Duration::ZERO, RaftConfig::stale_after);
-        let (is_cut_off, led_at) = self.with_row(group, |row| (row.is_cut_off, row.led_at));
-        let time = self.host().clock.now().since(led_at);
+        let time = self.host().clock.now().since(self.with_row(group, |row| row.led_at));
         let staleness = if time > limit { Staleness::Stalled } else { Staleness::Unconfirmed };
-        if is_cut_off { Age { staleness, time: time + limit } } else { Age::default() }
+        Age { staleness, time: time + limit }
+    }
+
+    /// Another node has answered, and named no leader.
+    pub(super) fn note_stale_answer(&self, group: GroupId) {
+        let answer = (self.host().clock.now(), self.remote_age(group));
+        self.with_row(group, |row| row.stale_answer = Some(answer));
     }
 
     pub(crate) fn is_stalled(&self, group: GroupId) -> bool {
         self.age(group).staleness == Staleness::Stalled
     }
 
+    /// Whether neither this node nor any that it has asked lately is current in a further group.
+    pub(super) fn is_out_of_reach(&self, group: GroupId) -> bool {
+        group != GroupId::MAIN && self.is_stalled(group) && self.remote_age(group).staleness == Staleness::Stalled
+    }
+
     /// Runs a read of these groups, and also returns the age of the oldest one.
     pub(crate) async fn with_age<T>(&self, groups: &[GroupId], read: impl Future<Output = T>) -> (T, Age) {
         // A replica may catch up after it was read.
         let before = Age::oldest(groups.iter().filter_map(|group| self.local(*group)).map(|replica| replica.age()));
-        let found = read.await;
-        (found, Age::oldest(groups.iter().map(|group| self.age(*group)).chain([before])))
+        let (began, found) = (self.host().clock.now(), read.await);
+        let remote = groups.iter().filter(|group| **group != GroupId::MAIN);
+        let answers = remote.filter_map(|group| self.with_row(*group, |row| row.stale_answer));
+        (found, Age::oldest(answers.filter(|(at, _)| *at >= began).map(|(_, age)| age).chain([before])))
     }
 
     /// Ends the watches of groups that stall, and logs such groups and slow links. Runs as long as the node.

@@ -155,6 +155,9 @@ impl Groups {
                 Ok(Some(Reply { first: Err(ReadError::Stopping | ReadError::StoreClosed), .. })) if !is_write => {}
                 Ok(Some(Reply { applied, first, .. })) => {
                     self.note_seen(group, applied);
+                    if leader.is_none() {
+                        self.note_stale_answer(group);
+                    }
                     return first.map(|first| self.pull(node, group, first)).map_err(Unanswered::Failed);
                 }
                 Err(error) if is_write && !error.is_not_executed() => {

@@ -55,7 +55,7 @@ use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
 use self::streams::OpenStreams;
-use super::{ApiHandle, Freshness, ReadError, Readiness, Staleness};
+use super::{Age, ApiHandle, Freshness, ReadError, Readiness, Staleness};
 use crate::apply::ApplyHandle;
 use crate::base::{GroupId, HeardTime, Level, LogId, Monotonic, NodeId, VersionVector};
 use crate::host::{BoxFuture, Host};
@@ -117,6 +117,8 @@ struct GroupRow {
     is_cut_off: bool,
     /// When that was last not so.
     led_at: Monotonic,
+    /// When such a node last answered, and the age of its answer.
+    stale_answer: Option<(Monotonic, Age)>,
     /// For watchers, while this node has no replica.
     remote_hub: Option<Hub>,
 }

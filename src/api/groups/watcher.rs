@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 
 use super::lists::is_watched;
 use super::{Groups, Wanted};
-use crate::api::{Age, Filter, ReadAnswer, ReadError, Staleness, Watcher};
+use crate::api::{Age, Filter, ReadAnswer, ReadError, Watcher};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
 use crate::model::{GroupState, Registry};
@@ -151,8 +151,10 @@ impl GroupWatcher {
         self.deciding().any(|group| self.groups.is_cut_off(group))
     }
 
+    /// The age of the watch. It goes on without a further group that it gets from no replica, but is then as old as that.
     pub(super) fn age(&self) -> Age {
-        Age::oldest(self.deciding().map(|group| self.groups.age(group)))
+        let lost = self.parts.iter().map(|part| part.group).filter(|group| self.groups.is_out_of_reach(*group));
+        Age::oldest(self.deciding().chain(lost).map(|group| self.groups.age(group)))
     }
 
     /// It helps to go to another node only if a fault concerns all groups of the watch, or the registry.
@@ -172,7 +174,7 @@ impl GroupWatcher {
             if is_late {
                 return Ok(None);
             }
-            if self.age().staleness == Staleness::Stalled && self.groups.host().clock.now() < deadline {
+            if self.deciding().any(|group| self.groups.is_stalled(group)) && self.groups.host().clock.now() < deadline {
                 return Err(ReadError::NoLeader);
             }
             let woken = poll_fn(|cx| {

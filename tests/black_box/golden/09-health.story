@@ -75,6 +75,10 @@ The metrics of a node are for those who have a key.
 < confman_raft_committed_entries gauge
 < confman_raft_applied_entries gauge
 < confman_raft_apply_lag_entries gauge
+< confman_age_seconds gauge
+< confman_stalled_replicas gauge
+< confman_link_round_trip_seconds gauge
+< confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge
 < confman_hook_failures gauge
 < confman_quota_used_ratio gauge
