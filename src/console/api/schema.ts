@@ -1322,7 +1322,7 @@ export interface components {
              */
             detail: string;
             /**
-             * @description `no-majority`: a Raft group has no leader, and too few of its voters respond to elect one.
+             * @description `no-majority`: a Raft group has no leader, and too few of its voters respond to elect one. `no-progress`: a member is stale and does not catch up. `slow-link`: a round trip is too long for the timeouts.
              * @example no-majority
              */
             kind: string;
