@@ -54,6 +54,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{join, join_all};
 use openraft::AsyncRuntime;
+use tokio::sync::OnceCell;
 use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
@@ -101,6 +102,7 @@ pub struct Node {
     http: HttpState,
     host: Host,
     replicas: groups::Replicas,
+    stopped: Arc<OnceCell<()>>,
 }
 
 /// A node that cannot start. Every message says what to do.
@@ -243,7 +245,8 @@ impl Node {
         http.set_interfaces(startup.interfaces.clone());
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());
-        Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas })
+        let stopped = Arc::default();
+        Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas, stopped })
     }
 
     /// The Apply actor of a group, if this node has a replica of it.
@@ -276,7 +279,12 @@ impl Node {
 
     /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then
     /// ends all reads, and writes the state to disk, so that the next start is quick and can serve without a leader.
+    /// Further calls wait for the first one.
     pub async fn stop(&self) {
+        self.stopped.get_or_init(|| self.stop_replicas()).await;
+    }
+
+    async fn stop_replicas(&self) {
         self.end_watches();
         let (host, others) = (&self.host, self.replicas.all());
         let mut all = Vec::from_iter(others.iter().map(|other| (&other.api, &other.raft, &other.storage.apply)));
