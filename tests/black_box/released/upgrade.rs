@@ -84,7 +84,12 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
     cluster.node(first).stop();
     wait_purged(cluster);
     serve(cluster.node(first), &binary());
-    cluster.wait_ready();
+    let leader = cluster.wait_ready();
+    // The node can be ready while an old leader still waits to open the link that a transfer needs.
+    wait_for("the leader to reach all nodes", || {
+        let shown = cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(leader)), Some(READER))?.json();
+        shown.such_that(|shown| (0..3).all(|n| shown["nodes"][n]["reachable"] == true))
+    });
     ask(cluster, first, "POST", "leader", Some(&json!({ "node": first }))).expect(200);
 
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|id| *id != first).collect();
