@@ -56,9 +56,14 @@ struct Closing;
 impl FjallStores {
     pub fn new(dir: Arc<DataDir>, pool: &Arc<Pool>) -> FjallStores {
         let lanes = std::array::from_fn(|_| Strand::new(pool));
-        let root = dir.path().join(STORES_DIR);
+        let locked = Arc::downgrade(&dir);
         // A node opens no other store before that of group 0.
-        lanes[0].submit(move || folder::sweep(&root));
+        lanes[0].submit(move || {
+            // Without the lock, this could delete a store that the next user of the directory is creating.
+            if let Some(dir) = locked.upgrade() {
+                folder::sweep(&dir.path().join(STORES_DIR));
+            }
+        });
         FjallStores { dir, lanes, registry: Arc::default() }
     }
 
