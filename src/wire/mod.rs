@@ -21,6 +21,7 @@ mod members;
 mod namespace;
 mod object;
 mod op;
+mod plan;
 mod policy;
 mod problem;
 mod quota;
@@ -53,6 +54,7 @@ pub use members::{
 pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceRequest};
 pub use object::from_json;
 pub use op::TxnOp;
+pub use plan::{Plan, PlanEdit, PlanFile, PlanNote, PlanPromotion, PlanRequest, PlanRollback, PlanStep, PlanValue};
 pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};

@@ -1,0 +1,202 @@
+//! A plan in JSON: what somebody wants, and the steps that lead there.
+
+use serde::{Deserialize, Serialize};
+
+use super::{DiffChange, Entry, Labels, NewValue, TxnRequest, ValueType};
+
+/// What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRequest {
+    /// The namespace to change. Only an export of Confman, which names its namespaces, needs none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<PlanFile>,
+    /// Entries to set or delete. Each key at most once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub edits: Option<Vec<PlanEdit>>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promote: Option<PlanPromotion>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback: Option<PlanRollback>,
+}
+
+/// A file, with the options of `confman import`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct PlanFile {
+    /// The name of the file, which helps to detect its format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    /// Its content.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// Its bytes, instead of `text`. The node detects their encoding.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base64: Option<String>,
+    /// A format of `confman import --format`. Absent: it is detected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub format: Option<String>,
+    /// Added to each key.
+    pub prefix: String,
+    /// Between the names of a nested document. Absent: a dot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub separator: Option<String>,
+    /// The Spring profiles whose documents are read, in addition to the general ones.
+    pub spring_profiles: Vec<String>,
+    /// Delete the entries with the prefix that the file does not have, except secrets.
+    pub prune: bool,
+    /// Patterns of the keys that become secrets. `*` stands for any text, and case is ignored.
+    pub secret_keys: Vec<String>,
+}
+
+/// One entry to set or delete.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanEdit {
+    pub key: String,
+    /// Absent: the entry is deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub set: Option<NewValue>,
+}
+
+/// A promotion, with the options of `confman promote`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanPromotion {
+    /// The namespace to copy from.
+    pub from: String,
+    /// Only these keys. Absent: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<String>,
+    /// The secrets to include. Other secrets are skipped, also those in `keys`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<String>,
+    /// Also delete the entries that `from` does not store.
+    #[serde(default)]
+    pub prune: bool,
+}
+
+/// A rollback, with the options of `confman rollback --to`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRollback {
+    /// A revision or a time.
+    pub to: String,
+    /// Only these keys. Absent: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<String>,
+    /// Leave secrets as they are now.
+    #[serde(default)]
+    pub keep_secrets: bool,
+}
+
+/// What would change, and the transactions that do it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Plan {
+    /// In the order in which they are written: sets, then deletes.
+    pub steps: Vec<PlanStep>,
+    /// What is probably a mistake. No message quotes a value.
+    pub warnings: Vec<PlanNote>,
+    /// What cannot be written, and has no step. With a problem, a file deletes nothing.
+    pub problems: Vec<PlanNote>,
+    /// What is left alone on purpose.
+    pub skipped: Vec<PlanNote>,
+    /// The number of entries that already have what is wanted.
+    pub unchanged: usize,
+    /// The format in which the file was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<String>,
+    /// To send in this order. Each fails if an entry has changed since the plan. They contain the plain text of secrets.
+    pub transactions: Vec<TxnRequest>,
+}
+
+/// The change of one entry. It has no value of a secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanStep {
+    pub namespace: String,
+    pub key: String,
+    /// What an application sees. An override of an inherited entry is `changed`, and so is a delete that uncovers one.
+    pub change: DiffChange,
+    /// Whether it deletes the entry that the namespace stores.
+    pub deletes: bool,
+    /// The effective entry now. With `from`, it is inherited.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Entry>,
+    /// The effective entry after the whole plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<PlanValue>,
+    /// The descendants in which the change shows, as far as the caller may read them.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reaches: Vec<String>,
+    /// The line of the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<usize>,
+}
+
+/// An entry after a plan.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanValue {
+    /// Absent from a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    #[serde(rename = "type")]
+    pub value_type: ValueType,
+    /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
+    /// Present only in a secret.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub secret: bool,
+    /// The namespace that it is inherited from.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
+}
+
+/// A warning, a problem, or the reason why an entry is skipped.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanNote {
+    /// Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
+    /// `credential`, `old-values`, `unknown-parent`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped:
+    /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
+    pub kind: String,
+    /// A sentence for people. It names neither the entry nor the line, unless `kind` is `file`.
+    pub message: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The line of the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<usize>,
+}
