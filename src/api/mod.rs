@@ -1,71 +1,38 @@
-//! The API actor. It admits writes, enforces their deadlines and routes them to the leader. Reads use the newest view.
+//! Everything between a protocol and Raft.
 //!
-//! **Writes** pass through the actor. It holds a bounded number of them, and refuses any more at once with
-//! [`WriteError::Overloaded`]. Each write runs as its own task (`write`). The task finds the leader and proposes
-//! there: on the leader itself, by forwarding to another node, or by redirecting the client. The response is sent only
-//! after this node has applied the committed entry. Every error says whether the write was executed, except
-//! [`WriteError::OutcomeUnknown`].
-//!
-//! **Eventual reads** do not involve the actor. The handle reads the newest applied view, once the node has recovered.
-//!
-//! Each replica of a Raft group has such an actor. `groups` finds the group for a request, and combines several.
-//! A protocol needs only [`Groups`]: [`submit`](Groups::submit), [`entry`](Groups::entry),
-//! [`entries`](Groups::entries), [`tree`](Groups::tree), [`namespaces`](Groups::namespaces) and
-//! [`feed`](Groups::feed).
-//!
-//! `backend` defines the layers below. Their types are used directly, and re-exported here if users of this module
-//! need them.
+//! | folder | content |
+//! |---|---|
+//! | `service` | what protocols call: a [`Submission`] for each write, and the reads |
+//! | `groups` | finds the Raft group of a request, on this node or on another one, and combines several |
+//! | `replica` | the API actor of one group on this node, and the reads of its state |
 
-mod actor;
-mod api_keys;
-mod audit_event;
-mod backend;
-mod backup;
-mod bulk;
-mod clocks;
-mod cluster;
-mod cursor;
-mod disclosure;
-mod effective;
-mod forward;
-mod fresh;
 mod groups;
-mod health;
-mod list;
-mod log_time;
-mod metrics;
-mod past;
-mod quotas;
-mod read;
-mod schemas;
-mod sealing;
+mod replica;
+mod service;
 #[cfg(test)]
 pub(crate) mod testing;
-mod tickets;
-mod trace;
-mod upgrade;
-mod vault;
-mod watch;
-mod write;
 
-pub use actor::{ApiHandle, Identity};
-pub use backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
-pub use backup::{Backup, OpenBackupAt};
-pub use cluster::{
+pub use groups::{
+    EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, KeyStatus, OpenState, Readied, ResourcePage,
+    ResourceQuery, SentState, Tree, Wanted,
+};
+pub use replica::actor::{ApiHandle, Identity};
+pub use replica::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
+pub use replica::backup::{Backup, OpenBackupAt};
+pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
+pub use replica::cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
-pub use disclosure::{Audience, Disclosure, Hidden};
-pub use fresh::Freshness;
-pub use groups::{
-    EntryPage, EntryQuery, Feed, Found, GroupView, GroupWatcher, Groups, KeyStatus, Message, OpenState, Pending,
-    Readied, ResourcePage, ResourceQuery, SentState, Submission, SubmitError, Tree, Wanted,
-};
-pub use list::{ListAnswer, ListRequest, UnreadEntries};
-pub use past::{DiffAnswer, HistoryAnswer, Moment};
-pub use read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
-pub use upgrade::{Formats, Reads, Upgrade, Waits};
-pub use vault::{Keys, Vault};
-pub use write::{LeaderRequest, OnFollower, WriteError};
+pub use replica::read::fresh::Freshness;
+pub use replica::read::list::{ListAnswer, ListRequest, UnreadEntries};
+pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
+pub use replica::read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
+pub use replica::vault::{Keys, Vault};
+pub use replica::write::{LeaderRequest, OnFollower, WriteError};
+pub use service::disclosure::{Audience, Disclosure, Hidden};
+pub use service::feed::{Feed, Message};
+pub use service::hooks::Pending;
+pub use service::submit::{Submission, SubmitError};
 
 pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Difference, Match, Scope, Selection, TREE_BYTES_MAX};

@@ -16,8 +16,8 @@ use futures_util::{StreamExt, stream};
 use rand::SeedableRng;
 use tokio::sync::watch;
 
-use super::actor::{ApiHandle, Identity};
-use super::backend::{Backend, Consensus, OpenBackup, Peers, State};
+use super::replica::actor::{ApiHandle, Identity};
+use super::replica::backend::{Backend, Consensus, OpenBackup, Peers, State};
 use crate::audit::AuditHandle;
 use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
 use crate::config::{FollowerWrites, RequestConfig};

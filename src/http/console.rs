@@ -7,12 +7,14 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use flate2::Compression;
 
-use super::admit::Call;
+use super::HttpState;
 use super::endpoint::{Access, Endpoint, answer, in_path, local, text};
 use super::openapi::forms::one_of;
-use super::problem::{LOCATION, Problem};
+use super::request::admit::Call;
+use super::request::conditional;
+use super::response::problem::{LOCATION, Problem};
+use super::response::{gzip, shape};
 use super::swagger::{NO_SNIFFING, POLICY, file};
-use super::{HttpState, conditional, gzip, shape};
 use crate::base::sha256;
 use crate::wire::Slug;
 

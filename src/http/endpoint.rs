@@ -6,10 +6,11 @@ use axum::response::Response;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::Value;
 
-use super::admit::Call;
-use super::problem::Problem;
-use super::query::{HOP, Query};
-use super::{HttpState, consistency, write};
+use super::HttpState;
+use super::request::admit::Call;
+use super::request::query::{HOP, Query};
+use super::request::{consistency, write};
+use super::response::problem::Problem;
 use crate::api::Freshness;
 use crate::base::GroupId;
 use crate::host::BoxFuture;

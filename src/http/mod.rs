@@ -2,76 +2,30 @@
 //!
 //! A request passes these steps:
 //!
-//! 1. `answer` assigns the request id and makes the path canonical. It also completes the response with the standard
-//!    headers and the bodies of errors, and writes the log line.
+//! 1. `response::answer` assigns the request id and makes the path canonical. It also completes the response with the
+//!    standard headers and the bodies of errors, and writes the log line.
 //! 2. The router of axum matches the path.
-//! 3. `admit` checks authentication, grants, `Accept` and the query parameters.
-//! 4. For a read, `read` finds the Raft group and waits until that is new enough. `relay` sends it to another node if
-//!    this one has no replica.
-//! 5. The handler converts between wire types and domain types, and leaves the rest to `api/`.
+//! 3. `request::admit` checks authentication, grants, `Accept` and the query parameters.
+//! 4. For a read, `request::read` finds the Raft group and waits until that is new enough. `request::relay` sends it to
+//!    another node if this one has no replica.
+//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `api/`.
 //!
 //! For the protocols of other products, `protocol` takes the place of steps 3 and 4.
 
-mod accept;
-mod admit;
-mod answer;
-mod api_keys;
-mod audit;
-mod auth;
-mod backup;
-mod body;
-mod cache;
-mod changes;
-mod cluster;
-mod conditional;
-mod config;
-mod consistency;
 mod console;
 mod consul;
-mod current;
-mod denial;
-mod diff;
 mod endpoint;
-mod file;
-mod groups;
-mod gzip;
-mod health;
-mod hooks;
-mod identity;
-mod list;
-mod members;
-mod metrics;
-mod namespaces;
 mod openapi;
-mod parts;
-mod past;
-mod patch;
-mod path;
-mod policies;
-mod problem;
 mod protocol;
-mod query;
-mod quotas;
-mod rate;
-mod read;
-mod relay;
-mod resources;
+mod request;
+mod response;
+mod rest;
 mod routes;
-mod search;
-mod secrets;
-mod session;
-mod shape;
-mod slow;
 mod spring;
-mod stale;
 mod starting;
 mod swagger;
 #[cfg(test)]
 mod tests;
-mod tickets;
-mod txn;
-mod watch;
-mod write;
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -85,8 +39,11 @@ use rand::RngExt;
 use tokio::sync::Semaphore;
 use tower::Service;
 
-use self::cache::Cache;
-use self::rate::Rates;
+use self::request::rate::Rates;
+use self::request::{auth, relay};
+use self::response::answer;
+use self::response::cache::Cache;
+use self::rest::metrics;
 use crate::api::{ApiHandle, Groups};
 use crate::base::RequestId;
 use crate::config::{ApiKey, FollowerWrites, Interfaces, MonitoringConfig, OidcConfig};
@@ -94,9 +51,9 @@ use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
 
-pub use auth::KeyRing;
 #[cfg(test)]
 pub(crate) use openapi::details_of_problems;
+pub use request::auth::KeyRing;
 pub use starting::{Entrance, Progress};
 
 /// The shared state of all handlers. Cheap to clone.

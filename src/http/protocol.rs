@@ -8,11 +8,13 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Uri};
 use axum::response::Response;
 
-use super::answer::{Context, Matched};
-use super::auth::{Caller, X_API_KEY};
-use super::problem::Problem;
-use super::query::form_decode;
-use super::{HttpState, admit, consul, path, secrets, spring};
+use super::request::auth::{Caller, X_API_KEY};
+use super::request::query::form_decode;
+use super::request::{admit, path};
+use super::response::answer::{Context, Matched};
+use super::response::problem::Problem;
+use super::rest::secrets;
+use super::{HttpState, consul, spring};
 use crate::api::{Audience, Freshness, Hidden, Wanted};
 use crate::config::Interfaces;
 use crate::host::{AnyVisitor, BoxFuture};

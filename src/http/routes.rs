@@ -12,16 +12,17 @@ use axum::{Extension, Router};
 use futures_util::FutureExt;
 use tower::Service;
 
-use super::admit::Params;
-use super::answer::{Context, Matched};
-use super::config::ENTRY;
 use super::endpoint::Endpoint;
-use super::problem::Problem;
-use super::{
-    HttpState, admit, api_keys, audit, backup, changes, cluster, config, console, consul, diff, groups, health, hooks,
-    identity, list, members, metrics, namespaces, openapi, past, path, policies, protocol, quotas, search, secrets,
-    swagger, tickets, txn, watch,
+use super::request::admit::Params;
+use super::request::{admit, path};
+use super::response::answer::{Context, Matched};
+use super::response::problem::Problem;
+use super::rest::config::ENTRY;
+use super::rest::{
+    api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, identity, list, members, metrics,
+    namespaces, past, policies, quotas, search, secrets, tickets, txn, watch,
 };
+use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
 use crate::wire::Slug;
 

@@ -14,12 +14,12 @@ use tokio::sync::SetOnce;
 use tower::Service;
 
 use super::RestApi;
-use super::answer::{self, Context};
-use super::auth::KeyRing;
-use super::health::{HEALTH, READY};
-use super::metrics::{self, METRICS};
-use super::problem::Problem;
-use super::shape;
+use super::request::auth::KeyRing;
+use super::response::answer::{self, Context};
+use super::response::problem::Problem;
+use super::response::shape;
+use super::rest::health::{HEALTH, READY};
+use super::rest::metrics::{self, METRICS};
 use crate::base::RequestId;
 use crate::base::limits::limits;
 use crate::config::ApiKey;

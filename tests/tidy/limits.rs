@@ -6,20 +6,20 @@ use super::{Finding, Source};
 const MODULES: &[&str] = &["api", "apply", "audit", "http", "keys", "log", "node", "peer", "raft", "watch"];
 
 /// Files whose numbers all describe a format.
-const FORMATS: &[&str] = &["api/cursor.rs", "log/record.rs", "log/snapshot/format.rs", "peer/frame.rs"];
+const FORMATS: &[&str] = &["api/replica/read/cursor.rs", "log/record.rs", "log/snapshot/format.rs", "peer/frame.rs"];
 
 /// Other numbers that describe a format, a protocol, a unit, or the size of a value in memory.
 const FIXED: &[(&str, &[&str])] = &[
     ("api/groups/tree.rs", &["EPOCH_SHIFT"]),
     ("api/groups/write.rs", &["TIME_STEP"]),
-    ("api/tickets.rs", &["TICKET_CHARS_MAX"]),
+    ("api/replica/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
-    ("http/cache.rs", &["SLOT_BYTES"]),
-    ("http/metrics.rs", &["STATUSES_MAX"]),
-    ("http/patch.rs", &["WHOLE_BYTES"]),
-    ("http/rate.rs", &["SECOND"]),
-    ("http/shape.rs", &["HEADERS_EXPECTED"]),
-    ("http/write.rs", &["HOPS_MAX"]),
+    ("http/response/cache.rs", &["SLOT_BYTES"]),
+    ("http/rest/metrics.rs", &["STATUSES_MAX"]),
+    ("http/rest/patch.rs", &["WHOLE_BYTES"]),
+    ("http/request/rate.rs", &["SECOND"]),
+    ("http/response/shape.rs", &["HEADERS_EXPECTED"]),
+    ("http/request/write.rs", &["HOPS_MAX"]),
     ("keys/row_map.rs", &["BLOCK_OVERHEAD_BYTES"]),
     ("log/segment.rs", &["SEGMENT_HEADER_BYTES", "FORMAT", "PREFIX_BYTES", "PIECE_BYTES"]),
     ("node/small_file.rs", &["BYTES_MAX"]),

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::lists::fitting;
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::cursor::{Cursor, Position, Query};
+use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{ApiHandle, AuditAnswer, AuditRecord, PageRequest, ReadError, Verification};
 use crate::audit::{Break, with_values};
 use crate::base::limits::PAGE_ITEMS_BYTES;
@@ -28,7 +28,7 @@ fn place(event: &AuditEvent) -> Place {
 
 /// The events of one group for a page.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct AuditQuery {
+pub(in crate::api) struct AuditQuery {
     namespace: Option<Namespace>,
     grants: Arc<Grants>,
     until: WallTime,
@@ -70,7 +70,7 @@ impl ApiHandle {
         Ok(AuditShare { revision, records: page.records, end })
     }
 
-    pub(super) async fn audit_values(&self, events: Vec<AuditEvent>) -> Result<Vec<AuditRecord>, ReadError> {
+    pub(in crate::api) async fn audit_values(&self, events: Vec<AuditEvent>) -> Result<Vec<AuditRecord>, ReadError> {
         let read = move |view: &StateView| {
             let (mut records, mut bytes) = (Vec::new(), 0);
             for event in &events {
@@ -165,7 +165,7 @@ impl Groups {
     }
 
     /// Gets the values of events from before a split. Those that get none do not fit on the page.
-    pub(super) async fn add_moved_values(
+    pub(in crate::api) async fn add_moved_values(
         &self,
         registry: &Registry,
         records: &mut [AuditRecord],

@@ -7,11 +7,10 @@ use std::time::Duration;
 
 use super::replica::Question;
 use super::{GroupRow, Groups, Wanted};
-use crate::api::actor::WeakApi;
-use crate::api::watch::{encode_event, swept_after};
+use crate::api::replica::actor::WeakApi;
+use crate::api::replica::read::watch::{encode_event, swept_after};
 use crate::api::{ApiHandle, Filter, Freshness, ReadError, Readiness, Staleness, Watcher};
-use crate::base::limits::WATCH_BYTES;
-use crate::base::limits::limits;
+use crate::base::limits::{WATCH_BYTES, limits};
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError, Work};
 use crate::keys::{Changed, ChangedPage, KeyChange};

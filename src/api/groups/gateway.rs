@@ -12,7 +12,8 @@ use serde::de::DeserializeOwned;
 use super::replica::{GroupRequest, Inquiry, Question, Reply};
 use super::streams::ByteStream;
 use super::{Groups, Readied, Wanted};
-use crate::api::{Freshness, LeaderRequest, PeerError, ReadError, WriteError, forward};
+use crate::api::replica::write::forward;
+use crate::api::{Freshness, LeaderRequest, PeerError, ReadError, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::model::{Applied, Write};
@@ -37,7 +38,7 @@ enum Unanswered {
 
 impl Groups {
     /// The last applied entry of a replica that is new enough.
-    pub(super) async fn head(&self, group: GroupId, wanted: &Wanted) -> Result<LogId, ReadError> {
+    pub(in crate::api) async fn head(&self, group: GroupId, wanted: &Wanted) -> Result<LogId, ReadError> {
         self.ask(group, wanted, Question::Head).await
     }
 
@@ -51,7 +52,7 @@ impl Groups {
         self.call(node, group, GroupRequest::Readied, PING_INTERVAL.get()).await.ok()
     }
 
-    pub(super) async fn ask<T: DeserializeOwned + Send + 'static>(
+    pub(in crate::api) async fn ask<T: DeserializeOwned + Send + 'static>(
         &self,
         group: GroupId,
         wanted: &Wanted,

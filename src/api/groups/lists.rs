@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::cursor::{Cursor, Position, Query};
+use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{ApiHandle, Filter, Moment, PageRequest, ReadAnswer, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
@@ -19,7 +19,7 @@ use crate::model::{Grants, Namespace, NamespaceState, QuotaState, Registry};
 
 /// A page of the namespaces of one group.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct NamespaceQuery {
+pub(in crate::api) struct NamespaceQuery {
     prefix: String,
     grants: Arc<Grants>,
     after: Option<Namespace>,
@@ -172,7 +172,7 @@ fn merge(pages: Vec<NamespacePage>, limit: usize) -> NamespacePage {
 }
 
 /// How many items of these sizes fit on a page. The first one always does.
-pub(super) fn fitting(sizes: impl Iterator<Item = usize>) -> usize {
+pub(in crate::api) fn fitting(sizes: impl Iterator<Item = usize>) -> usize {
     let mut total = 0;
     let fits = sizes.take_while(|bytes| {
         total += bytes;

@@ -4,20 +4,19 @@
 //! | file | content |
 //! |---|---|
 //! | here | the replicas on this node, and how new a read must be in each group |
-//! | `submit`, `write` | the writes of clients; routes writes, and orders them in time |
+//! | `write` | routes writes, and orders them in time |
 //! | `read` | reads of one namespace |
 //! | `gateway` | asks a replica, on whichever node |
 //! | `replica` | the questions, and how a replica answers them |
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
-//! | `lists`, `audit`, `search`, `compare` | reads over several groups |
+//! | `lists`, `audit` | reads over several groups |
 //! | `tree` | the entries of many namespaces with one index, and the wait for its change |
 //! | `secrets` | the keyring: its creation, its rotation, and who can open it |
 //! | `violations` | checks of current entries against schemas |
-//! | `resources`, `hooks` | reads of policies, change requests and hooks |
+//! | `resources` | reads of policies, change requests and hooks |
 //! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
-//! | `feed` | a watch as its client sees it: with inheritance, and its rights to secrets |
 //! | `age` | the age of what this node shows of each group |
 //! | `status` | the state of the groups, for operators |
 
@@ -25,20 +24,15 @@ mod age;
 mod audit;
 mod backup;
 mod changes;
-mod compare;
-mod feed;
 mod gateway;
-mod hooks;
-mod lists;
+pub(super) mod lists;
 mod read;
-mod replica;
+pub(super) mod replica;
 mod resources;
-mod search;
 mod secrets;
 mod state;
 mod status;
 mod streams;
-mod submit;
 mod tree;
 mod violations;
 mod watcher;
@@ -55,6 +49,8 @@ use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
 use self::streams::OpenStreams;
+use super::service::hooks::HookTable;
+use super::service::search::SearchTurn;
 use super::{Age, ApiHandle, Freshness, ReadError, Readiness, Staleness};
 use crate::apply::ApplyHandle;
 use crate::base::{GroupId, HeardTime, Level, LogId, Monotonic, NodeId, VersionVector};
@@ -63,24 +59,21 @@ use crate::keys::meta::Summary;
 use crate::model::Registry;
 use crate::watch::Hub;
 
-pub use feed::{Feed, Message};
-pub use hooks::Pending;
 pub use read::{EntryPage, EntryQuery};
 pub use resources::{Found, ResourcePage, ResourceQuery};
 pub use secrets::KeyStatus;
 pub use state::{OpenState, SentState};
 pub use status::GroupView;
-pub use submit::{Submission, SubmitError};
 pub use tree::Tree;
 pub use watcher::GroupWatcher;
 
 /// The groups of a cluster. Cheap to clone.
 #[derive(Clone)]
 pub struct Groups {
-    main: ApiHandle,
+    pub(super) main: ApiHandle,
 }
 
-/// Executes an HTTP request on a replica. Request and response are in the encoding of `http/relay.rs`.
+/// Executes an HTTP request on a replica. Request and response are in the encoding of `http/request/relay.rs`.
 type Relay = Box<dyn Fn(ApiHandle, Bytes) -> BoxFuture<'static, Result<Bytes, ReadError>> + Send + Sync>;
 
 /// What a node knows about the groups other than group 0.
@@ -94,8 +87,8 @@ pub(super) struct GroupTable {
     registry_changed: Arc<Notify>,
     rows: Mutex<BTreeMap<GroupId, GroupRow>>,
     streams: OpenStreams,
-    hooks: hooks::HookTable,
-    search: search::SearchTurn,
+    pub hooks: HookTable,
+    pub search: SearchTurn,
     waits: tree::Waits,
     relay: OnceLock<Relay>,
     has_caught_up: AtomicBool,
@@ -145,7 +138,7 @@ pub struct Wanted {
 
 impl Wanted {
     /// For a later step of the same read, which names its own time or position.
-    fn only_timeout(&self) -> Wanted {
+    pub(super) fn only_timeout(&self) -> Wanted {
         Wanted { timeout: self.timeout, ..Wanted::default() }
     }
 
@@ -176,11 +169,11 @@ impl Groups {
         &self.main
     }
 
-    fn table(&self) -> &GroupTable {
+    pub(super) fn table(&self) -> &GroupTable {
         &self.main.shared.groups
     }
 
-    fn host(&self) -> &Host {
+    pub(super) fn host(&self) -> &Host {
         &self.main.shared.host
     }
 

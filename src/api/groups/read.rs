@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::effective::lineage;
+use crate::api::replica::read::effective::lineage;
 use crate::api::{ApiHandle, Freshness, Moment, ReadAnswer, ReadError, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, LogId, Monotonic};
@@ -84,7 +84,7 @@ impl Groups {
     }
 
     /// Fails if this node would have to ask another one a question that only format level 3 has.
-    pub(super) async fn must_reach(&self, group: GroupId) -> Result<(), ReadError> {
+    pub(in crate::api) async fn must_reach(&self, group: GroupId) -> Result<(), ReadError> {
         if self.local(group).is_some() || self.has_resources().await? {
             Ok(())
         } else {

@@ -10,15 +10,15 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::AuditQuery;
 use super::lists::NamespaceQuery;
-use super::search::SearchQuery;
 use super::streams::{ByteStream, Piece};
 use super::violations::{Check, Heirs};
 use super::{EntryQuery, Groups, Readied, ResourceQuery};
-use crate::api::effective::InheritedQuery;
-use crate::api::watch::Changes;
-use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError, forward};
-use crate::base::limits::WATCH_BYTES;
-use crate::base::limits::limits;
+use crate::api::replica::read::effective::InheritedQuery;
+use crate::api::replica::read::watch::Changes;
+use crate::api::replica::write::forward;
+use crate::api::service::search::SearchQuery;
+use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError};
+use crate::base::limits::{WATCH_BYTES, limits};
 use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
 use crate::keys::{Detail, Scope};
@@ -61,7 +61,7 @@ pub(super) struct Inquiry {
 
 /// The comments name the answers.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) enum Question {
+pub(in crate::api) enum Question {
     /// The last applied entry.
     Head,
     /// Nothing, once this index is applied or some time has passed.
@@ -100,7 +100,7 @@ pub(super) enum Question {
     Checks(Heirs),
     /// A namespace and its ancestors at a revision.
     Lineage(Namespace, LogId),
-    /// [`Inherited`](crate::api::effective::Inherited).
+    /// [`Inherited`](crate::api::replica::read::effective::Inherited).
     Inherited(InheritedQuery),
     /// The last applied entry, and a [`MatchPage`](crate::keys::MatchPage).
     Search(SearchQuery),

@@ -7,8 +7,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::replica::GroupRequest;
-use super::{Found, Groups, ResourceQuery, SubmitError, Wanted};
-use crate::api::{Keys, LeaderRequest, OnFollower, ReadError, Vault, WriteError};
+use super::{Found, Groups, ResourceQuery, Wanted};
+use crate::api::{Keys, LeaderRequest, OnFollower, ReadError, SubmitError, Vault, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId, RequestId};
 use crate::model::{Denial, Grants, Key, Keyring, Namespace, ResourceOp, Role, Write};
@@ -34,7 +34,7 @@ impl Groups {
     }
 
     /// The keys for a new secret. The first one creates the keyring.
-    pub(super) async fn data_keys(&self, request_id: &RequestId) -> Result<Arc<DataKeys>, SubmitError> {
+    pub(in crate::api) async fn data_keys(&self, request_id: &RequestId) -> Result<Arc<DataKeys>, SubmitError> {
         let (vault, keys) = (self.vault(), async || self.vault().keys().await.map_err(|_| WriteError::Overloaded));
         if let Keys::Unused = keys().await? {
             self.catch_up().await?;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::schemas::violations;
+use crate::api::replica::prepare::schemas::violations;
 use crate::api::{ApiHandle, ReadError};
 use crate::apply::model_view;
 use crate::base::GroupId;
@@ -31,7 +31,7 @@ type Texts = BTreeMap<String, String>;
 
 /// The schemas of a policy, and the entries to check against them. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Check {
+pub(in crate::api) struct Check {
     prefix: Namespace,
     schemas: Texts,
     /// One namespace. By default, the prefix and all below it.
@@ -42,7 +42,7 @@ pub(super) struct Check {
 
 /// Asks which inherited entries schemas apply to. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) enum Heirs {
+pub(in crate::api) enum Heirs {
     /// For these schemas on the namespaces below a prefix.
     Below(Namespace, Texts),
     /// For a namespace that gets these parents.

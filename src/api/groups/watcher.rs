@@ -134,7 +134,7 @@ impl GroupWatcher {
     }
 
     /// Where a new watch of one namespace has begun.
-    pub(super) fn start(&self) -> LogId {
+    pub(in crate::api) fn start(&self) -> LogId {
         self.start
     }
 
@@ -152,7 +152,7 @@ impl GroupWatcher {
     }
 
     /// The age of the watch. It goes on without a further group that it gets from no replica, but is then as old as that.
-    pub(super) fn age(&self) -> Age {
+    pub(in crate::api) fn age(&self) -> Age {
         let lost = self.parts.iter().map(|part| part.group).filter(|group| self.groups.is_out_of_reach(*group));
         Age::oldest(self.deciding().chain(lost).map(|group| self.groups.age(group)))
     }

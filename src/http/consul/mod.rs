@@ -8,10 +8,11 @@ use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
-use super::answer::OwnBody;
-use super::problem::Problem;
 use super::protocol::{Protocol, Route, Visit};
-use super::{HttpState, shape, swagger};
+use super::response::answer::OwnBody;
+use super::response::problem::Problem;
+use super::response::shape;
+use super::{HttpState, swagger};
 use crate::api::Readiness;
 use crate::model::Entry;
 use crate::wire::Slug;

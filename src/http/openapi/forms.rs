@@ -212,8 +212,8 @@ mod tests {
 
     use super::*;
     use crate::base::LogId;
-    use crate::http::conditional::of_write;
     use crate::http::openapi::testing::validator;
+    use crate::http::request::conditional::of_write;
     use crate::model::Key;
 
     /// All texts of up to `length` characters from this alphabet.

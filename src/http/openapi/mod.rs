@@ -18,13 +18,14 @@ use serde_json::{Map, Value, json};
 
 use self::problems::problems_of;
 use self::schemas::Schemas;
-use super::admit::{Call, IN_PATH};
-use super::auth::role_in_files;
+use super::HttpState;
 use super::endpoint::{Access, Effect, Endpoint, Header, Parameter, answer, json, local};
-use super::problem::Problem;
+use super::request::admit::{Call, IN_PATH};
+use super::request::auth::role_in_files;
+use super::request::{conditional, session};
+use super::response::problem::Problem;
+use super::response::{answer, shape, stale};
 use super::routes::{GROUPS, Group, endpoints};
-use super::session;
-use super::{HttpState, answer, conditional, shape, stale};
 
 #[cfg(test)]
 pub(crate) use self::problems::details as details_of_problems;

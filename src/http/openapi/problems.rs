@@ -7,10 +7,10 @@ use serde_json::{Map, Value, json};
 use super::forms::reference;
 use super::references;
 use crate::http::endpoint::{Access, Effect, Endpoint, Header};
-use crate::http::problem::LOCATION;
-use crate::http::session;
-use crate::http::shape::VERSION;
-use crate::http::stale;
+use crate::http::request::session;
+use crate::http::response::problem::LOCATION;
+use crate::http::response::shape::VERSION;
+use crate::http::response::stale;
 use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
 /// The status of a request that arrived too slowly. The server itself sends it, as a problem of type

@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::{answer, document, forms};
 use crate::base::LogId;
 use crate::http::endpoint::Endpoint;
-use crate::http::path;
+use crate::http::request::path;
 
 /// The document, generated once for all tests.
 pub static GENERATED: LazyLock<Value> = LazyLock::new(document);

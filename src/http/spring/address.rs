@@ -2,7 +2,7 @@
 
 use crate::base::limits::limits;
 use crate::base::{LogId, VersionVector};
-use crate::http::problem::Problem;
+use crate::http::response::problem::Problem;
 use crate::model::Namespace;
 use crate::wire::Slug;
 

@@ -9,7 +9,7 @@ use super::flatten::Properties;
 use super::merge::Merged;
 use super::scalar::Scalar;
 use super::{Budget, DEPTH_MAX};
-use crate::http::problem::Problem;
+use crate::http::response::problem::Problem;
 use crate::wire::{FileFormat, FileWriter, ValueType};
 
 /// Spring's `Environment`.

@@ -6,7 +6,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 
 use super::scalar::Scalar;
 use super::{Budget, DEPTH_MAX};
-use crate::http::problem::Problem;
+use crate::http::response::problem::Problem;
 use crate::model::Entry;
 use crate::wire::{Slug, ValueType, parseable_yaml};
 

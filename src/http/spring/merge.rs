@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::flatten::Properties;
 use super::scalar::Scalar;
 use super::{Budget, DEPTH_MAX};
-use crate::http::problem::Problem;
+use crate::http::response::problem::Problem;
 
 pub(super) type Merged = BTreeMap<String, Scalar>;
 

@@ -17,9 +17,11 @@ use base64::engine::general_purpose::STANDARD;
 
 use self::address::{Address, Format};
 use self::sources::Environment;
-use super::problem::Problem;
 use super::protocol::{Protocol, Route, Visit};
-use super::{HttpState, secrets, shape, swagger};
+use super::response::problem::Problem;
+use super::response::shape;
+use super::rest::secrets;
+use super::{HttpState, swagger};
 use crate::base::limits::limits;
 use crate::model::ValueType;
 use crate::wire::Slug;

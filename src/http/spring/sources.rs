@@ -7,8 +7,8 @@ use super::address::{Address, Label, Named, unknown_label};
 use crate::api::{EntryQuery, Groups, Moment, ReadError, Wanted};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
-use crate::http::auth::Caller;
-use crate::http::problem::Problem;
+use crate::http::request::auth::Caller;
+use crate::http::response::problem::Problem;
 use crate::model::{Entry, Key, Namespace, Role};
 
 pub(super) struct Environment {

@@ -10,11 +10,12 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use axum::response::Response;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
-use super::admit::Call;
+use super::HttpState;
 use super::endpoint::{Access, Endpoint, Header, answer, in_path, local, text};
 use super::openapi::forms::one_of;
-use super::problem::Problem;
-use super::{HttpState, gzip};
+use super::request::admit::Call;
+use super::response::gzip;
+use super::response::problem::Problem;
 use crate::wire::Slug;
 
 /// The files that the page loads.

@@ -7,7 +7,7 @@ use tower::ServiceExt;
 
 use super::{ADMIN, JSON, Rest};
 use crate::base::sha256;
-use crate::http::gzip::decompress;
+use crate::http::response::gzip::decompress;
 
 const GZIP: &str = "Accept-Encoding: gzip";
 const LIST: &str = "/api/v1/config/a";

@@ -1,0 +1,102 @@
+//! Detects members with wrong clocks. No decision depends on a clock (see log time in ARCHITECTURE.md), but the times
+//! that users see come from the leader's clock.
+
+use std::time::Duration;
+
+use super::{Alarm, AlarmKind, MemberView};
+use crate::base::limits::limits;
+use crate::base::{NodeId, WallTime};
+
+limits! {
+    /// How far a clock may be from the others. A report may be as old as its deadline, half a second.
+    OFF_MAX: Duration = Duration::from_secs(60);
+}
+
+/// An alarm for the members whose clocks are far from the median of all that responded. It names all that responded if
+/// no majority agrees.
+pub(super) fn that_differ(members: &[MemberView]) -> Option<Alarm> {
+    let known = members.iter().filter_map(|member| Some((member.node, member.report.as_ref().ok()?.clock)));
+    let clocks: Vec<(NodeId, WallTime)> = known.collect();
+    let mut sorted: Vec<WallTime> = clocks.iter().map(|(_, clock)| *clock).collect();
+    sorted.sort();
+    let median = *sorted.get(sorted.len() / 2)?;
+    let mut off: Vec<(NodeId, WallTime)> = clocks.iter().copied().filter(|(_, clock)| is_far(*clock, median)).collect();
+    if off.is_empty() {
+        return None;
+    }
+    let majority_agrees = off.len() * 2 < clocks.len();
+    if !majority_agrees {
+        off = clocks;
+    }
+    let each: Vec<String> = off.iter().map(|(node, clock)| format!("node {node} has {clock}")).collect();
+    let others = if majority_agrees { format!(", the others have about {median}") } else { String::new() };
+    let detail = format!(
+        "clocks differ: {}{others}. Set the clock right there, and keep it right with NTP (chronyc tracking, timedatectl \
+         status). Nothing is lost: only the times of writes are off while such a node leads",
+        each.join(", ")
+    );
+    Some(Alarm { kind: AlarmKind::ClocksDiffer, nodes: off.into_iter().map(|(node, _)| node).collect(), detail })
+}
+
+/// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not
+/// change it. `None` if too few clocks are known.
+pub(super) fn that_most_have_passed(mut clocks: Vec<WallTime>, voters: usize) -> Option<WallTime> {
+    clocks.sort_unstable_by(|one, other| other.cmp(one));
+    clocks.get(voters / 2).copied()
+}
+
+fn is_far(a: WallTime, b: WallTime) -> bool {
+    u128::from(a.0.abs_diff(b.0)) > OFF_MAX.get().as_millis()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::replica::cluster::NodeReport;
+    use crate::api::testing::member;
+
+    const NOW: u64 = 1_700_000_000_000;
+    const YEAR: u64 = 365 * 24 * 3_600_000;
+
+    fn off(clocks: &[Option<u64>]) -> Vec<u64> {
+        let view = |(at, clock): (usize, &Option<u64>)| {
+            let report = clock.map(|clock| NodeReport {
+                version: String::new(),
+                key_set: 0,
+                clock: WallTime(clock),
+                history: Default::default(),
+                groups: Vec::new(),
+                reads: Default::default(),
+                unencrypted: Default::default(),
+            });
+            let node = NodeId(at as u64 + 1);
+            MemberView { node, member: member(node.0), voter: true, report: report.ok_or("down".to_owned()) }
+        };
+        let members: Vec<MemberView> = clocks.iter().enumerate().map(view).collect();
+        that_differ(&members).map_or_else(Vec::new, |alarm| alarm.nodes.into_iter().map(|node| node.0).collect())
+    }
+
+    #[test]
+    fn no_single_clock_says_how_late_it_is() {
+        let passed = |clocks: &[u64], voters| {
+            that_most_have_passed(clocks.iter().copied().map(WallTime).collect(), voters).map(|time| time.0)
+        };
+        assert_eq!(passed(&[5], 1), Some(5));
+        assert_eq!(passed(&[NOW, NOW + YEAR, NOW + 1], 3), Some(NOW + 1));
+        assert_eq!(passed(&[NOW, NOW + YEAR], 3), Some(NOW), "two of three answer: both must have passed it");
+        assert_eq!(passed(&[NOW + YEAR], 3), None);
+        assert_eq!(passed(&[NOW, NOW + YEAR], 2), Some(NOW));
+        assert_eq!(passed(&[], 0), None);
+    }
+
+    #[test]
+    fn those_far_from_the_others_are_named() {
+        let now = Some(NOW);
+        assert!(off(&[]).is_empty() && off(&[now]).is_empty() && off(&[None, now]).is_empty());
+        assert!(off(&[now, Some(NOW + 59_000), Some(NOW - 59_000)]).is_empty());
+        assert_eq!(off(&[now, now, Some(NOW + YEAR)]), [3]);
+        assert_eq!(off(&[Some(NOW - YEAR), now, None, now]), [1]);
+        assert_eq!(off(&[now, Some(NOW + YEAR)]), [1, 2], "of two, who is right?");
+        assert_eq!(off(&[now, Some(NOW + YEAR), Some(NOW - YEAR)]), [1, 2, 3]);
+    }
+}

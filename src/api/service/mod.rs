@@ -1,0 +1,9 @@
+//! What protocols call. It works on any node, whichever groups it has.
+
+mod audit_event;
+mod compare;
+pub(super) mod disclosure;
+pub(super) mod feed;
+pub(super) mod hooks;
+pub(super) mod search;
+pub(super) mod submit;

@@ -1,0 +1,91 @@
+//! Searches all groups for a text.
+
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use serde::{Deserialize, Serialize};
+use tokio::sync::Semaphore;
+
+use crate::api::groups::replica::Question;
+use crate::api::groups::{Groups, Wanted};
+use crate::api::replica::read::cursor::{Cursor, Position, Query};
+use crate::api::{ApiHandle, Match, PageRequest, ReadError};
+use crate::base::{GroupId, LogId, VersionVector};
+use crate::host::Work;
+use crate::keys::MatchPage;
+use crate::model::{Grants, Key, Namespace};
+
+/// A page of the matches in one group. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct SearchQuery {
+    text: String,
+    grants: Arc<Grants>,
+    after: Option<(Namespace, Key)>,
+    limit: usize,
+}
+
+/// A node searches on one thread at a time, and leaves the others to small requests.
+pub(in crate::api) struct SearchTurn(Arc<Semaphore>);
+
+impl Default for SearchTurn {
+    fn default() -> SearchTurn {
+        SearchTurn(Arc::new(Semaphore::new(1)))
+    }
+}
+
+impl Groups {
+    /// A page of the current entries that `grants` allow to read, and that have the text in their key or value. Returns
+    /// the revisions that were read, the page, and the next cursor. A page can be empty, and still not be the last.
+    pub async fn search_entries(
+        &self,
+        text: &str,
+        grants: Arc<Grants>,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<(VersionVector, Vec<Match>, Option<String>), ReadError> {
+        let query = Query::Search(text).encode();
+        let after = match self.main.open_cursor(page.cursor, &query)?.map(|cursor| cursor.position) {
+            None => None,
+            Some(Position::AfterEntry(namespace, key)) => Some((namespace, key)),
+            Some(_) => return Err(ReadError::InvalidCursor),
+        };
+        let asked = SearchQuery { text: text.to_owned(), grants, after, limit: page.limit };
+        let ask = async |group| {
+            self.must_reach(group).await?;
+            self.ask::<(Option<LogId>, MatchPage)>(group, wanted, Question::Search(asked.clone())).await
+        };
+        let shares =
+            self.between_splits(|| try_join_all(self.listed_groups("", &asked.grants).into_iter().map(&ask))).await?;
+        let revisions = VersionVector::from_iter(shares.iter().filter_map(|(applied, _)| *applied));
+        // The page ends where the first one does that has more.
+        let mut next = shares.iter().filter_map(|(_, page)| page.next.clone()).min();
+        let name = |found: &Match| (found.namespace.clone(), found.key.clone());
+        let mut matches = Vec::from_iter(shares.into_iter().flat_map(|(_, page)| page.matches));
+        matches.retain(|found| next.as_ref().is_none_or(|end| name(found) <= *end));
+        matches.sort_by_cached_key(name);
+        if matches.len() > page.limit {
+            matches.truncate(page.limit);
+            next = matches.last().map(name);
+        }
+        let next = next.map(|(namespace, key)| Position::AfterEntry(namespace, key));
+        let next_cursor = Cursor::of_next_page(&self.main.view()?, revisions.get(GroupId::MAIN), next, &query)?;
+        Ok((revisions, matches, next_cursor))
+    }
+
+    pub(in crate::api) async fn search_replica(
+        &self,
+        replica: &ApiHandle,
+        SearchQuery { text, grants, after, limit }: SearchQuery,
+    ) -> Result<(Option<LogId>, MatchPage), ReadError> {
+        let read = async {
+            let turn = self.table().search.0.clone().acquire_owned().await;
+            let view = replica.view()?;
+            let search = move || {
+                let _turn = turn;
+                Ok((view.applied(), view.search((&text, &grants), after.as_ref(), limit)?))
+            };
+            self.host().offload(Work::Read, search).await
+        };
+        self.host().until(replica.read_deadline(), read).await.unwrap_or(Err(ReadError::Overloaded))
+    }
+}

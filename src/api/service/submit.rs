@@ -1,0 +1,108 @@
+//! The way of a client's write, whatever its protocol: grants, idempotency key, session, secrets, and then its group.
+
+use std::collections::BTreeMap;
+
+use crate::api::groups::Groups;
+use crate::api::{LeaderRequest, Vault, WriteError};
+use crate::base::SessionToken;
+use crate::model::{
+    Applied, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing, Namespace,
+    Once, Op, Write,
+};
+use crate::secrets::DataKeys;
+
+/// A write that the grants of its client allow.
+#[derive(Clone, Debug)]
+pub struct Submission {
+    op: Op,
+    credential: Option<Credential>,
+    pub condition: Condition,
+    /// Ignored in a dry run.
+    pub idempotency_key: Option<IdempotencyKey>,
+    /// Why the write cannot wait for approvals.
+    pub override_reason: Option<String>,
+    pub is_dry_run: bool,
+    /// The entries that must become secrets (true), or must not be (false). The others remain what they are.
+    pub secrecy: BTreeMap<(Namespace, Key), bool>,
+    /// The write gets a later log time than all that this session has seen.
+    pub session: SessionToken,
+}
+
+/// Why a submission has no result.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SubmitError {
+    /// Nothing was written.
+    #[error("the time of the session is too far ahead of this cluster")]
+    SessionAhead,
+    /// Nothing was written, because a secret cannot be encrypted.
+    #[error("a secret cannot be encrypted")]
+    Denied(Denial),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl Submission {
+    /// Apply checks `credential` again, because a key may be revoked in the meantime.
+    pub fn new(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
+        grants.require_op(&op)?;
+        let (condition, session, secrecy) = Default::default();
+        Ok(Submission {
+            op,
+            credential,
+            condition,
+            idempotency_key: None,
+            override_reason: None,
+            is_dry_run: false,
+            secrecy,
+            session,
+        })
+    }
+
+    /// Whether a repeat returns the result of the first attempt.
+    pub fn is_once(&self) -> bool {
+        self.idempotency_key.is_some() && !self.is_dry_run
+    }
+
+    fn into_write(self, vault: &Vault, keys: Option<&DataKeys>) -> Result<Write, Denial> {
+        let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, secrecy, .. } = self;
+        let once = idempotency_key.filter(|_| !is_dry_run).map(|key| {
+            let plain = Fingerprint::of(&op, &condition);
+            let fingerprint = override_reason.as_ref().map_or(plain, |reason| plain.overriding(reason));
+            Box::new(Once { key, fingerprint })
+        });
+        let plain = secrecy.iter().filter(|(_, is_secret)| !**is_secret).map(|(name, _)| name.clone()).collect();
+        let clearance = Clearance { override_reason, is_dry_run, plain, ..Clearance::default() };
+        let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
+        let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance };
+        if let Some(keys) = keys {
+            vault.seal_write(keys, &mut write, |name| secrecy.get(name) == Some(&true))?;
+        }
+        Ok(write)
+    }
+}
+
+impl Groups {
+    /// Executes the write of a client. A refusal by the state, like a failed condition, is an outcome.
+    pub async fn submit(&self, request: LeaderRequest<Submission>) -> Result<Applied, SubmitError> {
+        let submission = &request.operation;
+        if !submission.session.versions.is_empty() && !Box::pin(self.order_after(&submission.session)).await? {
+            return Err(SubmitError::SessionAhead);
+        }
+        let has_secrets = submission.secrecy.values().any(|is_secret| *is_secret);
+        let keys = if has_secrets { Some(Box::pin(self.data_keys(&request.request_id)).await?) } else { None };
+        // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
+        let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
+        let vault = self.vault().clone();
+        let prepare = move || {
+            let LeaderRequest { operation, actor, request_id, on_follower, trace } = request;
+            Ok(LeaderRequest {
+                operation: operation.into_write(&vault, keys.as_deref())?,
+                actor,
+                request_id,
+                on_follower,
+                trace,
+            })
+        };
+        Ok(self.write(self.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?).await?)
+    }
+}

@@ -1,0 +1,113 @@
+//! Finds the Raft group of a read, and calls its handler once that group is new enough.
+
+use axum::http::HeaderMap;
+use axum::response::Response;
+
+use super::admit::Call;
+use super::query::Query;
+use super::{consistency, relay};
+use crate::api::{Age, Freshness, Staleness, Wanted};
+use crate::base::GroupId;
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Effect, Endpoint};
+use crate::http::response::problem::Problem;
+use crate::http::response::stale;
+use crate::http::rest::diff::AGAINST;
+use crate::http::rest::watch::WATCH;
+use crate::model::Namespace;
+
+/// Whether the endpoint reads one namespace, in the group that has it.
+pub(super) fn is_routed(endpoint: &Endpoint) -> bool {
+    endpoint.effect == Effect::Read && matches!(endpoint.access, Access::Namespace(_)) && !endpoint.spans_groups
+}
+
+/// What a replica of a group must have applied.
+pub(crate) fn freshness<'a>(
+    endpoint: &Endpoint,
+    headers: &HeaderMap,
+    query: &'a Query,
+    wanted: &Wanted,
+    group: GroupId,
+) -> Result<Freshness<'a>, Problem> {
+    let mut freshness = Freshness { cursor: query.get("cursor"), ..wanted.of(group) };
+    for needs in endpoint.parameters.iter().filter_map(|parameter| parameter.needs) {
+        needs(headers, query, group, &mut freshness)?;
+    }
+    Ok(freshness)
+}
+
+/// Serves a read.
+pub(crate) async fn serve(
+    endpoint: &Endpoint,
+    state: &HttpState,
+    call: Call,
+    redirect: bool,
+) -> Result<Response, Problem> {
+    let groups = state.groups();
+    groups.learn(&call.wanted.versions, call.wanted.timeout).await?;
+    // A watch follows splits by itself.
+    if endpoint.path == WATCH {
+        return route(endpoint, state, call, redirect).await;
+    }
+    groups.between_splits(move || route(endpoint, state, call.again(), redirect)).await
+}
+
+async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
+    let groups = state.groups();
+    let has_cluster_key = call.caller.as_ref().is_some_and(|caller| caller.has_key_in_cluster());
+    if endpoint.spans_groups || call.query.get(AGAINST).is_some() {
+        // The handler asks the quorum of each group.
+        let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
+        let of_main = Freshness { linearizable: call.wanted.linearizable && has_cluster_key, ..of_main };
+        consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
+        let (query, context) = (call.query.clone(), call.context.clone());
+        let dated = dated_groups(endpoint, state, &call);
+        let (outcome, age) = groups.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
+        let outcome = stale::mark(outcome, age);
+        return consistency::or_redirect(state, outcome, redirect, &query, &context);
+    }
+    let group = if is_routed(endpoint) { groups.group_of(&call.namespace()?) } else { GroupId::MAIN };
+    if group == GroupId::MAIN {
+        return on_replica(endpoint, state.clone(), call, redirect).await;
+    }
+    let of_main = call.wanted.of_main(group, has_cluster_key);
+    consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
+    match groups.local(group) {
+        Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
+        None => {
+            let is_eventual = !call.wanted.of(group).linearizable;
+            let (outcome, age) = groups.with_age(&[group], Box::pin(relay::send(state, group, call))).await;
+            // A replica marks its response itself, unless it runs version 0.3.0 or older.
+            if is_eventual && age.staleness == Staleness::Stalled { stale::mark(outcome, age) } else { outcome }
+        }
+    }
+}
+
+/// The groups whose age is that of a read over several groups.
+fn dated_groups(endpoint: &Endpoint, state: &HttpState, call: &Call) -> Vec<GroupId> {
+    let groups = state.groups();
+    // A watch has its age when it responds.
+    if call.wanted.linearizable || endpoint.path == WATCH {
+        return Vec::new();
+    }
+    match call.query.get(AGAINST) {
+        Some(other) => {
+            let both = call.namespace().into_iter().chain(Namespace::parse(other));
+            both.map(|namespace| groups.group_of(&namespace)).collect()
+        }
+        None => groups.listed_groups("", &call.caller().grants),
+    }
+}
+
+/// Serves a read from the replica of `state`.
+pub(crate) async fn on_replica(
+    endpoint: &Endpoint,
+    state: HttpState,
+    call: Call,
+    redirect: bool,
+) -> Result<Response, Problem> {
+    let freshness = freshness(endpoint, &call.headers, &call.query, &call.wanted, state.api().identity().group)?;
+    consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
+    let age = if freshness.linearizable { Age::default() } else { state.api().age() };
+    stale::mark((endpoint.handler)(state, call).await, age)
+}

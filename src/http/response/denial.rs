@@ -1,0 +1,64 @@
+//! The problems for commands that a policy, a change request, inheritance or a secret refuses.
+
+use serde_json::{Value, json};
+
+use super::problem::Problem;
+use crate::http::request::auth::Caller;
+use crate::model::{CHANGE_BYTES_MAX, Denial, Missing, Violation};
+use crate::wire::{self, Slug};
+
+pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
+    let refuse = |slug, why: String| Problem::new(slug, format!("nothing was written: {why}"));
+    match denial {
+        Denial::Forbidden(grant) => caller.forbidden(&Missing(grant)),
+        Denial::ChangeRequired { prefix, .. } => refuse(
+            Slug::ChangeRequired,
+            format!(
+                "the policy of {prefix} requires approvals. Propose a change with POST /api/v1/changes. In an emergency, \
+                 an admin of {prefix} can add ?override=REASON"
+            ),
+        )
+        .member("policy", prefix.to_string()),
+        Denial::Violations(found) => violations(found, "Correct the values"),
+        Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
+        Denial::TooLarge => refuse(
+            Slug::PayloadTooLarge,
+            format!("the old and new values of a change have at most {CHANGE_BYTES_MAX} bytes together. Propose several"),
+        ),
+        Denial::OldDigest => {
+            refuse(Slug::PreconditionFailed, "the change has another digest now. Review it again".to_owned())
+        }
+        Denial::OwnChange => {
+            refuse(Slug::Forbidden, "you have written or edited this change. Ask another publisher".to_owned())
+        }
+        Denial::ApprovalMissing { has, needs } => refuse(
+            Slug::ApprovalMissing,
+            format!("the change has {has} of the {needs} approvals that it needs. Ask a publisher to approve it"),
+        ),
+        Denial::Stale(moved) => {
+            let first = moved.first().map(|(namespace, key)| format!("{namespace}/-/{key}")).unwrap_or_default();
+            let others = if moved.len() > 1 { format!(" and {} more", moved.len() - 1) } else { String::new() };
+            let why = format!("somebody has changed {first}{others} in the meantime. Edit the draft, or propose a new change");
+            refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
+        }
+        Denial::Inheritance(why) => refuse(Slug::InheritanceConflict, why),
+        Denial::Secret(why) => refuse(Slug::SecretConflict, why),
+        Denial::SecretTooLarge(why) => refuse(Slug::PayloadTooLarge, why),
+        Denial::Locked(master_key) => crate::http::rest::secrets::locked(&master_key),
+        Denial::Conflict(state) => {
+            let why = format!("the state of the change is {}, which does not allow this step", state.as_str());
+            refuse(Slug::ChangeConflict, why).member("state", state.as_str())
+        }
+    }
+}
+
+pub(crate) fn violations(found: Vec<Violation>, advice: &str) -> Problem {
+    let first = found.first().map_or(String::new(), |Violation { namespace, key, pointer, message, .. }| {
+        format!("{namespace}/-/{key}{}{pointer}: {message}", if pointer.is_empty() { "" } else { " at " })
+    });
+    let others =
+        if found.len() > 1 { format!(", and {} more in `violations`", found.len() - 1) } else { String::new() };
+    let all = json!(Vec::from_iter(found.into_iter().map(wire::Violation::from)));
+    let detail = format!("nothing was written: a schema refuses {first}{others}. {advice}");
+    Problem::new(Slug::SchemaViolation, detail).member("violations", all)
+}

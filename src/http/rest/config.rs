@@ -1,0 +1,228 @@
+//! Entries: get, set, delete.
+
+use axum::body::Body;
+use axum::http::{StatusCode, header};
+use axum::response::Response;
+
+use super::secrets::{self, REVEAL};
+use super::{file, past};
+use crate::api::Moment;
+use crate::base::LogId;
+use crate::base::limits::VALUE_BYTES_MAX;
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
+use crate::http::openapi::forms::{self, one_of};
+use crate::http::request::admit::Call;
+use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, write, write_values};
+use crate::http::request::{accept, body, conditional};
+use crate::http::response::problem::Problem;
+use crate::http::response::shape;
+use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
+use crate::wire::{self, CheckValue, Entry, NewValue, SetRequest, Slug};
+
+/// The media type of a response that contains only the value.
+const VALUE: &str = "text/plain";
+
+pub(crate) const ENTRY: &str = "/api/v1/config/{namespace}/{key}";
+
+pub(super) const EFFECTIVE: Parameter = in_query(
+    "effective",
+    forms::flag,
+    "Show the namespace with what it inherits from its parents. An inherited entry has `from`.",
+);
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint {
+        id: "getEntry",
+        summary: "Get an entry",
+        description: "As this node has it, unless `consistency` asks for more. `Accept: text/plain` or `format=raw` \
+                      returns the value alone, byte for byte. A secret is 403 for a key without the right to it.",
+        parameters: &[
+            past::AT,
+            EFFECTIVE,
+            REVEAL,
+            in_query(
+                "format",
+                || one_of(&["json", "raw"]),
+                "The entry in JSON, or its value alone. By default `Accept` decides, and without one it is JSON.",
+            ),
+        ],
+        has_etag: true,
+        answers: &[answer(200, "The entry, or its value. Each has its own ETag.", &[json::<Entry>(), text(VALUE)])],
+        problems: &[Slug::NotFound, Slug::Compacted, Slug::DifferentGroups, Slug::SecretUnavailable],
+        ..reads(ENTRY, Access::Namespace(Role::Reader), |s, c| Box::pin(get(s, c)))
+    },
+    Endpoint {
+        id: "setEntry",
+        summary: "Set an entry",
+        description: "Answered once a majority has the write on disk and this node has applied it. Setting an equal \
+                      value is still a write. A namespace that does not exist is created in the same revision, owned \
+                      by the principal that sets the entry. A body of `text/plain` is the value itself, with the type \
+                      `string`.",
+        has_etag: true,
+        body: &[json::<NewValue>(), text(VALUE)],
+        answers: &[
+            answer(200, "The entry existed, and was set.", &[json::<Entry>()]).with(&[shape::WARNING]),
+            answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
+        ],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[
+            Slug::InvalidValue,
+            Slug::QuotaExceeded,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::SecretConflict,
+            Slug::SecretUnavailable,
+            Slug::UpgradeInProgress,
+        ],
+        ..writes("PUT", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(put(s, c)))
+    },
+    Endpoint {
+        id: "deleteEntry",
+        summary: "Delete an entry",
+        description: "The namespace remains, even without entries.",
+        has_etag: true,
+        answers: &[answer(204, "The entry was deleted.", &[])],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[Slug::NotFound, Slug::ChangeRequired, Slug::UpgradeInProgress],
+        ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
+    },
+];
+
+pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let is_raw = is_raw(&call)?;
+    let (namespace, key) = (call.namespace()?, call.key()?);
+    let at = past::moment(&call.query, "at", state.api().identity().group)?;
+    let audience = call.query.get(REVEAL.name).map(|_| call.audience()).transpose()?;
+    let is_effective = call.query.is_true(EFFECTIVE.name)?;
+    let answer = match at {
+        _ if is_effective => state.api().read_effective(&namespace, &key, at).await?,
+        None => state.api().read(&namespace, &key).await?,
+        Some(at) => state.api().read_at(&namespace, &key, at).await?,
+    };
+    let Some(entry) = answer.value else {
+        let absent = if at.is_some() { past::absent(answer.applied) } else { absent(answer.applied) };
+        return Err(if is_effective { absent } else { or_inherited(&state, (&namespace, &key), at, absent).await });
+    };
+    let mut plain = None;
+    if entry.content.is_sealed {
+        let audience = audience.map_or_else(|| call.audience(), Ok)?;
+        let disclosure = Box::pin(state.groups().disclosure_of(&audience, &entry)).await?;
+        plain = disclosure.plain(&entry).map_err(|why| secrets::hidden(key.as_str(), why).version(answer.applied))?;
+        if is_raw && plain.is_none() {
+            let detail = "the entry is a secret, and its value alone cannot be shown with reveal=false";
+            return Err(Problem::invalid(detail).version(answer.applied));
+        }
+    }
+    let etag = if is_raw { shape::raw_etag(entry.revision) } else { shape::etag(entry.revision) };
+    let etag = if entry.namespace == namespace { etag } else { shape::varied(etag, entry.namespace.as_str()) };
+    let is_revealed = plain.is_some();
+    conditional::read(&call.headers, etag, answer.applied, || {
+        if !is_raw {
+            return shape::entry(StatusCode::OK, answer.applied, &entry, (&namespace, plain.as_deref()));
+        }
+        let mut response = shape::empty(StatusCode::OK, answer.applied);
+        *response.body_mut() = Body::from(plain.unwrap_or(entry.content.value));
+        response.headers_mut().insert(header::CONTENT_TYPE, file::content_type(VALUE));
+        response
+    })
+    .map(|response| secrets::private(response, is_revealed))
+}
+
+/// Says so if the namespace inherits an entry that it does not have itself.
+async fn or_inherited(
+    state: &HttpState,
+    (namespace, key): (&Namespace, &Key),
+    at: Option<Moment>,
+    mut absent: Problem,
+) -> Problem {
+    let inherited = state.api().read_effective(namespace, key, at).await.ok().and_then(|found| found.value);
+    let Some(from) = inherited.map(|entry| entry.namespace).filter(|from| from != namespace) else { return absent };
+    absent.detail =
+        format!("the namespace does not have this entry itself, but inherits it from {from}: add ?effective=true");
+    absent.member("from", from.to_string())
+}
+
+/// Whether the response contains only the value. `format` takes precedence over `Accept`.
+fn is_raw(call: &Call) -> Result<bool, Problem> {
+    let format = match call.query.get("format") {
+        None => return Ok(call.media_type == VALUE),
+        Some("raw") => VALUE,
+        Some("json") => JSON,
+        Some(_) => return Err(Problem::invalid("format is raw, for the value alone, or json")),
+    };
+    accept::choose(&call.headers, &[format])?;
+    Ok(format == VALUE)
+}
+
+pub(crate) async fn put(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
+    let checked = |new: NewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
+    let (secret, content) = if body::is_text(&call.headers)? {
+        let value = body::plain(&call.headers, call.body).await?;
+        checked(NewValue { value, ..NewValue::default() })?
+    } else {
+        let example = r#"{"value":"...","type":"string"}"#;
+        let new: NewValue = body::json(state.host(), &call.headers, call.body, example).await?;
+        state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
+    };
+    let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
+    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&state, &secrecy, &call.wanted)).await;
+    let sent = content.value.clone();
+    let op = Op::Set { namespace, key, content };
+    let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (op, secrecy)).await?;
+    let Outcome::Set { entry, created } = applied.outcome else {
+        return Err(Problem::internal("a set had an outcome of another operation"));
+    };
+    // The client has just sent the value, so it needs no right to see it.
+    let plain = entry.content.is_sealed.then_some(sent);
+    Ok(secrets::warned(was_set(applied.revision, (entry, plain), created), was_plain))
+}
+
+/// The response to a write that has set an entry, with the plain text of a secret.
+pub(super) fn was_set(revision: LogId, (entry, plain): (model::Entry, Option<String>), created: bool) -> Response {
+    let status = if created { StatusCode::CREATED } else { StatusCode::OK };
+    let mut response = shape::entry(status, Some(revision), &entry, (&entry.namespace, plain.as_deref()));
+    response.headers_mut().insert(header::ETAG, shape::etag(entry.revision));
+    secrets::private(response, plain.is_some())
+}
+
+pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
+    let op = Op::Delete { namespace, key };
+    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    match applied.outcome {
+        Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),
+        Outcome::Absent => Err(absent(Some(applied.revision))),
+        _ => Err(Problem::internal("a delete had an outcome of another operation")),
+    }
+}
+
+/// Converts a request to the new content of an entry, if its value passes the check.
+pub(crate) fn content(new: NewValue, check: CheckValue) -> Result<Content, Problem> {
+    let NewValue { value, value_type, secret, .. } = &new;
+    if value.len() > VALUE_BYTES_MAX {
+        let detail = format!("the value has {} bytes, the limit is {VALUE_BYTES_MAX}", value.len());
+        return Err(Problem::new(Slug::PayloadTooLarge, detail));
+    }
+    check(*value_type, value).map_err(|error| {
+        let name = value_type.as_str();
+        if *secret == Some(true) {
+            return Problem::new(
+                Slug::InvalidValue,
+                format!("the secret is not valid {name}: correct it, or set it with the type string"),
+            );
+        }
+        let detail = format!("invalid {name}: {error}. Correct the value, or set it with the type string");
+        Problem::new(Slug::InvalidValue, detail).member("line", error.line).member("column", error.column)
+    })?;
+    Content::try_from(SetRequest::from(new)).map_err(|error| Problem::invalid(error.to_string()))
+}
+
+fn absent(version: Option<LogId>) -> Problem {
+    Problem::new(
+        Slug::NotFound,
+        "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
+    )
+    .version(version)
+}

@@ -1,0 +1,211 @@
+//! Namespaces: list, get, set, delete.
+
+use axum::http::{StatusCode, header};
+use axum::response::Response;
+
+use super::resources;
+use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
+use crate::base::{GroupId, LogId};
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads, writes};
+use crate::http::openapi::forms;
+use crate::http::request::admit::Call;
+use crate::http::request::auth::Caller;
+use crate::http::request::query::{CURSOR, LIMIT};
+use crate::http::request::write::{OVERRIDE, write};
+use crate::http::request::{body, conditional, session};
+use crate::http::response::problem::Problem;
+use crate::http::response::{denial, shape};
+use crate::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
+use crate::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
+
+const NAMESPACE: &str = "/api/v1/namespaces/{namespace}";
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint {
+        id: "listNamespaces",
+        summary: "List the namespaces",
+        description: "Those that the key may read, in byte order. All pages of one cursor show the same revision, on any node.",
+        parameters: &[in_query("prefix", forms::text, "Only namespaces that begin with this."), LIMIT, CURSOR],
+        has_etag: true,
+        answers: &[answer(200, "A page.", &[json::<NamespaceList>()])],
+        problems: &[Slug::InvalidCursor, Slug::CursorExpired],
+        spans_groups: true,
+        ..reads("/api/v1/namespaces", Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
+    },
+    Endpoint {
+        id: "getNamespace",
+        summary: "Get a namespace",
+        description: "Its description, owner and parents, as this node has them unless `consistency` asks for more.",
+        has_etag: true,
+        answers: &[answer(200, "The namespace.", &[json::<Namespace>()])],
+        problems: &[Slug::NotFound],
+        ..reads(NAMESPACE, Access::Namespace(Role::Reader), |s, c| Box::pin(get(s, c)))
+    },
+    Endpoint {
+        id: "setNamespace",
+        summary: "Create a namespace, or set its description, owner and parents",
+        description: "Entries do not change. Changing the parents requires admin on the namespace, reader on all new \
+                      ancestors, and `override` where a policy wants approvals.",
+        parameters: &[OVERRIDE],
+        problems: &[
+            Slug::InheritanceConflict,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::DifferentGroups,
+            Slug::UpgradeInProgress,
+        ],
+        has_etag: true,
+        body: &[json::<NamespaceSettings>()],
+        answers: &[
+            answer(200, "The namespace existed, and was set.", &[json::<Namespace>()]),
+            answer(201, "The namespace did not exist, and was created.", &[json::<Namespace>()]),
+        ],
+        ..writes("PUT", NAMESPACE, Access::Namespace(Role::Writer), |s, c| Box::pin(put(s, c)))
+    },
+    Endpoint {
+        id: "deleteNamespace",
+        summary: "Delete an empty namespace",
+        description: "Refused while the namespace has entries, or is a parent. With parents, it requires admin, and \
+                      `override` where a policy wants approvals.",
+        parameters: &[OVERRIDE],
+        has_etag: true,
+        answers: &[answer(204, "The namespace was deleted.", &[])],
+        problems: &[
+            Slug::NotFound,
+            Slug::NamespaceNotEmpty,
+            Slug::InheritanceConflict,
+            Slug::ChangeRequired,
+            Slug::UpgradeInProgress,
+        ],
+        ..writes("DELETE", NAMESPACE, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
+    },
+];
+
+pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let (page, grants) = (call.query.page()?, call.caller().grants.clone());
+    let prefix = call.query.get("prefix").unwrap_or_default();
+    let (revisions, found, next_cursor) = state.groups().namespaces(prefix, grants, page, &call.wanted).await?;
+    let (items, pagination) =
+        (found.into_iter().map(shape::namespace).collect(), shape::pagination(page.limit, next_cursor));
+    let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
+    let (changed, shown) = (state.groups().namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));
+    let version = changed.value.and(page.cursor).and(changed.applied).or(shown);
+    let etag = match changed.value {
+        Some(changed) => shape::filtered_list_etag(Some(changed), &call.caller().grants),
+        None => shape::content_etag(&(&list.items, list.pagination.has_more)),
+    };
+    let response = conditional::read(&call.headers, etag, version, || shape::json(StatusCode::OK, version, &list))?;
+    Ok(session::showing(response, revisions))
+}
+
+pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let answer = state.api().namespace(&call.namespace()?).await?;
+    let namespace = answer.value.ok_or_else(|| absent(answer.applied))?;
+    conditional::read(&call.headers, shape::etag(namespace.revision), answer.applied, || {
+        shape::json(StatusCode::OK, answer.applied, &shape::namespace(namespace))
+    })
+}
+
+pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (namespace, hop) = (call.namespace()?, call.query.hop()?);
+    let example = r#"{"description":"...","owner":"team@example.org"}"#;
+    let body = std::mem::take(&mut call.body);
+    let NamespaceSettings { description, owner, parents } =
+        body::json(state.host(), &call.headers, body, example).await?;
+    must_fit("a description", description.as_deref().unwrap_or_default(), DESCRIPTION_BYTES_MAX)?;
+    must_fit("an owner", owner.as_deref().unwrap_or_default(), OWNER_BYTES_MAX)?;
+    if owner.as_ref().is_some_and(String::is_empty) {
+        return Err(Problem::invalid("a namespace requires an owner"));
+    }
+    let op = match (description, owner, parents) {
+        (Some(description), Some(owner), None) => Op::SetNamespace { namespace, description, owner },
+        (description, _, None) => {
+            let missing = if description.is_none() { "description" } else { "owner" };
+            return Err(Problem::invalid(format!("invalid body: missing field `{missing}`. Send one like {example}")));
+        }
+        (description, owner, Some(parents)) => {
+            let parents = Some(checked_parents(&state, call.caller(), &namespace, parents).await?);
+            Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
+        }
+    };
+    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await.map_err(|mut problem| {
+        if problem.slug == Slug::DifferentGroups {
+            problem.detail = "nothing was written: a namespace and its ancestors must be in one group".to_owned();
+        }
+        problem
+    })?;
+    let Outcome::NamespaceSet { namespace, created } = applied.outcome else {
+        return Err(Problem::internal("the set of a namespace had an outcome of another operation"));
+    };
+    let status = if created { StatusCode::CREATED } else { StatusCode::OK };
+    let etag = shape::etag(namespace.revision);
+    let mut response = shape::json(status, Some(applied.revision), &shape::namespace(namespace));
+    response.headers_mut().insert(header::ETAG, etag);
+    Ok(response)
+}
+
+/// Parses the parents of a namespace, and checks what it would inherit against its schemas. Apply checks the rest.
+async fn checked_parents(
+    state: &HttpState,
+    caller: &Caller,
+    namespace: &model::Namespace,
+    names: Vec<String>,
+) -> Result<Vec<model::Namespace>, Problem> {
+    if names.len() > PARENTS_MAX {
+        return Err(denial::problem(
+            Denial::Inheritance(format!("a namespace has at most {PARENTS_MAX} parents")),
+            caller,
+        ));
+    }
+    let mut parents = Vec::new();
+    for name in names {
+        let parent = model::Namespace::parse(&name).map_err(|error| Problem::invalid(format!("parents: {error}")))?;
+        if parents.contains(&parent) {
+            return Err(Problem::invalid(format!("parents has {parent} twice: name it once")));
+        }
+        parents.push(parent);
+    }
+    resources::require_level(state).await?;
+    if caller.grants.allow(Role::Admin, namespace) {
+        let violations = state.groups().violations_of_parents((namespace, &parents), &caller.rights).await?;
+        if !violations.is_empty() {
+            return Err(denial::violations(violations, "Correct these entries of the new ancestors first"));
+        }
+    }
+    Ok(parents)
+}
+
+pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let (namespace, hop) = (call.namespace()?, call.query.hop()?);
+    let op = Op::DeleteNamespace { namespace: namespace.clone() };
+    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    match applied.outcome {
+        Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),
+        Outcome::Absent => Err(absent(Some(applied.revision))),
+        Outcome::NamespaceNotEmpty => {
+            let list = format!("/api/v1/config/{}", namespace.as_str().replace('/', "%2F"));
+            let detail =
+                format!("the namespace is not empty, nothing was deleted: delete its entries first (GET {list})");
+            Err(Problem::new(Slug::NamespaceNotEmpty, detail).version(Some(applied.revision)))
+        }
+        _ => Err(Problem::internal("the delete of a namespace had an outcome of another operation")),
+    }
+}
+
+fn must_fit(what: &str, text: &str, bytes_max: usize) -> Result<(), Problem> {
+    if text.len() <= bytes_max {
+        return Ok(());
+    }
+    let detail = format!("{what} is at most {bytes_max} bytes, this one has {}", text.len());
+    Err(Problem::new(Slug::PayloadTooLarge, detail))
+}
+
+fn absent(version: Option<LogId>) -> Problem {
+    Problem::new(
+        Slug::NotFound,
+        "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists \
+         all namespaces",
+    )
+    .version(version)
+}

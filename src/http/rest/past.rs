@@ -1,0 +1,152 @@
+//! The past: the history of an entry, and rollback.
+
+use axum::http::StatusCode;
+use axum::response::Response;
+
+use super::config;
+use super::secrets::{self, REVEAL};
+use crate::api::{Hidden, HistoryAnswer, Moment, ReadError};
+use crate::base::{GroupId, LogId, VersionVector};
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
+use crate::http::openapi::forms;
+use crate::http::request::admit::Call;
+use crate::http::request::body;
+use crate::http::request::query::{CURSOR, LIMIT, Query};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
+use crate::http::response::problem::{self, Problem};
+use crate::http::response::shape;
+use crate::model::{KeyState, Op, Outcome, Role};
+use crate::wire::{Entry, HistoryItem, HistoryList, RollbackRequest, Slug};
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint {
+        id: "listHistory",
+        summary: "Show the revision history of an entry",
+        description: "Newest first, including deletions. A key that was never set is 404. A secret has no `value`, unless the key may \
+                      read it.",
+        parameters: &[REVEAL, LIMIT, CURSOR],
+        answers: &[answer(200, "A page.", &[json::<HistoryList>()])],
+        problems: &[Slug::InvalidCursor, Slug::CursorExpired, Slug::NotFound],
+        ..reads("/api/v1/config/{namespace}/{key}/history", Access::Namespace(Role::Reader), |s, c| {
+            Box::pin(history(s, c))
+        })
+    },
+    Endpoint {
+        id: "rollbackEntry",
+        summary: "Roll an entry back to a revision",
+        description: "Writes the value and type that the entry had at a revision of its history, as a new revision. If \
+                      that revision deleted the entry, it is deleted again. History keeps all revisions. The old value \
+                      is looked up when the write is applied, so that no other write comes between.",
+        has_etag: true,
+        body: &[json::<RollbackRequest>()],
+        answers: &[
+            answer(200, "The entry existed, and was set.", &[json::<Entry>()]),
+            answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
+            answer(204, "The entry was deleted, as it was by that revision.", &[]),
+        ],
+        parameters: &[DRY_RUN, OVERRIDE],
+        problems: &[
+            Slug::NotFound,
+            Slug::Compacted,
+            Slug::QuotaExceeded,
+            Slug::ChangeRequired,
+            Slug::SchemaViolation,
+            Slug::SecretUnavailable,
+            Slug::UpgradeInProgress,
+        ],
+        ..writes("POST", "/api/v1/config/{namespace}/{key}/rollback", Access::Namespace(Role::Writer), |s, c| {
+            Box::pin(rollback(s, c))
+        })
+    },
+];
+
+/// Reads an earlier state.
+pub(super) const AT: Parameter = Parameter {
+    needs: Some(|_, query, group, freshness| {
+        freshness.moments[0] = moment(query, "at", group)?;
+        Ok(())
+    }),
+    ..in_query(
+        "at",
+        forms::moment,
+        "Read the state right after this revision, or after the last revision whose log time is not later than this \
+         time: the same on every node. The node waits some seconds at most until it has applied that (otherwise 503 \
+         `version-not-reached`). A revision whose write was lost is 409 `version-unknown`.",
+    )
+};
+
+/// Parses a revision or a time in the query. Of the revisions of several groups, it takes that of `group`.
+pub(crate) fn moment(query: &Query, name: &str, group: GroupId) -> Result<Option<Moment>, Problem> {
+    let Some(text) = query.get(name) else { return Ok(None) };
+    let of_group = || text.parse::<VersionVector>().ok()?.for_group(group).map(Moment::Revision);
+    let moment = Moment::parse(text).or_else(of_group).ok_or_else(|| {
+        Problem::invalid(format!(
+            "{name} is a revision like 5:42, or a time like 2026-01-02T03:04:05Z: a '+' in a URL is written %2B"
+        ))
+    })?;
+    Ok(Some(moment))
+}
+
+pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let page = call.query.page()?;
+    let (namespace, key) = (call.namespace()?, call.key()?);
+    let (limit, disclosure) = (page.limit, state.groups().disclosure(call.audience()?).await?);
+    let may_have_secrets = disclosure.rights().is_some();
+    let item = move |state: KeyState| {
+        let plain = if let KeyState::Live(entry) = &state { Hidden::withheld(disclosure.plain(entry))? } else { None };
+        let item = HistoryItem::from(state);
+        Ok(HistoryItem { value: plain.flatten().or(item.value), ..item })
+    };
+    let page_of = move |answer: HistoryAnswer| {
+        Ok::<_, ReadError>(shape::to_json(&HistoryList {
+            items: answer.states.into_iter().map(&item).collect::<Result<_, ReadError>>()?,
+            revision: answer.applied.map(|applied| applied.to_string()),
+            pagination: shape::pagination(limit, answer.next_cursor),
+        }))
+    };
+    let answer = state.api().history(&namespace, &key, page, page_of).await?;
+    let never_set = || {
+        Problem::new(Slug::NotFound, "this key was never set, or was deleted so long ago that no history is kept: GET the namespace to see its keys")
+            .version(answer.applied)
+    };
+    let page = shape::json_bytes(StatusCode::OK, answer.applied, answer.value.ok_or_else(never_set)??);
+    Ok(secrets::private(page, may_have_secrets))
+}
+
+pub(crate) fn absent(version: Option<LogId>) -> Problem {
+    Problem::new(
+        Slug::NotFound,
+        "there was no entry of this namespace and key then: GET its history to see when there was one",
+    )
+    .version(version)
+}
+
+pub(crate) async fn rollback(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
+    let audience = call.audience()?;
+    let request: RollbackRequest = body::json(state.host(), &call.headers, call.body, r#"{"revision":"5:42"}"#).await?;
+    let revision: LogId = request.revision.parse().map_err(|_| {
+        Problem::invalid("revision is one of the key's history, like 5:42: GET the history to see them")
+    })?;
+    let op = Op::Rollback { namespace, key, revision };
+    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    match applied.outcome {
+        Outcome::Set { entry, created } => {
+            let plain = state.groups().disclosure(audience).await.ok().and_then(|it| it.plain(&entry).ok()?);
+            Ok(config::was_set(applied.revision, (entry, plain), created))
+        }
+        Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),
+        Outcome::Absent => {
+            let detail = "that revision deleted the entry, and there is none now: there is nothing to delete";
+            Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
+        }
+        Outcome::NoSuchRevision => {
+            let detail =
+                format!("the history of this key has no revision {revision}: GET the history to see those it has");
+            Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
+        }
+        Outcome::Compacted { oldest } => Err(problem::compacted(oldest, applied.revision)),
+        _ => Err(Problem::internal("a rollback had an outcome of another operation")),
+    }
+}

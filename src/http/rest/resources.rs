@@ -1,0 +1,122 @@
+//! The handlers that all kinds of resources share: get, list, set and delete.
+
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde::Serialize;
+
+use crate::api::{Found, ResourceQuery, WriteError};
+use crate::base::limits::VALUE_BYTES_MAX;
+use crate::base::{GroupId, LogId, VersionVector};
+use crate::http::HttpState;
+use crate::http::request::admit::Call;
+use crate::http::request::session;
+use crate::http::request::write::write;
+use crate::http::response::problem::Problem;
+use crate::http::response::shape;
+use crate::model::{Grants, Namespace, Outcome, Record, Resource, ResourceOp};
+use crate::wire::{ResourceList, Slug};
+
+/// How the API shows a kind of resource.
+pub(crate) trait Served: Resource {
+    type Wire: Serialize + Send + 'static;
+
+    /// The name in the path.
+    fn name(call: &Call) -> Result<String, Problem>;
+
+    fn show(state: &HttpState, grants: &Grants, found: Found) -> Option<Self::Wire>;
+}
+
+/// A resource that the request may read, and the version in which it was found.
+pub(crate) async fn find<R: Served>(state: &HttpState, call: &mut Call) -> Result<(Option<LogId>, Found), Problem> {
+    let query = ResourceQuery::one::<R>(call.caller().grants.clone(), &R::name(call)?);
+    let (versions, mut page) = state.groups().resources(&query, &call.wanted).await?;
+    let version = versions.iter().next();
+    Ok((version, page.found.pop().ok_or_else(|| absent::<R>(version))?))
+}
+
+/// Like [`find`], of a kind that is shown as it is stored.
+pub(crate) async fn record<R: Served>(state: &HttpState, call: &mut Call) -> Result<(Option<LogId>, Record), Problem> {
+    match find::<R>(state, call).await? {
+        (version, Found::Record(record)) => Ok((version, record)),
+        (version, Found::Change(..)) => Err(absent::<R>(version)),
+    }
+}
+
+pub(crate) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (version, found) = find::<R>(&state, &mut call).await?;
+    Ok(respond(&state, StatusCode::OK, version, R::show(&state, &call.caller().grants, found)).await)
+}
+
+pub(crate) async fn list<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let query = ResourceQuery::all::<R>(call.caller().grants.clone(), 0);
+    page::<R>(state, call, query).await
+}
+
+/// A page of a list. Its cursor is the last name, in hexadecimal.
+pub(crate) async fn page<R: Served>(state: HttpState, call: Call, query: ResourceQuery) -> Result<Response, Problem> {
+    let asked = call.query.page()?;
+    let name = |cursor| {
+        String::from_utf8(hex::decode(cursor).ok()?).ok().filter(|it| Namespace::parse(&it.replace('@', "-")).is_ok())
+    };
+    let invalid = || Problem::new(Slug::InvalidCursor, "the cursor belongs to another query: start again without it");
+    let after = asked.cursor.map(|cursor| name(cursor).ok_or_else(invalid)).transpose()?;
+    let query = ResourceQuery { after, limit: asked.limit, ..query };
+    let (versions, page): (VersionVector, _) = state.groups().resources(&query, &call.wanted).await?;
+    let list = ResourceList {
+        items: page.found.into_iter().filter_map(|found| R::show(&state, &call.caller().grants, found)).collect(),
+        revision: (!versions.is_empty()).then(|| versions.to_string()),
+        pagination: shape::pagination(asked.limit, page.next.map(hex::encode)),
+    };
+    Ok(session::showing(respond(&state, StatusCode::OK, versions.get(GroupId::MAIN), list).await, versions))
+}
+
+/// A resource can have megabytes, so another thread writes the JSON.
+pub(crate) async fn respond(
+    state: &HttpState,
+    status: StatusCode,
+    version: Option<LogId>,
+    body: impl Serialize + Send + 'static,
+) -> Response {
+    shape::json_bytes(status, version, state.host().compute(VALUE_BYTES_MAX, move || shape::to_json(&body)).await)
+}
+
+/// Refuses a request before it asks other nodes what they may not understand.
+pub(super) async fn require_level(state: &HttpState) -> Result<(), Problem> {
+    if state.groups().has_resources().await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
+}
+
+/// Sets a resource. Returns the status of the response, and what was stored.
+pub(crate) async fn set<R: Served>(
+    state: &HttpState,
+    call: Call,
+    namespace: Option<Namespace>,
+    resource: &R,
+) -> Result<(StatusCode, Record), Problem> {
+    let op = ResourceOp::set(&R::name(&call)?, namespace, resource);
+    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, op).await?;
+    match applied.outcome {
+        Outcome::ResourceSet { record, created } => {
+            Ok((if created { StatusCode::CREATED } else { StatusCode::OK }, *record))
+        }
+        Outcome::ResourceExists => {
+            let detail = format!("nothing was written: a {} that you may not change has this name", R::KIND.noun);
+            Err(Problem::new(Slug::Forbidden, detail))
+        }
+        _ => Err(Problem::internal("the set of a resource had an outcome of another operation")),
+    }
+}
+
+pub(crate) async fn delete<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let op = ResourceOp::delete::<R>(&R::name(&call)?);
+    let applied = write(&state, &call.headers, call.context, call.caller, call.query.hop()?, op).await?;
+    match applied.outcome {
+        Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),
+        Outcome::Absent => Err(absent::<R>(Some(applied.revision))),
+        _ => Err(Problem::internal("the deletion of a resource had an outcome of another operation")),
+    }
+}
+
+/// The same for a resource that the request may not read.
+pub(crate) fn absent<R: Resource>(version: Option<LogId>) -> Problem {
+    Problem::new(Slug::NotFound, format!("no such {} that you may read", R::KIND.noun)).version(version)
+}
