@@ -18,6 +18,7 @@
 //! | [`raft`] | openraft, its storage and network adapters, the Raft actor |
 //! | [`api`] | the API actor: admission, routing to the leader |
 //! | [`wire`] | public JSON shapes |
+//! | `formats` | reads and writes files of entries |
 //! | [`schema`] | checks values against JSON Schemas, within a budget |
 //! | [`secrets`] | the encryption of secrets |
 //! | [`hooks`] | the messages of webhooks |
@@ -45,6 +46,8 @@ pub mod cli;
 pub mod client;
 #[cfg(feature = "node")]
 pub mod config;
+#[cfg(feature = "node")]
+mod formats;
 #[cfg(feature = "node")]
 pub mod hooks;
 pub mod host;

@@ -22,7 +22,13 @@ use std::process::Command;
 const IMPORTS: &[(&str, &[&str])] = &[
     ("main", &["cli", "real", "http", "node", "config"]),
     // `schema` and `model`: `apply --check` validates files for a key that may not ask for a dry run.
-    ("cli", &["client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets", "schema", "model"]),
+    (
+        "cli",
+        &[
+            "client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets", "schema", "model",
+            "formats",
+        ],
+    ),
     ("client", &["wire", "host"]),
     ("inspect", &["node", "raft", "apply", "audit", "log", "keys", "model", "host"]),
     (
@@ -42,6 +48,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "secrets",
         ],
     ),
+    ("formats", &["wire", "model"]),
     ("schema", &["wire", "model"]),
     ("secrets", &["model", "host"]),
     ("raft", &["apply", "log", "peer", "model", "host", "config"]),

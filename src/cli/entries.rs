@@ -1,11 +1,10 @@
-//! Entries on the command line: `confman get`, `set`, `delete` and `list`, and the lines of an export.
+//! Entries on the command line: `confman get`, `set`, `delete` and `list`.
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::change::{self, ReviewOptions};
@@ -157,44 +156,6 @@ impl ValueEnum for ValueType {
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
         Some(PossibleValue::new(self.as_str()))
-    }
-}
-
-/// A line of an export, which `confman import` reads.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Line {
-    pub namespace: String,
-    pub key: String,
-    #[serde(rename = "type", default)]
-    pub value_type: ValueType,
-    pub value: String,
-    /// An import of a line without them leaves the labels of the entry as they are.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub labels: Option<Labels>,
-    /// An import of a line without it leaves a secret a secret.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<bool>,
-}
-
-impl From<Entry> for Line {
-    fn from(Entry { namespace, key, value_type, value, labels, secret, .. }: Entry) -> Line {
-        Line { namespace, key, value_type, value, labels, secret: secret.then_some(true) }
-    }
-}
-
-impl Line {
-    /// Whether an import would not change the entry.
-    pub fn matches(&self, entry: &Entry) -> bool {
-        // An entry without labels has `None`, a line that removes them an empty map.
-        let has_labels = self.labels.as_ref().is_none_or(|it| *it == entry.labels.clone().unwrap_or_default());
-        let is_comparable = !entry.masked && self.secret.is_none_or(|secret| secret == entry.secret);
-        is_comparable && entry.value_type == self.value_type && entry.value == self.value && has_labels
-    }
-
-    /// The operation that imports the line.
-    pub fn into_op(self) -> TxnOp {
-        let Line { namespace, key, value_type, value, labels, secret } = self;
-        TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret })
     }
 }
 

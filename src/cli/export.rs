@@ -10,10 +10,11 @@ use clap::builder::PossibleValuesParser;
 
 use self::stores::StoreFormat;
 use super::connection::ConnectionOptions;
-use super::entries::{Line, completed, read_all};
+use super::entries::{completed, read_all};
 use super::progress::Progress;
 use super::{Failure, namespaces, output};
 use crate::client::Client;
+use crate::formats::Line;
 use crate::wire::{Entry, FileFormat, FileWriter};
 
 #[derive(clap::Args)]

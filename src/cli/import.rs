@@ -13,14 +13,13 @@ use serde_json::json;
 
 use super::change::{self, ReviewOptions};
 use super::connection::{ConnectionOptions, Format};
-use super::entries::{self, Line};
 use super::output::{self, ProgressLines, count};
 use super::progress::Progress;
 use super::signals::{self, Signals};
-use super::source::{self, Destination, Parsed, Problems, Source, existing};
-use super::{Failure, input};
+use super::{Failure, entries, input};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::client::{Client, Error};
+use crate::formats::{self, Destination, Line, Parsed, Problems, Source, existing};
 use crate::wire::{Compare, Entry, FailedCompare, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest};
 
 /// Maximum size of a transaction in JSON, so that it completes within the timeout on a slow network. A larger operation
@@ -104,7 +103,7 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
         profiles: &arguments.spring_profiles,
         objects: &[],
     };
-    let mut parsed = source::read(file.as_deref(), &text, arguments.format, &destination)?;
+    let mut parsed = formats::read(file.as_deref(), &text, arguments.format, &destination)?;
     parsed.warnings.extend(warnings);
     // An invalid name within a mapping is valid if the cluster has that mapping as one entry.
     let mut refusal = match check(&parsed, arguments) {
@@ -121,7 +120,7 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
         if parsed.is_nested {
             let objects = &existing::objects(current.values());
             if !objects.is_empty() {
-                parsed = source::read(file.as_deref(), &text, parsed.source, &Destination { objects, ..destination })?;
+                parsed = formats::read(file.as_deref(), &text, parsed.source, &Destination { objects, ..destination })?;
             }
             check(&parsed, arguments)?;
             note_flaws(&parsed, arguments);
@@ -164,8 +163,10 @@ pub(super) fn import(arguments: &Import) -> Result<(), Failure> {
 /// Refuses a file that the options do not allow.
 fn check(parsed: &Parsed, arguments: &Import) -> Result<(), Failure> {
     let Parsed { lines, problems, warnings, .. } = parsed;
-    let refuse =
-        |what: &str, advice: &str| Err(Failure::invalid(what).advise(format!("Nothing was imported. {advice}")));
+    let remedies = String::from_iter(problems.remedies.union(&warnings.remedies).flat_map(|it| [". ", it.advice()]));
+    let refuse = |what: &str, advice: &str| {
+        Err(Failure::invalid(what).advise(format!("Nothing was imported. {advice}{remedies}")))
+    };
     // An invalid entry is in the file all the same: --prune must not delete its current value.
     if !problems.is_empty() && arguments.prune {
         return refuse(&problems.text(), "Correct the file, or omit --prune, which would delete these entries");
@@ -192,6 +193,7 @@ fn note_flaws(parsed: &Parsed, arguments: &Import) {
     let warnings = parsed.warnings.text();
     let warnings = warnings.lines().chain(parsed.is_partial.then_some(PARTIAL));
     warnings.for_each(|warning| output::note(&format!("warning: {warning}")));
+    parsed.problems.remedies.union(&parsed.warnings.remedies).for_each(|it| output::note(it.advice()));
     if parsed.has_secrets && !arguments.secret {
         output::note(
             "the file has Kubernetes Secrets, which become plain entries: add --secret to store them encrypted",
@@ -410,7 +412,7 @@ fn read(file: Option<&Path>, source: Option<Source>) -> Result<(String, Problems
         Some(file) => (file.display().to_string(), std::fs::read(file)),
         None => ("standard input".to_owned(), input::stdin_bytes()),
     };
-    let text = bytes.and_then(|bytes| source::decode(file, &bytes, source));
+    let text = bytes.and_then(|bytes| formats::decode(file, &bytes, source));
     text.map_err(|error| Failure::invalid(format!("cannot read {name}: {error}")))
 }
 

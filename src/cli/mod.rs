@@ -8,7 +8,7 @@
 //! | `connection.rs` | the options that all client commands share: cluster, API key, consistency, output format |
 //! | `target.rs` | which cluster a command goes to |
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
-//! | `entries.rs` | commands for entries; their options, columns and export lines |
+//! | `entries.rs` | commands for entries; their options and columns |
 //! | `history.rs`, `txn.rs`, `audit.rs`, `namespaces.rs`, `status.rs`, `cluster.rs` | other client commands |
 //! | `change.rs`, `change/` | `confman change`, its editor, and the options `--propose` and `--override` |
 //! | `policy.rs`, `hook.rs` | `confman policy` and `hook` |
@@ -17,7 +17,7 @@
 //! | `watch.rs` | `confman watch` |
 //! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
 //! | `folder/` | `confman pull` and `apply` |
-//! | `source/` | parsers for the files that `import` accepts |
+//! | `formats.rs` | the values of `--format`, and the options that help with a file |
 //! | `run.rs`, `restart.rs` | `confman run`: a command with entries as environment variables, restarted when they change |
 //! | `job.rs` | the process group of that command, and its terminal |
 //! | `render.rs`, `template.rs` | `confman render`: a file with entries, updated when they change |
@@ -50,6 +50,7 @@ mod entries;
 mod export;
 mod feed;
 mod folder;
+mod formats;
 mod group;
 mod history;
 mod hook;
@@ -80,7 +81,6 @@ mod search;
 mod secrets;
 mod serve;
 mod signals;
-mod source;
 mod status;
 mod target;
 mod template;
@@ -89,7 +89,7 @@ mod txn;
 mod watch;
 
 #[doc(hidden)]
-pub use self::source::probe::{ProbedFile, probe_file};
+pub use self::formats::{ProbedFile, probe_file};
 
 use std::fmt;
 use std::process::ExitCode;

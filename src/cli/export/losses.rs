@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::cli::entries::Line;
-use crate::cli::source::{self, Destination, Source, existing};
+use crate::formats::{self, Destination, Line, Source, existing};
 use crate::wire::{Entry, ValueType};
 
 /// Maximum number of keys that a note names.
@@ -15,7 +14,7 @@ pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]
     let source = Source::named(format).expect("an import reads every format of an export");
     let objects = existing::objects(entries.iter());
     let to = Destination { objects: &objects, ..Destination::namespace(namespace) };
-    let parsed = match source::read(None, text, Some(source), &to) {
+    let parsed = match formats::read(None, text, Some(source), &to) {
         Ok(parsed) => parsed,
         Err(failure) => return vec![format!("an import cannot read this file: {}", failure.what)],
     };
@@ -52,7 +51,7 @@ pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]
         notes.push("some values are in quotes, which PHP requires and Python's configparser keeps".to_owned());
     }
     let name = format!("export.{format}");
-    if splits_objects && source::detect(Some(Path::new(&name)), text).ok() != Some(source) {
+    if splits_objects && formats::detect(Some(Path::new(&name)), text).ok() != Some(source) {
         notes.push(format!("the keys make the file look like another format: import it with --format {format}"));
     }
     notes

@@ -14,7 +14,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use crate::cli::source::{AZURE_CONTENT_TYPE, AZURE_LABEL};
+use crate::formats::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::wire::{Entry, FileFormat, FileWriter, ValueType};
 
 /// Maximum length of the name of a ConfigMap, and of a key in it.
@@ -156,7 +156,7 @@ mod tests {
     use expect_test::expect;
 
     use super::*;
-    use crate::cli::source::{self, Destination};
+    use crate::formats::{self, Destination};
 
     fn entries(of: &[(&str, &str)]) -> Vec<Entry> {
         let entry = |(key, value): &(&str, &str)| {
@@ -175,7 +175,7 @@ mod tests {
         for (name, format) in StoreFormat::ALL {
             let text = format.write("teams/pay", &plain).expect("all of it can be written");
             let destination = Destination::namespace("teams/pay");
-            let parsed = source::read(None, &text, source::Source::named(name), &destination).expect("the format");
+            let parsed = formats::read(None, &text, formats::Source::named(name), &destination).expect("the format");
             assert!(parsed.problems.is_empty(), "{name}: {}", parsed.problems.text());
             let mut read: Vec<_> = parsed.lines.into_iter().map(|line| (line.key, line.value)).collect();
             read.sort();

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::refuse_any;
-use crate::cli::source::Source;
 use crate::cli::{Failure, output};
+use crate::formats::Source;
 use crate::wire::check_names;
 
 /// A file of a namespace.

@@ -3,7 +3,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `layout.rs` | which file belongs to which namespace |
-//! | `file.rs`, `yaml.rs` | read a file; write one |
+//! | `file.rs` | a file as `apply` needs it |
 //! | `pull.rs`, `apply.rs` | the commands |
 //! | `plan.rs`, `report.rs` | what differs between files and cluster; that as text, Markdown and JSON |
 //! | `checks.rs` | schemas, quotas and dry runs, before anything is written |
@@ -17,7 +17,6 @@ mod plan;
 mod proposal;
 mod pull;
 mod report;
-mod yaml;
 
 pub(super) use self::apply::{Apply, apply};
 pub(super) use self::pull::{Pull, pull};

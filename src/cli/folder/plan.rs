@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::file::{File, Settings};
+use super::file::File;
 use crate::cli::plan::Step;
+use crate::formats::Settings;
 use crate::wire::{Entry, Namespace, NewValue};
 
 /// The changes of one namespace.

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 
-use super::file::{self, Settings};
 use super::layout::{self, Found};
-use super::{READS_MAX, refuse_any, yaml};
+use super::{READS_MAX, refuse_any};
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::progress::Progress;
-use crate::cli::{Failure, namespaces};
+use crate::cli::{Failure, input, namespaces};
 use crate::client::Client;
+use crate::formats::{self, Destination, Parsed, Settings, Source, pulled};
 use crate::real;
 
 #[derive(clap::Args)]
@@ -83,7 +83,7 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
         tell(if old.is_some() { "updated" } else { "created" }, namespace, &path);
     }
     for old in found.values().filter(|old| arguments.selects(&old.namespace) && !texts.contains_key(&old.namespace)) {
-        if arguments.prune && file::read(old).is_ok_and(|file| file.settings.is_some()) {
+        if arguments.prune && read(old).is_some_and(|file| file.settings.is_some()) {
             fs::remove_file(&old.path).map_err(|error| unwritable(&old.path, &error))?;
             tell("deleted", &old.namespace, &old.path);
         } else {
@@ -115,7 +115,7 @@ async fn fetch(client: &Client, arguments: &Pull) -> Result<BTreeMap<String, Str
     let texts = stream::iter(all).map(async |namespace| {
         let entries = client.list_at(&namespace.path, "", at)?.all().await?;
         let settings = Settings { description: namespace.description, parents: namespace.parents };
-        Ok::<_, Failure>((namespace.path, yaml::write(&settings, &entries)))
+        Ok::<_, Failure>((namespace.path, pulled::write(&settings, &entries)))
     });
     texts.buffer_unordered(READS_MAX).inspect(|_| progress.advance(1)).try_collect().await
 }
@@ -139,14 +139,30 @@ fn needs_writing(old: &Found, text: &str, force: bool) -> bool {
     if fs::read(&old.path).is_ok_and(|bytes| bytes == text.as_bytes()) {
         return false;
     }
-    let why = match file::read(old) {
-        Ok(file) if file.settings.is_some() => return !file::parse(old, text).is_ok_and(|(new, _)| new == file),
+    let why = match read(old) {
+        Some(file) if file.settings.is_some() => {
+            let new = parse(text, Source::Yaml, &old.namespace);
+            return !new.is_some_and(|new| {
+                (new.lines, new.settings, new.secrets) == (file.lines, file.settings, file.secrets)
+            });
+        }
         _ if force => return true,
-        Ok(_) => "it was written by hand",
-        Err(_) => "it has errors",
+        Some(_) => "it was written by hand",
+        None => "it has errors",
     };
     output::note(&format!("kept {}: {why}. Add --force to replace it", old.path.display()));
     false
+}
+
+/// The content of a file, with its entries in order. `None` if it has errors.
+fn read(old: &Found) -> Option<Parsed> {
+    parse(&input::file(&old.path).ok()?, old.source, &old.namespace)
+}
+
+fn parse(text: &str, source: Source, namespace: &str) -> Option<Parsed> {
+    let mut parsed = formats::read(None, text, Some(source), &Destination::namespace(namespace)).ok()?;
+    parsed.lines.sort_by(|one, other| one.key.cmp(&other.key));
+    parsed.problems.is_empty().then_some(parsed)
 }
 
 fn unwritable(path: &Path, error: &std::io::Error) -> Failure {

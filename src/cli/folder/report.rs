@@ -2,10 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::file::Settings;
 use super::plan::{Change, Difference};
-use super::yaml;
 use crate::cli::output::{Screen, Tone, count};
+use crate::formats::{Settings, pulled};
 use crate::wire::{Labels, ValueType};
 
 /// The number of equal lines that are shown around the changed ones of a value.
@@ -74,7 +73,7 @@ fn lines(difference: &Difference) -> Vec<Line> {
     if let Some(new) = &difference.settings {
         let old = difference.old_settings();
         let description = |it: &Settings| {
-            (!it.description.is_empty()).then(|| format!("(description) {}", yaml::line(&it.description)))
+            (!it.description.is_empty()).then(|| format!("(description) {}", pulled::line(&it.description)))
         };
         let parents = |it: &Settings| (!it.parents.is_empty()).then(|| format!("(parents) {}", it.parents.join(", ")));
         lines.extend(compare(description(&old), description(new)));
@@ -92,9 +91,9 @@ fn lines(difference: &Difference) -> Vec<Line> {
 /// An entry as in a file, with what the notation of its value does not show.
 fn entry(key: &str, value_type: ValueType, value: &str, labels: Option<&Labels>) -> String {
     let kind = matches!(value_type, ValueType::Json | ValueType::Yaml).then(|| value_type.as_str().to_owned());
-    let labels = labels.into_iter().flatten().map(|(name, value)| format!("{name}:{}", yaml::line(value)));
+    let labels = labels.into_iter().flatten().map(|(name, value)| format!("{name}:{}", pulled::line(value)));
     let details = String::from_iter(kind.into_iter().chain(labels).map(|detail| format!(" [{detail}]")));
-    format!("{key}{details}: {}", yaml::value(value_type, value, 0))
+    format!("{key}{details}: {}", pulled::value(value_type, value, 0))
 }
 
 /// The lines from the first difference to the last one, the first line, and a few equal ones around them.

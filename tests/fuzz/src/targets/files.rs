@@ -39,6 +39,7 @@ pub fn run(data: &[u8]) {
     // An item of two bytes can have a key of 512, which a message repeats.
     let read = if has_aliases { bounded(ALIASES_BYTES_MAX, read) } else { in_proportion(2 * file.len() + 256, read) };
     let Ok(read) = read else { return };
+    assert_eq!(read.numbers.len(), read.entries.len(), "each entry has its line");
     for (key, value_type, value) in &read.entries {
         assert!(value_type.check(value).is_ok(), "{key:?} has a value of its type");
     }
@@ -58,6 +59,10 @@ pub fn seeds() -> Vec<Vec<u8>> {
         (7, "\0a: {\0b: 1\0}\0"),
         (8, "{\"a\": \0{\"b\":\0[1e3, \"\\ud83d\\ude00\", /* c */ null,]\0}\0}"),
         (8, "{\0/* \0"),
+        (
+            7,
+            "confman: namespace/v1\nparents: [a]\nentries:\n  a: &a {b: no}\n\0  c: *a\n\0types: {c: json}\nlabels: {c: {d: e}}\nsecrets: [f]\n",
+        ),
         (9, "a.b = 0x10\n[t]\nc = \0[\0{d = 1979-05-27}\0]\0\n[[u]]\ne = 'f'\n"),
         (10, r#"[{"key":"a/b","flags":1,"value":"eA=="}]"#),
         (11, r#"{"header":{"revision":1},"kvs":[{"key":"YQ==","value":"eA==","lease":1}],"more":true,"count":2}"#),

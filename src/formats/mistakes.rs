@@ -13,8 +13,8 @@ fn with_profiles(name: &str, text: &str, profiles: &[&str]) -> String {
                 ValueType::String => format!("{}={:?}\n", line.key, line.value),
                 _ => format!("{}={}\n", line.key, line.value),
             });
-            let problems = problems.0.iter().map(|(line, why)| format!("problem {line}: {why}\n"));
-            let warnings = warnings.0.iter().map(|(line, why)| format!("warning {line}: {why}\n"));
+            let problems = problems.iter().map(|(line, why)| format!("problem {line}: {why}\n"));
+            let warnings = warnings.iter().map(|(line, why)| format!("warning {line}: {why}\n"));
             lines.chain(problems).chain(warnings).collect()
         }
         Err(failure) => failure.what + "\n",
@@ -55,7 +55,7 @@ fn a_format_is_detected_by_all_of_its_shape() {
         match detect(Some(Path::new(name)), text) {
             Ok(source) => assert_eq!(Some(source), expected, "{text}"),
             Err(failure) => {
-                assert!(expected.is_none() && failure.to_string().contains("--format"), "{text}: {failure}")
+                assert!(expected.is_none() && failure.option == Some(Remedy::Format), "{text}: {failure:?}")
             }
         }
     }
@@ -176,7 +176,7 @@ fn spring_profiles_select_documents() {
     expect![[r#"
         l[0]="a"
         l[1]="b"
-        warning 4: left out the document of a profile: select it with --spring-profile
+        warning 4: left out the document of a profile
 
         l[0]="c"
 

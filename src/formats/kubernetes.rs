@@ -6,8 +6,7 @@ use std::rc::Rc;
 use super::document::{ALIAS_ENTRIES_MAX, is_blank};
 use super::stores::decoded;
 use super::tree::{self, Kind, Member, Node, refuse};
-use super::{Leaf, Parsed, clipped, json};
-use crate::cli::Failure;
+use super::{Leaf, Parsed, Remedy, Unreadable, clipped, json};
 use crate::wire::ValueType;
 
 /// Whether a document has the members of a Kubernetes object.
@@ -15,7 +14,7 @@ pub(super) fn is_object(node: &Node) -> bool {
     text(node, "apiVersion").is_some() && text(node, "kind").is_some()
 }
 
-pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let roots = match from.trim_start().starts_with('{').then(|| json::tree(&json::strict(from)).map(|it| it.root)) {
         Some(Ok(root)) => vec![root],
         Some(Err(failure)) => tree::documents(from).map_err(|_| failure)?,
@@ -35,8 +34,8 @@ struct Objects<'a> {
 
 impl Objects<'_> {
     /// The API server leaves out the kind in the items of a `ConfigMapList`: it is then `implied`.
-    fn add(&mut self, object: &Node, implied: Option<&str>) -> Result<(), Failure> {
-        if self.leaves.len() + self.parsed.problems.0.len() > self.leaves_max {
+    fn add(&mut self, object: &Node, implied: Option<&str>) -> Result<(), Unreadable> {
+        if self.leaves.len() + self.parsed.problems.iter().len() > self.leaves_max {
             return Err(refuse(object.line, format!("aliases add more than {ALIAS_ENTRIES_MAX} entries")));
         }
         let metadata = get(object, "metadata");
@@ -58,8 +57,9 @@ impl Objects<'_> {
             }
             Some(kind) => {
                 let line = get(object, "kind").unwrap_or(object).line;
-                let why = format!("unsupported kind {kind:?}: expected ConfigMap or Secret, or use --format yaml");
+                let why = format!("unsupported kind {kind:?}: expected ConfigMap or Secret");
                 self.parsed.problems.add(line, why);
+                self.parsed.problems.remedies.insert(Remedy::Format);
             }
             None => self.parsed.problems.add(object.line, "missing kind: expected ConfigMap or Secret"),
         }

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::tree::{self, Kind, Node};
-use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, Source, json};
-use crate::cli::entries::Line;
+use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, Line, Source, json};
 use crate::model::LABELS_MAX;
 use crate::wire::{Entry, ValueType};
 
 /// The sorted keys of the entries whose value is a mapping with members. A mapping at such a key is one entry.
-pub(in crate::cli) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<String> {
+pub(crate) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<String> {
     let is_object = |entry: &&Entry| {
         let has_members = |json: String| json.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim() != "}");
         matches!(entry.value_type, ValueType::Json | ValueType::Yaml)
@@ -21,17 +20,14 @@ pub(in crate::cli) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> V
 }
 
 /// Gives a line what its format cannot express: the type of the entry, the notation of its value, and its labels.
-pub(in crate::cli) fn fit(line: &mut Line, entry: &Entry, source: Source) {
-    if source == Source::Entries {
+pub(crate) fn fit(line: &mut Line, entry: &Entry, source: Source) {
+    if matches!(source, Source::Entries | Source::Pulled) {
         return;
     }
     if source == Source::Azure {
         fit_labels(line, entry);
     }
-    fit_value(&mut line.value_type, &mut line.value, entry, source);
-}
-
-pub(in crate::cli) fn fit_value(value_type: &mut ValueType, value: &mut String, entry: &Entry, source: Source) {
+    let Line { value_type, value, .. } = line;
     let is_text = *value_type == ValueType::String;
     let has_types = matches!(source, Source::Yaml | Source::Json | Source::Toml);
     let is_same = match (has_types, entry.value_type) {

@@ -8,8 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 
-use super::scalar;
-use crate::cli::Failure;
+use super::{Unreadable, scalar};
 use crate::wire::{ValueType, parseable_yaml};
 
 /// Maximum depth: enough for the 256 names of the longest key, and the deepest JSON value.
@@ -21,7 +20,7 @@ pub(super) const ALIAS_BYTES_MAX: usize = 16 << 20;
 
 /// A value in a document.
 #[derive(Debug)]
-pub(in crate::cli) struct Node {
+pub(super) struct Node {
     pub line: usize,
     /// Like `!json`. Tags of the core schema are like `!!str`.
     pub tag: Option<String>,
@@ -29,7 +28,7 @@ pub(in crate::cli) struct Node {
 }
 
 #[derive(Debug)]
-pub(in crate::cli) enum Kind {
+pub(super) enum Kind {
     Scalar {
         text: String,
         is_plain: bool,
@@ -40,7 +39,7 @@ pub(in crate::cli) enum Kind {
 }
 
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct Member {
+pub(super) struct Member {
     pub name: String,
     pub line: usize,
     pub value: Rc<Node>,
@@ -65,7 +64,7 @@ struct Open {
 }
 
 /// The root of each document. A document that has only comments is an empty plain scalar.
-pub(in crate::cli) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Failure> {
+pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Unreadable> {
     let text = parseable_yaml(text).map_err(|error| refuse(error.line, error.what))?;
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
     let (mut anchors, mut added) = (BTreeMap::<usize, (Rc<Node>, Size)>::new(), Size::default());
@@ -128,8 +127,8 @@ impl Size {
     }
 }
 
-pub(super) fn refuse(line: usize, why: impl std::fmt::Display) -> Failure {
-    Failure::invalid(format!("line {line}: {why}"))
+pub(super) fn refuse(line: usize, why: impl std::fmt::Display) -> Unreadable {
+    Unreadable::new(format!("line {line}: {why}"))
 }
 
 fn tag_name(tag: &Tag) -> String {
@@ -138,7 +137,7 @@ fn tag_name(tag: &Tag) -> String {
 }
 
 /// Pairs keys and values. A merged member (`<<`) replaces neither an own member nor one that was merged before.
-fn mapping(children: &[Rc<Node>]) -> Result<Kind, Failure> {
+fn mapping(children: &[Rc<Node>]) -> Result<Kind, Unreadable> {
     let (mut members, mut merged) = (Vec::new(), Vec::new());
     for [key, value] in children.as_chunks().0 {
         let Kind::Scalar { text, is_plain } = &key.kind else {

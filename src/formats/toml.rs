@@ -5,11 +5,10 @@ use std::rc::Rc;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::Lines;
 use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
-use crate::cli::Failure;
+use super::{Lines, Unreadable};
 
-pub(super) fn tree(text: &str) -> Result<Rc<Node>, Failure> {
+pub(super) fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
     let lines = Lines::of(text);
     let table = DeTable::parse(text).map_err(|error| {
         let why = error.message().replace(char::is_control, " ");
@@ -18,7 +17,7 @@ pub(super) fn tree(text: &str) -> Result<Rc<Node>, Failure> {
     Ok(Rc::new(Node { line: 1, tag: None, kind: mapping(table.get_ref(), &lines, 0)? }))
 }
 
-fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind, Failure> {
+fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind, Unreadable> {
     let mut pairs: Vec<_> = table.iter().collect();
     pairs.sort_by_key(|(name, _)| name.span().start);
     let mut members = Vec::new();
@@ -29,7 +28,7 @@ fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind,
     Ok(Kind::Map(members))
 }
 
-fn node(value: &Spanned<DeValue<'_>>, lines: &Lines<'_>, depth: usize) -> Result<Rc<Node>, Failure> {
+fn node(value: &Spanned<DeValue<'_>>, lines: &Lines<'_>, depth: usize) -> Result<Rc<Node>, Unreadable> {
     let line = lines.at(value.span().start);
     if depth > DEPTH_MAX {
         return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));

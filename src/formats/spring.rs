@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::tree::refuse;
-use super::{Destination, Leaf, Parsed, Source};
-use crate::cli::Failure;
+use super::{Destination, Leaf, Parsed, Remedy, Source, Unreadable};
 use crate::wire::ValueType;
 
 /// Maximum depth of parentheses and negations in a profile expression.
@@ -21,7 +20,7 @@ pub(super) fn select(
     name: Option<&Path>,
     to: &Destination<'_>,
     parsed: &mut Parsed,
-) -> Result<Vec<Leaf>, Failure> {
+) -> Result<Vec<Leaf>, Unreadable> {
     documents.retain(|leaves| !leaves.is_empty());
     let is_condition = |leaf: &Leaf| {
         setting(leaf, to).is_some_and(|setting| ON_PROFILE.contains(&setting.as_str()) || setting == ON_PLATFORM)
@@ -57,12 +56,13 @@ pub(super) fn select(
         let warning = match applies {
             _ if has_platform => Some("left out the document for a cloud platform"),
             _ if !to.profiles.is_empty() => None,
-            Some(true) => Some("merged the document of a profile that is active by default: see --spring-profile"),
-            Some(false) => Some("left out the document of a profile: select it with --spring-profile"),
+            Some(true) => Some("merged the document of a profile that is active by default"),
+            Some(false) => Some("left out the document of a profile"),
             None => None,
         };
         if let Some(warning) = warning {
             parsed.warnings.add(conditions[0].line, warning);
+            parsed.warnings.remedies.extend((!has_platform).then_some(Remedy::SpringProfile));
         }
         if applies != Some(false) && !has_platform {
             selected.push(leaves);

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-use super::file::{MARKER, Settings};
+use super::{MARKER, Settings};
+use crate::formats::scalar;
 use crate::wire::{Entry, ValueType};
 
 /// Deeper parts of a key keep their dots.
 const LEVELS_MAX: usize = 8;
 
-pub(super) fn write(settings: &Settings, entries: &[Entry]) -> String {
+pub(crate) fn write(settings: &Settings, entries: &[Entry]) -> String {
     let mut out = format!("confman: {MARKER}\n");
     if !settings.description.is_empty() {
         out += &format!("description: {}\n", text(&settings.description, 0));
@@ -30,7 +31,12 @@ pub(super) fn write(settings: &Settings, entries: &[Entry]) -> String {
     nest(&mut tree, &Vec::from_iter(plain.iter().map(|entry| (entry.key.as_str(), *entry))), 1);
     section("entries", tree);
 
-    let typed = plain.iter().filter(|entry| matches!(entry.value_type, ValueType::Json | ValueType::Yaml));
+    let typed = plain.iter().filter(|entry| match entry.value_type {
+        ValueType::Json | ValueType::Yaml => true,
+        // YAML 1.1 reads `1e6` as a string, and another notation would be another value.
+        ValueType::Number => scalar::doubt(&entry.value).is_some(),
+        ValueType::String | ValueType::Boolean => false,
+    });
     section("types", typed.map(|it| format!("  {}: {}\n", line(&it.key), it.value_type.as_str())).collect());
     let labels = plain.iter().filter_map(|entry| {
         let lines = entry.labels.iter().flatten().map(|(name, value)| format!("    {}: {}\n", line(name), line(value)));
@@ -64,7 +70,7 @@ fn nest(out: &mut String, entries: &[(&str, &Entry)], level: usize) {
 }
 
 /// A value as it stands after the colon of a key at this level.
-pub(super) fn value(value_type: ValueType, value: &str, level: usize) -> String {
+pub(crate) fn value(value_type: ValueType, value: &str, level: usize) -> String {
     match value_type {
         ValueType::Number | ValueType::Boolean => value.to_owned(),
         _ => text(value, level),
@@ -90,7 +96,7 @@ fn text(text: &str, level: usize) -> String {
 }
 
 /// A text on one line, in quotes if necessary.
-pub(super) fn line(text: &str) -> String {
+pub(crate) fn line(text: &str) -> String {
     const WORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
     let is_plain = text.starts_with(|c: char| c.is_alphabetic() || matches!(c, '/' | '_'))
         && !text.ends_with([' ', ':'])

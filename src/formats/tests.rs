@@ -228,7 +228,7 @@ fn kubernetes_objects() {
             app.conf String "a=1\n"
             password String "hunter"
             user String "me"
-            line 16: unsupported kind "Service": expected ConfigMap or Secret, or use --format yaml"#]],
+            line 16: unsupported kind "Service": expected ConfigMap or Secret"#]],
     );
     check(
         "empty.yaml",

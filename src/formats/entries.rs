@@ -2,20 +2,57 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use super::{Destination, Item, Lines, Parsed};
-use crate::cli::Failure;
-use crate::cli::entries::Line;
-use crate::wire::{Entry, ValueType};
+use super::{Destination, Item, Lines, Parsed, Unreadable};
+use crate::wire::{Entry, Labels, NewValue, TxnOp, ValueType};
 
 const EXAMPLE: &str = r#"Each line must be like {"namespace":"payments","key":"db.url","type":"string","value":"..."}"#;
 
+/// An entry of a file, and a line of an export.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Line {
+    pub namespace: String,
+    pub key: String,
+    #[serde(rename = "type", default)]
+    pub value_type: ValueType,
+    pub value: String,
+    /// An import of a line without them leaves the labels of the entry as they are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub labels: Option<Labels>,
+    /// An import of a line without it leaves a secret a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<bool>,
+}
+
+impl From<Entry> for Line {
+    fn from(Entry { namespace, key, value_type, value, labels, secret, .. }: Entry) -> Line {
+        Line { namespace, key, value_type, value, labels, secret: secret.then_some(true) }
+    }
+}
+
+impl Line {
+    /// Whether an import would not change the entry.
+    pub fn matches(&self, entry: &Entry) -> bool {
+        // An entry without labels has `None`, a line that removes them an empty map.
+        let has_labels = self.labels.as_ref().is_none_or(|it| *it == entry.labels.clone().unwrap_or_default());
+        let is_comparable = !entry.masked && self.secret.is_none_or(|secret| secret == entry.secret);
+        is_comparable && entry.value_type == self.value_type && entry.value == self.value && has_labels
+    }
+
+    /// The operation that imports the line.
+    pub fn into_op(self) -> TxnOp {
+        let Line { namespace, key, value_type, value, labels, secret } = self;
+        TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret })
+    }
+}
+
 /// Parses a sequence of JSON objects, or lists of them. An object may span several lines.
-pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parsed) -> Result<(), Failure> {
+pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parsed) -> Result<(), Unreadable> {
     let lines = Lines::of(text);
     let mut found = Vec::new();
-    let refuse = |line: usize, why: String| Failure::invalid(format!("line {line}: {why}")).advise(EXAMPLE);
+    let refuse = |line: usize, why: String| Unreadable::new(format!("line {line}: {why}")).advise(EXAMPLE);
     for value in serde_json::Deserializer::from_str(text.trim_end()).into_iter::<&RawValue>() {
         let value = value.map_err(|error| refuse(error.line(), without_line(&error)))?;
         let items: Vec<&RawValue> = match value.get().starts_with('[') {

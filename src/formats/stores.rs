@@ -7,16 +7,15 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::value::RawValue;
 
 use super::json::{self, Members};
-use super::{Leaf, Lines, Parsed, clipped};
+use super::{Leaf, Lines, Parsed, Unreadable, clipped};
 use crate::base::text;
-use crate::cli::Failure;
 use crate::model;
 use crate::wire::{Labels, ValueType};
 
 /// The label of an entry that has the label of its item in Azure.
-pub(in crate::cli) const AZURE_LABEL: &str = "azure.label";
+pub(crate) const AZURE_LABEL: &str = "azure.label";
 /// The label of an entry that has its content type in Azure, unless that follows from the type of the entry.
-pub(in crate::cli) const AZURE_CONTENT_TYPE: &str = "azure.content-type";
+pub(crate) const AZURE_CONTENT_TYPE: &str = "azure.content-type";
 
 pub(super) fn decoded(encoded: &str) -> Result<String, String> {
     // Go's decoder skips line breaks.
@@ -69,7 +68,7 @@ fn is_folder(leaf: &Leaf) -> bool {
     leaf.key.ends_with('/') && leaf.value.as_ref().is_ok_and(|(_, value)| value.is_empty())
 }
 
-pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let leaf = |pair: Pair<'_>| {
         let value = pair.value().unwrap_or(Ok(String::new())).and_then(|value| decoded(&value));
         let doubt = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
@@ -78,10 +77,10 @@ pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failu
     Ok(pairs(from, json::document(from)?, parsed).into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
 
-pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let document: Members<'_> = json::document(from)?;
     if !document.has(&["header"]) && !document.has(&["kvs"]) {
-        return Err(Failure::invalid("expected the output of `etcdctl get -w json`, with header or kvs"));
+        return Err(Unreadable::new("expected the output of `etcdctl get -w json`, with header or kvs"));
     }
     // etcd leaves out what is empty: the list, and values.
     let items: Vec<&RawValue> = document.get("kvs").map_or(Ok(Vec::new()), |items| json::document(items.get()))?;
@@ -107,13 +106,13 @@ pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure
     Ok(pairs.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
 
-pub(super) fn azure(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+pub(super) fn azure(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let items = if from.trim_start().starts_with('[') {
         json::document(from)?
     } else {
         let document: Members<'_> = json::document(from)?;
         parsed.is_partial = document.text("@nextLink").is_some_and(|link| !link.is_empty());
-        let missing = || Failure::invalid("expected a list, or an object with items");
+        let missing = || Unreadable::new("expected a list, or an object with items");
         json::document(document.get("items").ok_or_else(missing)?.get())?
     };
     let (mut leaves, mut known) = (Vec::new(), BTreeSet::new());

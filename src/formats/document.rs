@@ -3,27 +3,45 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use super::tree::{self, ALIAS_BYTES_MAX, Kind, Member, Node, refuse};
-use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, json, scalar, toml};
-use crate::cli::Failure;
+use super::tree::{ALIAS_BYTES_MAX, Kind, Member, Node, refuse};
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, scalar, toml};
 use crate::wire::ValueType;
 
 /// Maximum number of entries that aliases add to a file.
 pub(super) const ALIAS_ENTRIES_MAX: usize = 100_000;
 
-type Value<'a> = &'a dyn Fn(&Node) -> Result<(ValueType, String), String>;
-type Doubt = fn(&Node) -> Option<&'static str>;
+/// The type and value of the entry for a node, which has this key.
+type Value<'a> = &'a dyn Fn(&str, &Node) -> Result<(ValueType, String), String>;
+
+/// The language of a tree.
+#[derive(Clone, Copy)]
+pub(super) enum Notation {
+    Yaml,
+    Json,
+    Toml,
+}
+
+impl Notation {
+    /// Says how other programs read a scalar.
+    fn doubt(self, node: &Node) -> Option<&'static str> {
+        match (self, &node.kind, node.tag.as_deref()) {
+            (Notation::Yaml, Kind::Scalar { text, is_plain: true }, None) => scalar::doubt(text),
+            (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => scalar::doubt(text),
+            (Notation::Yaml, _, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
+            (Notation::Toml, _, Some(_)) => Some("a date, a time, inf or nan is imported as a string"),
+            _ => None,
+        }
+    }
+}
 
 /// The items of each document.
-pub(super) fn yaml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Vec<Leaf>>, Failure> {
-    let doubt: Doubt = |node| match (&node.kind, node.tag.as_deref()) {
-        (Kind::Scalar { text, is_plain: true }, None) => scalar::doubt(text),
-        (Kind::Scalar { text, .. }, Some("!!timestamp")) => scalar::doubt(text),
-        (Kind::Scalar { .. }, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
-        _ => None,
-    };
-    let (roots, mut walk) = (tree::documents(text)?, Walk::new(to, &Node::value, doubt));
-    roots.iter().filter(|root| !is_blank(root)).map(|root| walk.document(root, parsed)).collect()
+pub(super) fn yaml(
+    roots: &[Rc<Node>],
+    to: &Destination<'_>,
+    parsed: &mut Parsed,
+) -> Result<Vec<Vec<Leaf>>, Unreadable> {
+    let mut walk = Walk::new(to, &|_, node| node.value(), Notation::Yaml);
+    roots.iter().map(|root| walk.document(root, parsed)).collect()
 }
 
 /// Whether a YAML document has only comments.
@@ -31,34 +49,33 @@ pub(super) fn is_blank(root: &Node) -> bool {
     matches!(&root.kind, Kind::Scalar { text, .. } if text.is_empty())
 }
 
-pub(super) fn json(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
-    let text = json::strict(text);
-    let json::Tree { root, texts } = json::tree(&text)?;
-    let value = |node: &Node| match &node.kind {
+pub(super) fn json(tree: &json::Tree<'_>, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
+    let value = |_: &str, node: &Node| match &node.kind {
         // A number that is out of range is an invalid number.
         Kind::Scalar { text, is_plain: true } if !text.starts_with(['t', 'f', 'n']) => {
             Ok((ValueType::Number, text.clone()))
         }
         Kind::Scalar { .. } => node.value(),
         Kind::Map(members) if members.is_empty() => node.value(),
-        _ => Ok((ValueType::Json, texts[&std::ptr::from_ref(node)].to_owned())),
+        _ => Ok((ValueType::Json, tree.texts[&std::ptr::from_ref(node)].to_owned())),
     };
-    Walk::new(to, &value, |_| None).document(&root, parsed)
+    Walk::new(to, &value, Notation::Json).document(&tree.root, parsed)
 }
 
-pub(super) fn toml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
-    let doubt: Doubt = |node| node.tag.as_ref().map(|_| "a date, a time, inf or nan is imported as a string");
-    Walk::new(to, &Node::value, doubt).document(&*toml::tree(text)?, parsed)
+pub(super) fn toml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
+    Walk::new(to, &|_, node| node.value(), Notation::Toml).document(&*toml::tree(text)?, parsed)
 }
 
-struct Walk<'a> {
+pub(super) struct Walk<'a> {
     to: &'a Destination<'a>,
     value: Value<'a>,
-    doubt: Doubt,
+    notation: Notation,
     /// The prefix of the destination, and the path to the current node.
     key: String,
     leaves: Vec<Leaf>,
     is_nested: bool,
+    /// Whether the file declares the types of `to.objects`. Then no program has to guess the type of such a scalar.
+    has_types: bool,
     /// The nodes that aliases share, and that have been visited.
     shared: BTreeSet<*const Node>,
     repeated_entries: usize,
@@ -66,12 +83,27 @@ struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    fn new(to: &'a Destination<'a>, value: Value<'a>, doubt: Doubt) -> Walk<'a> {
+    pub fn new(to: &'a Destination<'a>, value: Value<'a>, notation: Notation) -> Walk<'a> {
         let (key, leaves, shared) = (to.prefix.to_owned(), Vec::new(), BTreeSet::new());
-        Walk { to, value, doubt, key, leaves, is_nested: false, shared, repeated_entries: 0, repeated_key_bytes: 0 }
+        Walk {
+            to,
+            value,
+            notation,
+            key,
+            leaves,
+            is_nested: false,
+            has_types: false,
+            shared,
+            repeated_entries: 0,
+            repeated_key_bytes: 0,
+        }
     }
 
-    fn document(&mut self, root: &Node, parsed: &mut Parsed) -> Result<Vec<Leaf>, Failure> {
+    pub fn with_declared_types(self) -> Walk<'a> {
+        Walk { has_types: true, ..self }
+    }
+
+    pub fn document(&mut self, root: &Node, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
         let Kind::Map(members) = &root.kind else { return Err(refuse(root.line, "the document is not a mapping")) };
         if let Some(tag) = unknown_tag(root) {
             return Err(refuse(root.line, format!("unsupported tag {tag:?}")));
@@ -81,7 +113,7 @@ impl<'a> Walk<'a> {
         Ok(std::mem::take(&mut self.leaves))
     }
 
-    fn members(&mut self, members: &[Member], is_repeated: bool) -> Result<(), Failure> {
+    fn members(&mut self, members: &[Member], is_repeated: bool) -> Result<(), Unreadable> {
         // A mapping that has the name of another member is refused: programs take the last one, or merge them.
         let mut by_name = BTreeMap::<&str, Vec<&Member>>::new();
         members.iter().for_each(|member| by_name.entry(&member.name).or_default().push(member));
@@ -105,8 +137,11 @@ impl<'a> Walk<'a> {
                 }
                 _ => {
                     let mut doubts = Vec::new();
-                    self.doubts(node, &mut doubts);
-                    self.add(*line, (self.value)(node), doubts, is_repeated)?;
+                    let is_scalar = matches!(node.kind, Kind::Scalar { .. });
+                    if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
+                        self.doubts(node, &mut doubts);
+                    }
+                    self.add(*line, (self.value)(&self.key, node), doubts, is_repeated)?;
                 }
             }
         }
@@ -125,7 +160,7 @@ impl<'a> Walk<'a> {
     fn doubts(&self, node: &Node, found: &mut Vec<(usize, &'static str)>) {
         match &node.kind {
             Kind::Scalar { .. } => {
-                let new = (self.doubt)(node).filter(|why| found.iter().all(|(_, known)| known != why));
+                let new = self.notation.doubt(node).filter(|why| found.iter().all(|(_, known)| known != why));
                 found.extend(new.map(|why| (node.line, why)));
             }
             Kind::List(items) => items.iter().for_each(|item| self.doubts(item, found)),
@@ -139,7 +174,7 @@ impl<'a> Walk<'a> {
         value: Result<(ValueType, String), String>,
         doubts: Vec<(usize, &'static str)>,
         is_repeated: bool,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), Unreadable> {
         if is_repeated {
             self.repeated_entries += 1;
             self.repeated_key_bytes += self.key.len();

@@ -6,8 +6,7 @@ use serde_json::value::RawValue;
 
 use super::document::is_blank;
 use super::json::{self, Members};
-use super::{Destination, Source, kubernetes, read_as, stores, tree};
-use crate::cli::Failure;
+use super::{Destination, Remedy, Source, Unreadable, kubernetes, read_as, stores, tree};
 
 /// The members that only the items of Azure App Configuration have.
 const OF_AZURE: [&str; 9] =
@@ -27,7 +26,7 @@ pub(super) fn by_name(name: Option<&Path>) -> Option<Source> {
     })
 }
 
-pub(in crate::cli) fn detect(name: Option<&Path>, text: &str) -> Result<Source, Failure> {
+pub(crate) fn detect(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
     match by_name(name) {
         Some(Source::Yaml) => of_yaml(text),
         Some(Source::Json) => of_json(text).unwrap_or(Ok(Source::Json)),
@@ -37,12 +36,12 @@ pub(in crate::cli) fn detect(name: Option<&Path>, text: &str) -> Result<Source, 
     }
 }
 
-fn ambiguous(sources: &[Source]) -> Failure {
-    let names: Vec<String> = sources.iter().map(|source| source.name()).collect();
-    Failure::invalid(format!("the file fits several formats: {}", names.join(", "))).advise("Select one with --format")
+fn ambiguous(sources: &[Source]) -> Unreadable {
+    let names: Vec<&str> = sources.iter().map(|source| source.name()).collect();
+    Unreadable::new(format!("the file fits several formats: {}", names.join(", "))).remedy(Remedy::Format)
 }
 
-fn of_yaml(text: &str) -> Result<Source, Failure> {
+fn of_yaml(text: &str) -> Result<Source, Unreadable> {
     if !text.contains("apiVersion") {
         return Ok(Source::Yaml);
     }
@@ -56,7 +55,7 @@ fn of_yaml(text: &str) -> Result<Source, Failure> {
 }
 
 /// `None` if the text does not begin with a JSON object or list.
-fn of_json(text: &str) -> Option<Result<Source, Failure>> {
+fn of_json(text: &str) -> Option<Result<Source, Unreadable>> {
     let text = json::strict(text);
     // The text may be a sequence of entries.
     let first = serde_json::Deserializer::from_str(&text).into_iter::<&RawValue>().next()?.ok()?.get();
@@ -83,7 +82,7 @@ fn is_of_azure(item: &Members<'_>) -> bool {
     item.has_shape(&["key", "value"], &OF_AZURE)
 }
 
-fn of_list(items: &[Members<'_>]) -> Result<Source, Failure> {
+fn of_list(items: &[Members<'_>]) -> Result<Source, Unreadable> {
     let is_base64 = |item: &Members<'_>| item.text("value").is_some_and(|value| stores::decoded(&value).is_ok());
     if items.iter().all(is_entry) {
         Ok(Source::Entries)
@@ -94,12 +93,13 @@ fn of_list(items: &[Members<'_>]) -> Result<Source, Failure> {
     } else if items.iter().all(is_of_azure) {
         Ok(Source::Azure)
     } else {
-        Err(Failure::invalid("the list does not have the shape of an export")
-            .advise("Select its format with --format: entries, consul or azure"))
+        Err(Unreadable::new("the list does not have the shape of an export")
+            .advise("The formats with lists are entries, consul and azure")
+            .remedy(Remedy::Format))
     }
 }
 
-fn of_object(object: &Members<'_>) -> Result<Source, Failure> {
+fn of_object(object: &Members<'_>) -> Result<Source, Unreadable> {
     if is_entry(object) {
         return Ok(Source::Entries);
     }
@@ -118,8 +118,9 @@ fn of_object(object: &Members<'_>) -> Result<Source, Failure> {
     }
     let Some(items) = object.get("items").and_then(|items| objects(items.get())) else { return Ok(Source::Json) };
     if object.has(&["pagination"]) && items.iter().all(is_entry) {
-        return Err(Failure::invalid("the file is a page of the REST API, which may lack entries")
-            .advise("Import the output of `confman export`, or read the file as a document with --format json"));
+        return Err(Unreadable::new("the file is a page of the REST API, which may lack entries")
+            .advise("Import the output of `confman export`, or read the file as a document in the format json")
+            .remedy(Remedy::Format));
     }
     // A document with other members has settings of its own.
     if !object.has_shape(&["items"], &["etag", "@nextLink"]) || !items.iter().all(|item| item.has(&["key", "value"])) {
@@ -132,7 +133,7 @@ fn of_object(object: &Members<'_>) -> Result<Source, Failure> {
 }
 
 /// Tries each format of text. Formats that give the same entries count as one.
-fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Failure> {
+fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
     if text.contains("apiVersion") && of_yaml(text).is_ok_and(|source| source == Source::Kubernetes) {
         return Ok(Source::Kubernetes);
     }
@@ -161,12 +162,15 @@ fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Failure> {
     let mut fitting = Vec::new();
     for (source, _) in candidates.into_iter().filter(|(_, has_shape)| *has_shape) {
         let parsed = read_as(source, None, text, &Destination::namespace("n")).ok();
+        if parsed.as_ref().is_some_and(|it| it.settings.is_some()) {
+            return Ok(source);
+        }
         // An invalid name does not count against a format that has a strict syntax.
         let is_strict = source == Source::Toml || (source == Source::Yaml && !has_assignments);
         fitting.extend(parsed.filter(|it| is_strict || it.problems.is_empty()).map(|it| (source, it.lines)));
     }
     match &fitting[..] {
-        [] => Err(Failure::invalid("cannot detect the format of the file").advise("Select it with --format")),
+        [] => Err(Unreadable::new("cannot detect the format of the file").remedy(Remedy::Format)),
         [(source, lines), others @ ..] if others.iter().all(|(_, other)| other == lines) => Ok(*source),
         _ => Err(ambiguous(&fitting.iter().map(|(source, _)| *source).collect::<Vec<_>>())),
     }

@@ -1,84 +1,60 @@
-//! Parsers for the files that `confman import` accepts.
+//! Files of entries: a reader and a writer for each format. Nothing here does I/O, or names an option of a command.
 //!
-//! An import has what the reader of the format reads. An item that cannot be taken is a problem, and an item that
-//! programs read differently is a warning.
+//! [`read`] decides what a file means, for `import`, `apply` and the console. A file has what the programs of its format
+//! read. An item that cannot be taken is a problem, and an item that programs read differently is a warning.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `detect.rs` | the format of a file, from its name and its shape |
+//! | `source.rs`, `detect.rs`, `encoding.rs` | the formats; the format of a file, from its name and its shape; its text |
+//! | `problems.rs` | what is wrong with a file or with its items |
 //! | `entries.rs` | the output of `confman export` and `confman list -o json` |
 //! | `tree.rs`, `scalar.rs`, `json.rs`, `toml.rs` | YAML, JSON and TOML as trees |
 //! | `document.rs` | the entries of a tree: a key is the path of names to a value; a list is one value |
+//! | `pulled/` | the file of a namespace that `confman pull` writes |
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
 //! | `spring.rs` | selects the documents of Spring profiles |
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
-//! | `probe.rs` | the parsers without a cluster, for the fuzzer and for tests |
 
 mod detect;
 mod document;
+mod encoding;
 mod entries;
 mod env;
-pub(super) mod existing;
+pub(crate) mod existing;
 mod ini;
 mod json;
 mod kubernetes;
-pub(super) mod probe;
+mod problems;
 mod properties;
+pub(crate) mod pulled;
 mod scalar;
+mod source;
 mod spring;
 mod stores;
 mod toml;
-pub(super) mod tree;
+mod tree;
 
-use std::collections::BTreeMap;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use clap::ValueEnum;
-
-pub(super) use self::detect::detect;
-pub(super) use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
-use super::entries::Line;
-use super::{Failure, input};
+pub(crate) use self::detect::detect;
+use self::document::Notation;
+pub(crate) use self::encoding::{decode, unicode};
+pub(crate) use self::entries::Line;
+pub(crate) use self::problems::{Problems, Remedy, Unreadable};
+pub(crate) use self::pulled::Settings;
+pub(crate) use self::source::Source;
+pub(crate) use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::{CheckValue, Labels, ValueType, check_names};
 
-/// Maximum number of problems that are listed.
-const PROBLEMS_SHOWN: usize = 50;
 /// No key is longer.
 const KEY_BYTES_MAX: usize = 512;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Source {
-    /// The output of `confman export` or `confman list -o json`
-    Entries,
-    /// A .env file, or variables for a shell
-    #[value(alias = "dotenv")]
-    Env,
-    /// Java properties
-    Properties,
-    /// An INI file
-    Ini,
-    /// A YAML document
-    Yaml,
-    /// A JSON document, like appsettings.json
-    Json,
-    /// A TOML document
-    Toml,
-    /// The output of `consul kv export`
-    Consul,
-    /// The output of `etcdctl get --prefix "" -w json`
-    Etcd,
-    /// The output of `az appconfig kv list` or `az appconfig kv export`
-    Azure,
-    /// ConfigMaps and Secrets, in YAML or JSON
-    Kubernetes,
-}
-
 /// Where the entries of a file are imported to.
 #[derive(Clone, Copy)]
-pub(super) struct Destination<'a> {
+pub(crate) struct Destination<'a> {
     pub namespace: Option<&'a str>,
     pub prefix: &'a str,
     pub separator: &'a str,
@@ -97,8 +73,14 @@ impl<'a> Destination<'a> {
 
 /// The content of a file.
 #[derive(Debug, Default)]
-pub(super) struct Parsed {
+pub(crate) struct Parsed {
     pub lines: Vec<Line>,
+    /// The line number of each of `lines`.
+    pub numbers: Vec<usize>,
+    /// `Some` exactly for a pulled file.
+    pub settings: Option<Settings>,
+    /// The keys that a pulled file names as secrets, without the prefix of the destination.
+    pub secrets: BTreeSet<String>,
     /// The reasons why the other items cannot be entries.
     pub problems: Problems,
     /// Items that other programs read differently, or that lose a part of their meaning.
@@ -107,15 +89,11 @@ pub(super) struct Parsed {
     pub has_secrets: bool,
     /// Whether the file says that it is a part of a longer list.
     pub is_partial: bool,
-    /// Whether a mapping became several entries.
+    /// Whether a mapping became several entries, which [`Destination::objects`] can change.
     pub is_nested: bool,
     /// The format that it was read in.
     pub source: Option<Source>,
 }
-
-/// Problems of a file, each with its line number.
-#[derive(Debug, Default)]
-pub(super) struct Problems(Vec<(usize, String)>);
 
 /// An item of a file.
 #[derive(Clone, Debug)]
@@ -147,106 +125,81 @@ impl Leaf {
     }
 }
 
-impl Source {
-    pub fn named(name: &str) -> Option<Source> {
-        Source::from_str(name, false).ok()
-    }
-
-    /// The value of `--format`.
-    fn name(self) -> String {
-        self.to_possible_value().expect("no format is hidden").get_name().to_owned()
-    }
-}
-
-/// Decodes a file. Java properties that are not UTF-8 are ISO-8859-1, as for Java's `PropertyResourceBundle`.
-pub(super) fn decode(name: Option<&Path>, bytes: &[u8], source: Option<Source>) -> io::Result<(String, Problems)> {
-    let is_properties = source.or_else(|| detect::by_name(name)) == Some(Source::Properties);
-    let (text, mut warnings) = (input::decode(bytes), Problems::default());
-    let is_marked = [&b"\xef\xbb\xbf"[..], b"\xff\xfe", b"\xfe\xff"].iter().any(|mark| bytes.starts_with(mark));
-    if !is_properties || is_marked || bytes.contains(&0) {
-        return Ok((text?, warnings));
-    }
-    let is_utf8 = text.is_ok();
-    let text = text.unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect());
-    let (is_doubtful, why): (fn(char) -> bool, _) = match is_utf8 {
-        true => (|c| !c.is_ascii(), r"read as UTF-8, but some Java programs read ISO-8859-1: use \u escapes"),
-        false => (
-            |c| ('\u{80}'..'\u{a0}').contains(&c),
-            "read as ISO-8859-1, which has control characters here: save the file as UTF-8",
-        ),
-    };
-    let has_doubt = |line: &str| !line.trim_start().starts_with(['#', '!']) && line.contains(is_doubtful);
-    if let Some(index) = text.lines().position(has_doubt) {
-        warnings.add(index + 1, why);
-    }
-    Ok((text, warnings))
-}
-
-/// Parses a file. Fails if the file does not have its format.
-pub(super) fn read(
+/// Parses a file. Fails if the file does not have its format. A YAML or JSON file with the marker is a pulled one.
+pub(crate) fn read(
     name: Option<&Path>,
     text: &str,
     source: Option<Source>,
     destination: &Destination<'_>,
-) -> Result<Parsed, Failure> {
+) -> Result<Parsed, Unreadable> {
     // Old Macintosh editors end lines with a carriage return.
     let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
-    if let Some(source) = source {
+    if let Some(source) = source.filter(|source| *source != Source::Pulled) {
         return read_as(source, name, text, destination);
     }
     let source = detect(name, text)?;
-    read_as(source, name, text, destination).map_err(|failure| {
-        if detect::by_name(name) == Some(source) || failure.what == NO_NAMESPACE {
-            return failure;
+    read_as(source, name, text, destination).map_err(|unreadable| {
+        if detect::by_name(name) == Some(source) || unreadable.option.is_some() {
+            return unreadable;
         }
-        let before = failure.advice.as_ref().map_or(String::new(), |advice| format!("{advice}. "));
-        failure.advise(format!("{before}The file was read as {}: select another format with --format", source.name()))
+        let before = unreadable.advice.as_ref().map_or(String::new(), |advice| format!("{advice}. "));
+        unreadable.advise(format!("{before}The file was read as {}", source.name())).remedy(Remedy::Format)
     })
 }
 
-const NO_NAMESPACE: &str = "the file does not name a namespace";
-
-fn read_as(source: Source, name: Option<&Path>, text: &str, destination: &Destination<'_>) -> Result<Parsed, Failure> {
-    if !destination.profiles.is_empty() && !matches!(source, Source::Yaml | Source::Properties) {
-        return Err(Failure::invalid("--spring-profile requires a YAML or properties file"));
+fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>) -> Result<Parsed, Unreadable> {
+    if !to.profiles.is_empty() && !matches!(source, Source::Yaml | Source::Properties) {
+        return Err(Unreadable::new("Spring profiles require a YAML or properties file").remedy(Remedy::NoProfile));
     }
     let mut parsed = Parsed { source: Some(source), ..Parsed::default() };
     let leaves = match source {
         Source::Entries => {
-            entries::read(text, destination, &mut parsed)?;
+            entries::read(text, to, &mut parsed)?;
             return Ok(parsed);
         }
         Source::Env => last_of_each(env::leaves(text, &mut parsed.problems), &mut parsed.warnings),
         Source::Properties => {
             let documents = properties::documents(text).into_iter();
             let documents = documents.map(|leaves| last_of_each(leaves, &mut parsed.warnings)).collect();
-            last_of_each(spring::select(documents, name, destination, &mut parsed)?, &mut parsed.warnings)
+            last_of_each(spring::select(documents, name, to, &mut parsed)?, &mut parsed.warnings)
         }
-        Source::Ini => ini::leaves(text, destination.separator, &mut parsed),
-        Source::Yaml => {
-            let documents = document::yaml(text, destination, &mut parsed)?;
-            spring::select(documents, name, destination, &mut parsed)?
+        Source::Ini => ini::leaves(text, to.separator, &mut parsed),
+        Source::Yaml | Source::Pulled => {
+            let mut roots = tree::documents(text)?;
+            roots.retain(|root| !document::is_blank(root));
+            match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
+                Some(leaves) => leaves,
+                None => spring::select(document::yaml(&roots, to, &mut parsed)?, name, to, &mut parsed)?,
+            }
         }
-        Source::Json => document::json(text, destination, &mut parsed)?,
-        Source::Toml => document::toml(text, destination, &mut parsed)?,
+        Source::Json => {
+            let text = json::strict(text);
+            let tree = json::tree(&text)?;
+            match pulled::leaves(std::slice::from_ref(&tree.root), Notation::Json, to, &mut parsed)? {
+                Some(leaves) => leaves,
+                None => document::json(&tree, to, &mut parsed)?,
+            }
+        }
+        Source::Toml => document::toml(text, to, &mut parsed)?,
         Source::Consul => stores::consul(text, &mut parsed)?,
         Source::Etcd => stores::etcd(text, &mut parsed)?,
         Source::Azure => stores::azure(text, &mut parsed)?,
         Source::Kubernetes => kubernetes::leaves(text, &mut parsed)?,
     };
-    let Some(namespace) = destination.namespace else {
-        return Err(Failure::invalid(NO_NAMESPACE).advise("Set it with --namespace"));
+    let Some(namespace) = to.namespace else {
+        return Err(Unreadable::new("the file does not name a namespace").remedy(Remedy::Namespace));
     };
     let mut items = Vec::new();
     for Leaf { line: number, key, value, labels, doubts, origin } in leaves {
-        let key = format!("{}{key}", destination.prefix);
+        let key = format!("{}{key}", to.prefix);
         doubts.into_iter().for_each(|(line, why)| parsed.warnings.add(line, format!("{key:?}: {why}")));
         let problem = value.as_ref().err().cloned();
         let (value_type, value) = value.unwrap_or_default();
         let line = Line { namespace: namespace.to_owned(), key, value_type, value, labels, secret: None };
         items.push(Item { number, line, problem, origin });
     }
-    parsed.add_items(items, ValueType::check_new);
+    // A pulled file has the values as they are stored, and an old one may have a member twice.
+    parsed.add_items(items, if parsed.settings.is_some() { ValueType::check } else { ValueType::check_new });
     Ok(parsed)
 }
 
@@ -296,9 +249,10 @@ impl Parsed {
                 self.problems.add(item.number, why);
             }
         }
-        self.lines.extend(items.into_iter().zip(is_valid).filter(|(_, is_valid)| *is_valid).map(|(item, _)| item.line));
-        self.problems.0.sort_by_key(|(line, _)| *line);
-        self.warnings.0.sort_by_key(|(line, _)| *line);
+        let valid = items.into_iter().zip(is_valid).filter(|(_, is_valid)| *is_valid);
+        (self.numbers, self.lines) = valid.map(|(item, _)| (item.number, item.line)).unzip();
+        self.problems.sort();
+        self.warnings.sort();
     }
 }
 
@@ -315,30 +269,6 @@ fn check_line(line: &Line, check_value: CheckValue) -> Result<(), String> {
     }
     check_value(line.value_type, &line.value)
         .map_err(|error| format!("{:?}: invalid value for its type: {error}", line.key))
-}
-
-impl Problems {
-    fn add(&mut self, line: usize, why: impl Into<String>) {
-        self.0.push((line, why.into()));
-    }
-
-    pub fn extend(&mut self, others: Problems) {
-        self.0.extend(others.0);
-        self.0.sort_by_key(|(line, _)| *line);
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    pub fn text(&self) -> String {
-        let mut lines: Vec<String> =
-            self.0.iter().take(PROBLEMS_SHOWN).map(|(line, why)| format!("line {line}: {why}")).collect();
-        if let more @ 1.. = self.0.len().saturating_sub(PROBLEMS_SHOWN) {
-            lines.push(format!("and {more} more"));
-        }
-        lines.join("\n")
-    }
 }
 
 /// The offsets of the lines of a text.

@@ -7,9 +7,8 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use super::Lines;
 use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
-use crate::cli::Failure;
+use super::{Lines, Unreadable};
 
 /// The members of an object, in order, with their original text.
 pub(super) struct Members<'a>(pub Vec<(String, &'a RawValue)>);
@@ -58,8 +57,8 @@ impl<'a> Members<'a> {
 }
 
 /// Parses a document of a known type.
-pub(super) fn document<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Failure> {
-    serde_json::from_str(text).map_err(|error| Failure::invalid(format!("invalid JSON: {error}")))
+pub(super) fn document<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Unreadable> {
+    serde_json::from_str(text).map_err(|error| Unreadable::new(format!("invalid JSON: {error}")))
 }
 
 /// A JSON text. A string is a quoted scalar, and other scalars are plain.
@@ -70,7 +69,7 @@ pub(super) struct Tree<'a> {
 }
 
 /// Parses strict JSON.
-pub(super) fn tree(text: &str) -> Result<Tree<'_>, Failure> {
+pub(super) fn tree(text: &str) -> Result<Tree<'_>, Unreadable> {
     let whole: &RawValue = document(text)?;
     let mut scanner = Scanner { rest: whole.get(), lines: Lines::of(text), texts: BTreeMap::new() };
     Ok(Tree { root: scanner.node(0)?, texts: scanner.texts })
@@ -84,7 +83,7 @@ struct Scanner<'a> {
 }
 
 impl Scanner<'_> {
-    fn node(&mut self, depth: usize) -> Result<Rc<Node>, Failure> {
+    fn node(&mut self, depth: usize) -> Result<Rc<Node>, Unreadable> {
         let (start, line) = (self.rest, self.lines.number(self.rest));
         if depth > DEPTH_MAX {
             return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));
@@ -126,7 +125,7 @@ impl Scanner<'_> {
         self.rest.strip_prefix(c).map(|rest| self.rest = rest).is_some()
     }
 
-    fn string(&mut self) -> Result<String, Failure> {
+    fn string(&mut self) -> Result<String, Unreadable> {
         let (literal, rest) = self.rest.split_at(end_of_string(self.rest));
         self.rest = rest;
         serde_json::from_str(literal)
