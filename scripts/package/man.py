@@ -31,7 +31,8 @@ def _help(binary, command):
 
 
 def _commands(text):
-    found = re.search(r"^Commands:\n((?:  .*\n)+)", text, re.M)
+    # The lists of commands come first, under one heading or several.
+    found = re.search(r"^Usage: (.*?)^(?:Arguments|Options):$", text, re.M | re.S)
     return re.findall(r"^  ([a-z][a-z-]*)", found[1], re.M) if found else []
 
 

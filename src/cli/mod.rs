@@ -1,101 +1,45 @@
 //! The command line: commands, exit codes and error messages.
 //!
-//! | file | contents |
+//! Each heading of `confman --help` has a folder with its commands: see `HEADINGS` in `help/mod.rs`. The other folders
+//! have what the commands share:
+//!
+//! | folder | contents |
 //! |---|---|
-//! | here | the list of commands, exit codes, errors |
-//! | `serve.rs` | `confman serve`: runs one node |
-//! | `configuration.rs` | loads the configuration of a node; `confman config` |
-//! | `connection.rs` | the options that all client commands share: cluster, API key, consistency, output format |
-//! | `target.rs` | which cluster a command goes to |
-//! | `profile.rs` | `confman login` and `logout`: saved clusters |
-//! | `entries.rs` | commands for entries; their options and columns |
-//! | `history.rs`, `txn.rs`, `audit.rs`, `namespaces.rs`, `status.rs`, `cluster.rs` | other client commands |
-//! | `change.rs`, `change/` | `confman change`, its editor, and the options `--propose` and `--override` |
-//! | `policy.rs`, `hook.rs` | `confman policy` and `hook` |
-//! | `promote.rs`, `plan.rs` | `confman promote`; changes of many entries that are shown before they are made |
-//! | `search.rs`, `keyring.rs` | `confman search` and `secrets` |
-//! | `watch.rs` | `confman watch` |
-//! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
-//! | `folder/` | `confman pull` and `apply` |
-//! | `formats.rs` | the values of `--format`, and the options that help with a file |
-//! | `run.rs`, `restart.rs` | `confman run`: a command with entries as environment variables, restarted when they change |
-//! | `job.rs` | the process group of that command, and its terminal |
-//! | `render.rs`, `template.rs` | `confman render`: a file with entries, updated when they change |
-//! | `feed.rs` | what `run` and `render` share: the selection and the cache |
-//! | `bench/` | `confman bench`: load, and how the cluster copes |
-//! | `dev/` | `confman dev`: a local cluster of child processes |
-//! | `backup.rs`, `restore.rs`, `inspect.rs` | `confman backup`, `restore` and `inspect` |
-//! | `offline.rs` | what those three share |
-//! | `salvage.rs` | a backup from data directories, for `restore` |
-//! | `key.rs`, `secrets.rs` | `confman key`; random keys, secrets and names |
-//! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
-//! | `completions.rs` | `confman completions` |
-//! | `logging.rs` | the log on stderr |
-//! | `input.rs`, `output.rs`, `progress.rs` | text from files and stdin; tables, JSON and colours on stdout; a bar |
-//! | `signals.rs` | SIGTERM, SIGINT and SIGHUP |
-//! | `order.rs` | accepts options before the command |
-//! | `problem_text.rs` | error details of nodes, rephrased for the command line |
+//! | `connection/` | the options of all client commands; which cluster a command goes to; its errors, rephrased |
+//! | `terminal/` | arguments, input, output, a progress bar, signals |
 
-mod audit;
-mod authority;
-mod backup;
-mod bench;
-mod change;
+mod access;
+mod applications;
+mod backups;
+mod bulk;
 mod cluster;
-mod completions;
-mod configuration;
 mod connection;
-mod dev;
 mod entries;
-mod export;
-mod feed;
-mod folder;
-mod formats;
-mod group;
-mod history;
-mod hook;
-mod import;
-mod input;
-mod inspect;
-mod job;
-mod key;
-mod keyring;
-mod logging;
+mod help;
 mod namespaces;
-mod offline;
-mod order;
-mod output;
-mod plan;
-mod policy;
-mod problem_text;
-mod profile;
-mod progress;
-mod promote;
-mod quota;
-mod render;
-mod restart;
-mod restore;
-mod run;
-mod salvage;
-mod search;
-mod secrets;
-mod serve;
-mod signals;
-mod status;
-mod target;
-mod template;
-mod tls;
-mod txn;
-mod watch;
+mod nodes;
+mod review;
+mod terminal;
 
 #[doc(hidden)]
-pub use self::formats::{ProbedFile, probe_file};
+pub use self::bulk::formats::{ProbedFile, probe_file};
 
 use std::fmt;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
+use self::access::{key, keyring, profile, tls};
+use self::applications::{render, run, watch};
+use self::backups::{backup, inspect, restore};
+use self::bulk::{export, folder, import, promote};
+use self::cluster::{bench, group, members, status};
+use self::entries::{history, search, txn};
+use self::help::completions;
+use self::namespaces::quota;
+use self::nodes::{configuration, dev, serve};
+use self::review::{audit, change, hook, policy};
+use self::terminal::{input, order, output, progress, signals};
 use crate::base::{Level, with_short_quotes};
 
 /// A distributed configuration service.
@@ -182,7 +126,7 @@ enum Command {
     /// Show the nodes of the cluster and their state.
     Status(status::Arguments),
     /// Add, promote, remove and replace nodes; transfer the leadership.
-    Cluster(cluster::Arguments),
+    Cluster(members::Arguments),
     /// Split namespaces into Raft groups, and move those between nodes.
     Group(group::Arguments),
     /// Save the addresses and the API key of a cluster.
@@ -224,8 +168,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
         // clap quotes an argument as it is.
         let shown = arguments.iter().map(|argument| output::harmless(&argument.to_string_lossy()));
-        command
-            .clone()
+        help::with_headings(command.clone())
             .try_get_matches_from(shown)
             .err()
             .filter(|other| other.kind() == error.kind())
@@ -260,7 +203,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Hook(arguments) => hook::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
         Command::Status(arguments) => status::run(&arguments),
-        Command::Cluster(arguments) => cluster::run(arguments),
+        Command::Cluster(arguments) => members::run(arguments),
         Command::Login(arguments) => profile::login(&arguments),
         Command::Logout(arguments) => profile::logout(&arguments),
         Command::Serve(arguments) => serve::run(&arguments),

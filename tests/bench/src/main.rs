@@ -2,15 +2,15 @@
 //!
 //! The load, the latencies and the output are the code of `confman bench`. Only the requests differ.
 
-#[path = "../../../src/cli/bench/fanout.rs"]
+#[path = "../../../src/cli/cluster/bench/fanout.rs"]
 mod fanout;
 mod grpc;
-#[path = "../../../src/cli/bench/load.rs"]
+#[path = "../../../src/cli/cluster/bench/load.rs"]
 mod load;
-#[path = "../../../src/cli/bench/measure.rs"]
+#[path = "../../../src/cli/cluster/bench/measure.rs"]
 mod measure;
 mod messages;
-#[path = "../../../src/cli/bench/processes.rs"]
+#[path = "../../../src/cli/cluster/bench/processes.rs"]
 mod processes;
 mod session;
 

@@ -1,0 +1,125 @@
+//! A certificate authority in a folder: `authority.pem`, `authority.key`, and the certificates that it has signed.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
+};
+use time::{Duration, OffsetDateTime};
+use x509_parser::pem::parse_x509_pem;
+
+use crate::cli::Failure;
+
+const AUTHORITY_DAYS: i64 = 3650;
+
+/// The authority of one folder.
+pub(in crate::cli) struct Authority {
+    folder: PathBuf,
+    issuer: Issuer<'static, KeyPair>,
+}
+
+/// Who proves its identity with a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Holder<'a> {
+    /// A node, with its host names and IP addresses.
+    Node(&'a [String]),
+    /// A client, with its name.
+    Client(&'a str),
+}
+
+impl Authority {
+    /// The file with the certificate of the authority in a folder.
+    pub fn certificate_in(folder: &Path) -> PathBuf {
+        folder.join("authority.pem")
+    }
+
+    /// Opens the authority in a folder, or creates one.
+    pub fn open(folder: &Path) -> Result<Authority, Failure> {
+        let (certificate, key) = (Authority::certificate_in(folder), folder.join("authority.key"));
+        let issuer = if certificate.exists() {
+            let read = |file: &Path| fs::read_to_string(file).map_err(|error| cannot("read", file, &error));
+            let invalid = |file: &Path, error: rcgen::Error| cannot("use", file, &error);
+            let pair = KeyPair::from_pem(&read(&key)?).map_err(|error| invalid(&key, error))?;
+            Issuer::from_ca_cert_pem(&read(&certificate)?, pair).map_err(|error| invalid(&certificate, error))?
+        } else {
+            fs::create_dir_all(folder).map_err(|error| cannot("create", folder, &error))?;
+            let pair = KeyPair::generate().map_err(|error| cannot("create a key for", folder, &error))?;
+            let mut parameters = parameters(AUTHORITY_DAYS, "Confman authority");
+            parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+            parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+            let signed = parameters.self_signed(&pair).map_err(|error| cannot("create", &certificate, &error))?;
+            write(&key, &pair.serialize_pem(), 0o600)?;
+            write(&certificate, &signed.pem(), 0o644)?;
+            Issuer::new(parameters, pair)
+        };
+        Ok(Authority { folder: folder.to_owned(), issuer })
+    }
+
+    /// Signs a certificate, and writes it to `NAME.pem`. Its private key is in `NAME.key`, and is created if it does
+    /// not exist. So renewing a certificate replaces one file, which a running node can read at any moment.
+    pub fn issue(&self, name: &str, holder: Holder<'_>, days: i64) -> Result<(), Failure> {
+        let file = |extension: &str| self.folder.join(format!("{name}.{extension}"));
+        let (certificate, key) = (file("pem"), file("key"));
+        let pair = match fs::read_to_string(&key) {
+            Ok(text) => KeyPair::from_pem(&text).map_err(|error| cannot("use", &key, &error))?,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                let pair = KeyPair::generate().map_err(|error| cannot("create", &key, &error))?;
+                write(&key, &pair.serialize_pem(), 0o600)?;
+                pair
+            }
+            Err(error) => return Err(cannot("read", &key, &error)),
+        };
+        let mut parameters = parameters(days, name);
+        parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        parameters.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
+        parameters.use_authority_key_identifier_extension = true;
+        if let Holder::Node(hosts) = holder {
+            // Nodes are clients of each other.
+            parameters.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
+            let names = CertificateParams::new(hosts);
+            parameters.subject_alt_names =
+                names.map_err(|error| cannot("create", &certificate, &error))?.subject_alt_names;
+        }
+        let signed = parameters.signed_by(&pair, &self.issuer).map_err(|error| cannot("sign", &certificate, &error))?;
+        write(&certificate, &signed.pem(), 0o644)
+    }
+}
+
+/// Whether a file has the certificate of a node.
+pub(in crate::cli) fn is_of_node(file: &Path) -> bool {
+    let text = fs::read(file).unwrap_or_default();
+    let Ok((_, pem)) = parse_x509_pem(&text) else { return false };
+    let Ok(certificate) = pem.parse_x509() else { return false };
+    matches!(certificate.extended_key_usage(), Ok(Some(usage)) if usage.value.server_auth)
+}
+
+fn parameters(days: i64, common_name: &str) -> CertificateParams {
+    let now = OffsetDateTime::now_utc();
+    let mut parameters = CertificateParams::default();
+    // The clocks of other machines may be slow.
+    (parameters.not_before, parameters.not_after) = (now - Duration::DAY, now + Duration::days(days));
+    parameters.distinguished_name = DistinguishedName::new();
+    parameters.distinguished_name.push(DnType::CommonName, common_name);
+    parameters
+}
+
+/// Replaces a file atomically.
+fn write(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
+    let mut name = path.file_name().unwrap_or_default().to_owned();
+    name.push(format!(".{}.tmp", std::process::id()));
+    let temporary = path.with_file_name(name);
+    let written = || {
+        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;
+        file.write_all(text.as_bytes())?;
+        fs::rename(&temporary, path)
+    };
+    written().map_err(|error| cannot("write", path, &error))
+}
+
+fn cannot(what: &str, path: &Path, error: &dyn std::fmt::Display) -> Failure {
+    Failure::failed(format!("cannot {what} {}: {error}", path.display()))
+}

@@ -1,0 +1,266 @@
+//! `confman key`: API keys of the cluster, and keys for the configuration files of the nodes.
+
+use std::time::SystemTime;
+
+use clap::{Subcommand, ValueEnum};
+use sha2::{Digest, Sha256};
+
+use super::secrets;
+use crate::base::WallTime;
+use crate::cli::Failure;
+use crate::cli::connection::{ConnectionOptions, Format};
+use crate::cli::output::{self, Cell, Listing, plain};
+use crate::config::parse_duration;
+use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, Role};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+const EXAMPLES: &str = "\
+A grant is ROLE:PREFIX. It covers the namespace PREFIX and all namespaces below it; a ROLE alone covers everything.
+Roles: reader; writer, which also sets and deletes; publisher, which also approves reviewed changes; admin, which also
+manages API keys.
+
+Examples:
+  confman key create payments-ci --grant writer:teams/payments --grant reader:shared --expires 90d
+  confman key create shop --grant reader:prod/shop --secrets prod/shop
+  confman key list
+  confman key rotate payments-ci --keep-old 24h
+  confman key revoke payments-ci
+  confman key new --name operator --role admin
+
+`create` and `rotate` print the secret once, and nothing else to standard output.
+Exit codes: 0 success, 1 not found, 2 usage, 3 refused, 4 unavailable (nothing was changed), 5 outcome unknown.";
+
+#[derive(Subcommand)]
+enum Command {
+    /// Create an API key in the cluster, and print its secret.
+    Create {
+        /// The name of the key.
+        name: String,
+        /// What the key may do: ROLE:PREFIX, or ROLE for everything. Can be repeated: grants add up.
+        #[arg(long = "grant", value_name = "GRANT", required = true, value_parser = grant)]
+        grants: Vec<Grant>,
+        /// Let the key read the secrets of this namespace and of all below it, or of all with '*'. Can be repeated. An admin
+        /// can read them anyway.
+        #[arg(long, value_name = "PREFIX")]
+        secrets: Vec<String>,
+        /// The principal, which the audit log shows as the author. Another one than the name needs an admin on everything
+        /// [default: the name].
+        #[arg(long)]
+        principal: Option<String>,
+        /// When the key expires: a duration like 90d, or a time like 2030-01-02T03:04:05Z [default: never].
+        #[arg(long, value_name = "DURATION|TIME", value_parser = expiry)]
+        expires: Option<WallTime>,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// List the API keys of the cluster that your key may manage.
+    List {
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Give an API key of the cluster a new secret, and print it.
+    Rotate {
+        /// The name of the key.
+        name: String,
+        /// How long the old secret stays valid, like 24h [default: it ends at once].
+        #[arg(long, value_name = "DURATION")]
+        keep_old: Option<String>,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Revoke an API key of the cluster, and name the keys that it has created.
+    Revoke {
+        /// The name of the key.
+        name: String,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Create a key for configuration files. Prints the key, and the section for the file of each node.
+    New {
+        /// The name of the key in configuration files and logs.
+        #[arg(long, default_value = "admin")]
+        name: String,
+        /// The principal, which the audit log shows as the author [default: the name].
+        #[arg(long)]
+        principal: Option<String>,
+        /// The role: a reader reads, an admin also writes.
+        #[arg(long, value_enum, default_value = "admin")]
+        role: RoleArgument,
+    },
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum RoleArgument {
+    Reader,
+    Admin,
+}
+
+const ROLES: [(&str, Role); 4] =
+    [("reader", Role::Reader), ("writer", Role::Writer), ("publisher", Role::Publisher), ("admin", Role::Admin)];
+
+fn grant(text: &str) -> Result<Grant, String> {
+    let (name, prefix) = text.split_once(':').map_or((text, None), |(name, prefix)| (name, Some(prefix)));
+    let role = ROLES.iter().find(|(known, _)| *known == name).map(|(_, role)| *role);
+    // An empty prefix is probably an unset variable, and must not become a grant on everything.
+    if prefix == Some("") {
+        return Err("the prefix after ':' is empty: omit the ':' for a grant on everything".to_owned());
+    }
+    let role = role.ok_or("a grant is ROLE:PREFIX or ROLE, with the role reader, writer, publisher or admin")?;
+    Ok(Grant { role, prefix: prefix.map(str::to_owned) })
+}
+
+fn expiry(text: &str) -> Result<WallTime, String> {
+    let after_now = |duration| {
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        WallTime(0).after(now).after(duration)
+    };
+    let time = parse_duration(text).map(after_now).or_else(|| WallTime::parse(text));
+    time.ok_or_else(|| "use a duration like 90d, or a time like 2030-01-02T03:04:05Z".to_owned())
+}
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    match &arguments.command {
+        Command::Create { name, grants, secrets, principal, expires, connection } => {
+            let format = connection.format()?;
+            let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
+            let new = NewApiKey {
+                name,
+                principal,
+                grants,
+                secrets: secrets.clone(),
+                expires_at: expires.map(|time| time.to_string()),
+            };
+            let created = connection.run(async |client| Ok(client.create_key(&new).await?))?;
+            show_secret(&created, "created", format)
+        }
+        Command::List { connection } => {
+            let mut listing = Listing::new(connection.format()?, HEADING);
+            listing.print(connection.run(async |client| Ok(client.api_keys().await?))?, row)?;
+            listing.end()
+        }
+        Command::Rotate { name, keep_old, connection } => {
+            let format = connection.format()?;
+            let rotate =
+                async |client: crate::client::Client| Ok(client.rotate_api_key(name, keep_old.as_deref()).await?);
+            show_secret(&connection.run(rotate)?, "rotated", format)
+        }
+        Command::Revoke { name, connection } => {
+            let format = connection.format()?;
+            let (revoked, created) = connection.run_linearizable(async |client| {
+                let before = client.api_keys().await?;
+                let revoked = client.revoke_api_key(name).await?;
+                // The key may have created others meanwhile. This fails if it is the key of this command.
+                let after = client.api_keys().await.unwrap_or_else(|_| before.clone());
+                Ok((revoked, created_by(before.iter().find(|key| key.name == *name), &after)))
+            })?;
+            let not_found = || Failure::not_found(format!("API key not found: {name}"));
+            let revision = revoked.ok_or_else(not_found)?.revision;
+            let text = format!("revoked API key {name}: revision {revision}\n");
+            let mut result = serde_json::json!({ "name": name, "revision": revision });
+            if !created.is_empty() {
+                output::note(&format!(
+                    "these keys stay valid, and {name} or one of them has created them: {}",
+                    created.join(", ")
+                ));
+                result["createdKeys"] = created.into();
+            }
+            output::print_result(format, &result, &text)
+        }
+        Command::New { name, principal, role } => {
+            let key = secrets::api_key()?;
+            output::print(&describe(&key, name, principal.as_deref(), *role))
+        }
+    }
+}
+
+/// The names of the keys that the principal of a key has created since the key exists, and of those that they created.
+fn created_by(key: Option<&ApiKey>, all: &[ApiKey]) -> Vec<String> {
+    let (mut found, mut next) = (Vec::from_iter(key), 0);
+    while let Some(creator) = found.get(next).copied() {
+        for other in
+            all.iter().filter(|other| other.created_by == creator.principal && other.created_at >= creator.created_at)
+        {
+            if found.iter().all(|known| known.name != other.name) {
+                found.push(other);
+            }
+        }
+        next += 1;
+    }
+    found.into_iter().skip(1).map(|key| key.name.clone()).collect()
+}
+
+/// Prints the secret alone, so that a script can store it.
+fn show_secret(key: &ApiKeySecret, what: &str, format: Format) -> Result<(), Failure> {
+    if format == Format::Json {
+        return output::print_json(key);
+    }
+    let ApiKeySecret { api_key: ApiKey { name, .. }, secret } = key;
+    output::note(&format!("{what} API key {name}. The secret is shown only once: store it"));
+    output::print(&format!("{secret}\n"))
+}
+
+const HEADING: &[&str] = &["NAME", "GRANTS", "PRINCIPAL", "CREATED", "EXPIRES"];
+
+fn row(key: ApiKey) -> Vec<Cell> {
+    let name_of = |role: Role| ROLES.iter().find(|(_, known)| *known == role).map_or("", |(name, _)| name);
+    let grants = key.grants.iter().map(|grant| match &grant.prefix {
+        Some(prefix) => format!("{}:{prefix}", name_of(grant.role)),
+        None => name_of(grant.role).to_owned(),
+    });
+    let grants =
+        grants.chain(key.secrets.iter().map(|prefix| format!("secrets:{prefix}"))).collect::<Vec<_>>().join(" ");
+    let expires = key.expires_at.unwrap_or_else(|| "never".to_owned());
+    [key.name, grants, key.principal, key.created_at, expires].map(plain).to_vec()
+}
+
+fn describe(key: &str, name: &str, principal: Option<&str>, role: RoleArgument) -> String {
+    let role = match role {
+        RoleArgument::Reader => "reader",
+        RoleArgument::Admin => "admin",
+    };
+    let digest = hex::encode(Sha256::digest(key.as_bytes()));
+    let principal = toml::Value::from(principal.unwrap_or(name));
+    let name = toml::Value::from(name);
+    format!(
+        "# The API key. It is shown only once: store it as a secret.\n{key}\n\n# Add this section to the configuration \
+         file of every node. It contains only a digest of the key.\n[[auth.apiKeys]]\nname = {name}\nprincipal = \
+         {principal}\nrole = \"{role}\"\nkeySha256 = \"{digest}\"\n"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_section_is_valid_toml() {
+        let section = describe("cm_0123456789abcdef", "a\"b", None, RoleArgument::Reader);
+        let table: toml::Table = section.replace("cm_0123456789abcdef\n", "").parse().expect("the section is TOML");
+        let key = &table["auth"]["apiKeys"][0];
+        assert_eq!((key["name"].as_str(), key["principal"].as_str()), (Some("a\"b"), Some("a\"b")));
+        assert_eq!(key["role"].as_str(), Some("reader"));
+        assert_eq!(key["keySha256"].as_str().map(str::len), Some(64));
+    }
+
+    #[test]
+    fn a_grant_is_a_role_with_or_without_a_prefix() {
+        let parsed = grant("writer:teams/payments").expect("a grant");
+        assert_eq!((parsed.role, parsed.prefix.as_deref()), (Role::Writer, Some("teams/payments")));
+        assert_eq!(grant("admin"), Ok(Grant { role: Role::Admin, prefix: None }));
+        for bad in ["", "owner", "writer:", ":a", "teams/payments"] {
+            assert!(grant(bad).is_err(), "{bad}");
+        }
+        assert_eq!(
+            expiry("2030-01-02T03:04:05Z").map(|time| time.to_string()).as_deref(),
+            Ok("2030-01-02T03:04:05.000Z")
+        );
+        assert!(expiry("30d").expect("a duration") > expiry("29d").expect("a duration"));
+        assert!(expiry("soon").is_err());
+    }
+}

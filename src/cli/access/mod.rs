@@ -1,0 +1,15 @@
+//! The commands for credentials and encryption.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `profile.rs` | `confman login` and `logout`: saved clusters |
+//! | `key.rs`, `keyring.rs` | `confman key` and `secrets` |
+//! | `secrets.rs` | random keys, secrets and names |
+//! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
+
+pub(super) mod authority;
+pub(super) mod key;
+pub(super) mod keyring;
+pub(super) mod profile;
+pub(super) mod secrets;
+pub(super) mod tls;

@@ -1,0 +1,221 @@
+//! `confman login` and `logout`: profiles. A profile has the addresses and the API key of a cluster.
+
+use std::collections::BTreeMap;
+use std::fs::{self, OpenOptions};
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::cli::connection::target::{ClusterChoice, Target};
+use crate::cli::connection::{self, ConnectionOptions, TlsFiles};
+use crate::cli::{Failure, input, output};
+
+/// The default name of a profile.
+const NAME_DEFAULT: &str = "default";
+
+#[derive(clap::Args)]
+#[command(after_help = LOGIN_EXAMPLES)]
+pub(in crate::cli) struct Login {
+    /// The name of the profile.
+    #[arg(default_value = NAME_DEFAULT)]
+    name: String,
+    /// Node addresses, separated by commas [default: those of the profile].
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    address: Vec<String>,
+    /// A file that contains the API key [default: CONFMAN_KEY, or the key is read from the terminal or standard input].
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    #[command(flatten)]
+    tls: TlsFiles,
+}
+
+const LOGIN_EXAMPLES: &str = "\
+Checks the API key, and saves the addresses and the key as a profile. Later commands use the profile of the last
+login, unless an option, an environment variable or a `confman dev` folder selects another cluster. Without --address,
+switches to an existing profile. Profiles are stored in ~/.config/confman/profiles.toml, which only you can read.
+
+Examples:
+  confman login --address http://10.0.0.1:7400,http://10.0.0.2:7400
+  confman login staging --address http://staging:7400 --key-file staging.key
+  confman login staging
+  confman login prod --address https://config-1:7400 --ca authority.pem
+  confman get payments db.url --profile staging
+
+Exit codes: 0 success, 1 no such profile, 2 usage, 3 refused, 4 unavailable.";
+
+#[derive(clap::Args)]
+pub(in crate::cli) struct Logout {
+    /// The name of the profile [default: the one in use].
+    name: Option<String>,
+}
+
+/// The addresses and the API key of a cluster, and the files for HTTPS.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::cli) struct Profile {
+    pub addresses: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    #[serde(default, skip_serializing_if = "TlsFiles::is_empty")]
+    pub tls: TlsFiles,
+}
+
+/// The content of `profiles.toml`.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Profiles {
+    /// The profile in use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    current: Option<String>,
+    #[serde(default)]
+    profiles: BTreeMap<String, Profile>,
+}
+
+impl Profiles {
+    /// The path of `profiles.toml` (XDG Base Directory Specification).
+    fn path() -> Option<PathBuf> {
+        let folder = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+        let config = folder("XDG_CONFIG_HOME").or_else(|| Some(folder("HOME")?.join(".config")))?;
+        Some(config.join("confman/profiles.toml"))
+    }
+
+    fn read(path: &Path) -> Result<Profiles, Failure> {
+        let cannot = |why: &dyn std::fmt::Display| Failure::invalid(format!("cannot read {}: {why}", path.display()));
+        match input::file(path) {
+            Ok(text) => toml::from_str(&text).map_err(|error| cannot(&error.message())),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Profiles::default()),
+            Err(error) => Err(cannot(&error)),
+        }
+    }
+
+    /// Replaces the file atomically.
+    fn write(&self, path: &Path) -> Result<(), Failure> {
+        let text = toml::to_string(self).expect("text and lists of text are TOML");
+        let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
+        let write = || {
+            let folder = path.parent().unwrap_or(Path::new("."));
+            fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+            let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
+            file.write_all(text.as_bytes())?;
+            fs::rename(&temporary, path)
+        };
+        write().map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))
+    }
+}
+
+fn path() -> Result<PathBuf, Failure> {
+    Profiles::path().ok_or_else(|| Failure::invalid("cannot find the folder for profiles: HOME is not set"))
+}
+
+fn unknown(name: &str, profiles: &Profiles) -> Failure {
+    let known: Vec<&str> = profiles.profiles.keys().map(String::as_str).collect();
+    let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+    Failure::not_found(format!("profile not found: {name} (existing profiles: {known})"))
+        .advise("Create it with `confman login NAME --address URL`")
+}
+
+/// A profile with its name. Without a name, the profile in use, if there is one.
+pub(in crate::cli) fn find(name: Option<&str>) -> Result<Option<(String, Profile)>, Failure> {
+    let Some(path) = Profiles::path() else { return Ok(None) };
+    let profiles = Profiles::read(&path)?;
+    let Some(wanted) = name.or(profiles.current.as_deref()) else { return Ok(None) };
+    match profiles.profiles.get(wanted) {
+        Some(profile) => Ok(Some((wanted.to_owned(), profile.clone()))),
+        None if name.is_none() => Ok(None),
+        None => Err(Failure { exit_code: 2, ..unknown(wanted, &profiles) }),
+    }
+}
+
+pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
+    let Login { name, address, key_file, tls } = arguments;
+    let path = path()?;
+    let mut profiles = Profiles::read(&path)?;
+    let known = profiles.profiles.get(name);
+    let profile = match known {
+        Some(known) if address.is_empty() && key_file.is_none() && tls.is_empty() => known.clone(),
+        None if address.is_empty() => return Err(unknown(name, &profiles)),
+        _ => {
+            let known = known.filter(|_| address.is_empty());
+            let own = known.map(|it| it.tls.clone()).unwrap_or_default();
+            let tls = tls.or_environment(&own).absolute();
+            let key = match known.filter(|_| key_file.is_none()) {
+                Some(known) => known.key.clone(),
+                None => match connection::given_key(key_file.as_deref())? {
+                    // A client certificate can replace the key.
+                    None if tls.has_certificate() => None,
+                    None => Some(read_key()?),
+                    given => given,
+                },
+            };
+            Profile {
+                addresses: known
+                    .map(|it| it.addresses.clone())
+                    .unwrap_or_else(|| address.iter().map(|it| it.trim().to_owned()).collect()),
+                key,
+                tls,
+            }
+        }
+    };
+    let cluster = ConnectionOptions::of(&profile).run(async |client| Ok(client.cluster().await?))?;
+    profiles.profiles.insert(name.clone(), profile);
+    profiles.current = Some(name.clone());
+    profiles.write(&path)?;
+    match Target::choose(&[], None, None).map(|target| target.choice) {
+        Ok(ClusterChoice::Profile(used, _)) if used == *name => {}
+        Ok(other) => output::note(&format!(
+            "with this folder and environment, commands still go to {other}, unless they have --profile {name}"
+        )),
+        Err(_) => {}
+    }
+    output::print(&format!("using cluster {} (profile {name})\n", cluster.cluster))
+}
+
+/// The API key for a new profile, from the terminal or standard input.
+fn read_key() -> Result<String, Failure> {
+    let read = if io::stdin().is_terminal() { rpassword::prompt_password("API key: ") } else { input::stdin() };
+    let key = read.map_err(|error| Failure::invalid(format!("cannot read the API key: {error}")))?;
+    match key.trim() {
+        "" => Err(Failure::invalid("the API key is empty")),
+        key => Ok(key.to_owned()),
+    }
+}
+
+pub(in crate::cli) fn logout(arguments: &Logout) -> Result<(), Failure> {
+    let path = path()?;
+    let mut profiles = Profiles::read(&path)?;
+    let name = arguments.name.clone().or(profiles.current.clone()).unwrap_or_else(|| NAME_DEFAULT.to_owned());
+    if profiles.profiles.remove(&name).is_none() {
+        return Err(unknown(&name, &profiles));
+    }
+    profiles.current = profiles.current.filter(|current| *current != name);
+    profiles.write(&path)?;
+    output::print(&format!("removed profile {name}\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn profiles_survive_a_round_trip_and_are_private() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("confman/profiles.toml");
+        assert_eq!(Profiles::read(&path).expect("none yet"), Profiles::default());
+        let profile = Profile {
+            addresses: vec!["http://a:1".to_owned()],
+            key: Some("a \"key\"".to_owned()),
+            tls: TlsFiles::default(),
+        };
+        let written = Profiles { current: Some("a b".to_owned()), profiles: [("a b".to_owned(), profile)].into() };
+        written.write(&path).expect("it is written");
+        assert_eq!(Profiles::read(&path).expect("they are there"), written);
+        let mode = |path: &Path| fs::metadata(path).expect("it is there").permissions().mode() & 0o777;
+        assert_eq!((mode(&path), mode(path.parent().expect("a folder"))), (0o600, 0o700));
+        fs::write(&path, "profiles = 1").expect("a file");
+        assert!(Profiles::read(&path).is_err());
+    }
+}

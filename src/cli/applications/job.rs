@@ -1,0 +1,242 @@
+//! Runs a command as a job, in its own process group, and gives it the terminal if there is one.
+//!
+//! Start scripts run services in the background. A signal to the process group reaches these services, too; a signal to
+//! the script alone would leave them running. Like a shell, confman has to manage the terminal: if the command is
+//! stopped (Ctrl-Z), confman takes the terminal back and stops itself, and when confman is continued, it continues the
+//! command.
+
+use std::fs::File;
+use std::io::{self, IsTerminal};
+use std::os::fd::AsRawFd;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::pin::pin;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use futures_util::future::{Either, select};
+use tokio::process::{Child, Command};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time::{Instant, sleep, timeout};
+
+use crate::cli::signals;
+
+/// Enough time for the system to stop this process.
+const STOP_DELAY_MAX: Duration = Duration::from_millis(100);
+/// How often to check whether the remaining processes of the group have exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A running command and the processes that it started. They are killed when this is dropped.
+pub(super) struct Job {
+    child: Child,
+    /// The ID of the process group, which is the PID of the command. `None` once the group is empty, because the system
+    /// may then reuse the ID.
+    group: Option<libc::pid_t>,
+    terminal: Option<Terminal>,
+    /// Whether the command gets the terminal. Not in a pipeline: other processes of confman's group may need it.
+    takes_terminal: bool,
+    child_changed: Signal,
+    continued: Signal,
+}
+
+/// What happened while the command was running.
+enum Event {
+    /// The command may have been stopped (SIGCHLD).
+    ChildChanged,
+    /// confman was continued (SIGCONT).
+    Continued,
+}
+
+impl Job {
+    /// Must be called on the main thread, inside a tokio runtime.
+    pub fn start(mut command: std::process::Command) -> io::Result<Job> {
+        let child_changed = signal(SignalKind::child())?;
+        let continued = signal(SignalKind::from_raw(libc::SIGCONT))?;
+        let terminal = Terminal::open();
+        let takes_terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
+        command.process_group(0);
+        if let Some(terminal) = Terminal::open().filter(|terminal| takes_terminal && terminal.is_in_foreground()) {
+            // SAFETY: this runs between fork and exec. It allocates nothing and takes no lock.
+            unsafe {
+                command.pre_exec(move || {
+                    terminal.give_to(libc::getpid());
+                    Ok(())
+                });
+            }
+        }
+        #[cfg(target_os = "linux")]
+        signals::stop_with_parent(&mut command);
+        let spawned = Command::from(command).kill_on_drop(true).spawn();
+        if spawned.is_err()
+            && let Some(terminal) =
+                terminal.as_ref().filter(|terminal| takes_terminal && terminal.has_dead_foreground_group())
+        {
+            terminal.give_to(own_group());
+        }
+        let child = spawned?;
+        let group = child.id().map(|pid| pid as libc::pid_t);
+        Ok(Job { child, group, terminal, takes_terminal, child_changed, continued })
+    }
+
+    /// Sends a signal to all processes of the group.
+    pub fn send(&self, signal: i32) {
+        if let Some(group) = self.group {
+            kill(-group, signal);
+        }
+    }
+
+    /// Waits until the command exits. Processes that it started may still be running.
+    pub async fn wait(&mut self) -> ExitStatus {
+        loop {
+            let event = {
+                let exited = pin!(self.child.wait());
+                let changed = pin!(self.child_changed.recv());
+                let continued = pin!(self.continued.recv());
+                match select(exited, select(changed, continued)).await {
+                    Either::Left((status, _)) => Ok(status.expect("only this task waits for the child")),
+                    Either::Right((Either::Left(_), _)) => Err(Event::ChildChanged),
+                    Either::Right((Either::Right(_), _)) => Err(Event::Continued),
+                }
+            };
+            match event {
+                Ok(status) => {
+                    self.take_terminal_back(status);
+                    return status;
+                }
+                Err(Event::ChildChanged) => self.suspend_with_command().await,
+                Err(Event::Continued) => self.resume(),
+            }
+        }
+    }
+
+    /// Sends SIGTERM to the remaining processes of the group, and SIGKILL after `timeout`.
+    pub async fn stop_remaining(&mut self, timeout: Duration) {
+        let deadline = Instant::now() + timeout;
+        self.send(libc::SIGTERM);
+        // A stopped process handles SIGTERM only after it is continued.
+        self.send(libc::SIGCONT);
+        while let Some(group) = self.group {
+            // As the first process of a container, confman is the parent of orphaned processes, and has to reap them.
+            // SAFETY: waitpid(2) without a place for the status accesses no memory of this process.
+            while unsafe { libc::waitpid(-group, std::ptr::null_mut(), libc::WNOHANG) } > 0 {}
+            if !kill(-group, 0) {
+                self.group = None;
+            } else if Instant::now() >= deadline {
+                self.send(libc::SIGKILL);
+                self.group = None;
+            } else {
+                sleep(POLL_INTERVAL).await;
+            }
+        }
+    }
+
+    fn take_terminal_back(&self, status: ExitStatus) {
+        let Some(terminal) = &self.terminal else { return };
+        if Some(terminal.foreground()) != self.group {
+            return;
+        }
+        terminal.give_to(own_group());
+        // Ctrl-C also concerns confman, and the script that started it.
+        if status.signal() == Some(libc::SIGINT) || status.code() == Some(signals::exit_code("SIGINT").into()) {
+            kill(0, libc::SIGINT);
+        }
+    }
+
+    /// If the terminal has stopped the command, stops confman's own process group, too.
+    async fn suspend_with_command(&mut self) {
+        let (Some(terminal), Some(group)) = (&self.terminal, self.group) else { return };
+        let signal = match stopped_by(group) {
+            Some(signal @ (libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU)) => signal,
+            // Another process has stopped the command, and will continue it.
+            _ => return,
+        };
+        // The command tried to use the terminal: let it.
+        if signal != libc::SIGTSTP && terminal.is_in_foreground() {
+            terminal.give_to(group);
+            return self.send(libc::SIGCONT);
+        }
+        if terminal.foreground() == group {
+            terminal.give_to(own_group());
+        }
+        kill(0, signal);
+        // The system does not stop an orphaned process group, because nobody could continue it.
+        let _ = timeout(STOP_DELAY_MAX, self.continued.recv()).await;
+        self.resume();
+    }
+
+    /// Continues the command. If confman is in the foreground, the command gets the terminal.
+    fn resume(&self) {
+        if let (Some(terminal), Some(group)) = (&self.terminal, self.group)
+            && self.takes_terminal
+            && terminal.is_in_foreground()
+        {
+            terminal.give_to(group);
+        }
+        self.send(libc::SIGCONT);
+    }
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        self.send(libc::SIGKILL);
+    }
+}
+
+/// The controlling terminal.
+struct Terminal(File);
+
+impl Terminal {
+    fn open() -> Option<Terminal> {
+        File::open("/dev/tty").ok().map(Terminal)
+    }
+
+    /// The foreground process group, which gets Ctrl-C. Negative if there is none.
+    fn foreground(&self) -> libc::pid_t {
+        // SAFETY: this accesses no memory of this process, and the file is open.
+        unsafe { libc::tcgetpgrp(self.0.as_raw_fd()) }
+    }
+
+    fn is_in_foreground(&self) -> bool {
+        self.foreground() == own_group()
+    }
+
+    fn has_dead_foreground_group(&self) -> bool {
+        let group = self.foreground();
+        group > 0 && !kill(-group, 0)
+    }
+
+    /// Makes a process group the foreground group. Errors are ignored. Also called between fork and exec.
+    fn give_to(&self, group: libc::pid_t) {
+        // SAFETY: all calls are async-signal-safe. The signal sets are plain data, and are filled before they are used.
+        unsafe {
+            let (mut blocked, mut previous) = (std::mem::zeroed(), std::mem::zeroed());
+            libc::sigemptyset(&mut blocked);
+            // Without this, a background process that calls tcsetpgrp is stopped.
+            libc::sigaddset(&mut blocked, libc::SIGTTOU);
+            libc::pthread_sigmask(libc::SIG_BLOCK, &blocked, &mut previous);
+            libc::tcsetpgrp(self.0.as_raw_fd(), group);
+            libc::pthread_sigmask(libc::SIG_SETMASK, &previous, std::ptr::null_mut());
+        }
+    }
+}
+
+fn own_group() -> libc::pid_t {
+    // SAFETY: this accesses no memory of this process.
+    unsafe { libc::getpgrp() }
+}
+
+/// Sends a signal. Returns whether a process could receive it.
+fn kill(target: libc::pid_t, signal: i32) -> bool {
+    // SAFETY: this accesses no memory of this process.
+    unsafe { libc::kill(target, signal) == 0 }
+}
+
+/// The signal that has stopped a child, if it was not reported before.
+fn stopped_by(child: libc::pid_t) -> Option<i32> {
+    // SAFETY: waitid(2) only fills `info`, which is plain data and valid as zeros. Without WEXITED it does not reap the
+    // child.
+    unsafe {
+        let mut info: libc::siginfo_t = std::mem::zeroed();
+        let status = libc::waitid(libc::P_PID, child as libc::id_t, &mut info, libc::WSTOPPED | libc::WNOHANG);
+        (status == 0 && info.si_pid() == child).then(|| info.si_status())
+    }
+}

@@ -1,0 +1,250 @@
+//! `confman render`: keeps a file up to date with the entries of a namespace.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::process::Stdio;
+use std::time::{Duration, UNIX_EPOCH};
+use std::{fs, io};
+
+use clap::builder::PossibleValuesParser;
+use futures_util::future::{Either, select};
+use tokio::process::Command;
+use tokio::time::timeout;
+
+use super::feed::{self, FeedOptions, keep};
+use super::template::Template;
+use crate::base::WallTime;
+use crate::cli::connection::ReadOptions;
+use crate::cli::signals::{self, Signals};
+use crate::cli::{Failure, output};
+use crate::client::{Client, Source, Start};
+use crate::real::{Readers, replace_file};
+use crate::wire::{Entry, FileFormat, FileWriter};
+
+/// A command that hangs must not stop the updates.
+const EXEC_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long the command may take to stop before it is killed.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before a failed write or command is repeated.
+const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(flatten)]
+    source: FeedOptions,
+    /// The format of the file.
+    #[arg(long, value_name = "FORMAT", required_unless_present = "template", conflicts_with = "template")]
+    #[arg(value_parser = PossibleValuesParser::new(FileFormat::ALL.map(FileFormat::as_str)))]
+    format: Option<String>,
+    /// A MiniJinja template for the file, with the names `entries`, `values` and `namespace`.
+    #[arg(long, value_name = "FILE")]
+    template: Option<PathBuf>,
+    /// The file to write.
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+    /// Keep running, and update the file when the entries change.
+    #[arg(long)]
+    watch: bool,
+    /// Run this shell command each time the file has changed.
+    #[arg(long, value_name = "COMMAND")]
+    exec: Option<String>,
+    #[command(flatten)]
+    options: ReadOptions,
+}
+
+const EXAMPLES: &str = "\
+Replaces the file atomically, and only if its content differs. The file is never empty or incomplete. If an entry is a
+secret, only the owner can read the file. Entries of a stale node or of the cache do not replace a file that may be newer.
+
+Examples:
+  confman render --namespace payments --format properties --out application.properties
+  confman render --namespace proxy --template nginx.conf.j2 --out nginx.conf --watch --exec 'nginx -s reload'
+
+Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the write or the command failed, 2 usage,
+3 refused, or the entries yield no file, 4 unavailable.";
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { source, template, out, watch, options, .. } = arguments;
+    if fs::symlink_metadata(out).is_ok_and(|found| !found.is_file()) {
+        return Err(Failure::invalid(format!("--out {} is not a regular file", out.display())));
+    }
+    let files = Vec::from_iter(
+        [Some(out), template.as_ref(), source.cache.as_ref()]
+            .into_iter()
+            .flatten()
+            .map(|it| fs::canonicalize(it).or_else(|_| std::path::absolute(it)).unwrap_or_else(|_| it.clone())),
+    );
+    if files.iter().enumerate().any(|(index, file)| files[..index].contains(file)) {
+        return Err(Failure::invalid("--out, --template and --cache must be different files"));
+    }
+    let template = template.as_deref().map(Template::read).transpose()?;
+    options.run_indefinitely(async |client| {
+        let signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
+        let mut renderer = Renderer { arguments, template, signals, unwritten: None, needs_exec: false };
+        match renderer.run(&client).await {
+            Ok(()) => Ok(()),
+            Err(Stop::Signal(_)) if *watch => Ok(()),
+            Err(Stop::Signal(name)) => Err(signals::interrupted(name)),
+            Err(Stop::Failed(failure)) => Err(failure),
+        }
+    })
+}
+
+/// Why a step was not completed.
+enum Stop {
+    Signal(&'static str),
+    Failed(Failure),
+}
+
+impl From<Failure> for Stop {
+    fn from(failure: Failure) -> Stop {
+        Stop::Failed(failure)
+    }
+}
+
+struct Renderer<'a> {
+    arguments: &'a Arguments,
+    template: Option<Template>,
+    signals: Signals,
+    /// The content that the file still has to get.
+    unwritten: Option<(String, Readers)>,
+    /// Whether the file has changed since the command last succeeded.
+    needs_exec: bool,
+}
+
+impl Renderer<'_> {
+    async fn run(&mut self, client: &Client) -> Result<(), Stop> {
+        let mut feed = self.arguments.source.feed(client);
+        let Start { entries, source } = self.unless_stopped(feed::start(&mut feed)).await??;
+        let (out, content) = (&self.arguments.out, self.render(&entries)?);
+        if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) {
+            self.unwritten = Some(content);
+        } else {
+            output::note(&format!("the file is unchanged: {} may be newer than these entries", out.display()));
+        }
+        // The file comes first, so that it does not look newer than the cache.
+        let written = self.write();
+        if !matches!(source, Source::Cache { .. }) {
+            keep(&feed, &entries).await;
+        }
+        written?;
+        if !self.arguments.watch {
+            return self.exec().await;
+        }
+        loop {
+            let next = {
+                let mut next = pin!(feed::next(&mut feed));
+                loop {
+                    self.catch_up().await?;
+                    if let Ok(next) = self.unless_stopped(timeout(RETRY_PAUSE, next.as_mut())).await? {
+                        break next;
+                    }
+                }
+            };
+            match next.map_err(Failure::from).and_then(|entries| Ok((self.render(&entries)?, entries))) {
+                Ok((content, entries)) => {
+                    self.unwritten = Some(content);
+                    // `catch_up` repeats a failed write, and reports it.
+                    let _ = self.write();
+                    keep(&feed, &entries).await;
+                }
+                Err(failure) => output::note(&format!("the file is unchanged: {}", failure.what)),
+            }
+        }
+    }
+
+    /// Writes the file and runs the command, if that is still to be done. Only a signal is an error.
+    async fn catch_up(&mut self) -> Result<(), Stop> {
+        let outcome = match self.write() {
+            Ok(()) => self.exec().await,
+            Err(failure) => Err(failure.into()),
+        };
+        let Err(Stop::Failed(failure)) = outcome else { return outcome };
+        output::note(&format!("{}. Retrying in {} s", failure.what, RETRY_PAUSE.as_secs()));
+        Ok(())
+    }
+
+    fn render(&self, entries: &[Entry]) -> Result<(String, Readers), Failure> {
+        let namespace = &self.arguments.source.namespace;
+        let text = match &self.template {
+            _ if entries.is_empty() => Err("no entry is selected".to_owned()),
+            Some(template) => template.render(namespace, entries),
+            None => {
+                let format = self.arguments.format.as_deref().and_then(FileFormat::parse);
+                let mut file = FileWriter::new(format.expect("the command line has a format or a template"));
+                let added = entries.iter().try_for_each(|entry| file.add(&entry.key, entry.value_type, &entry.value));
+                added.map(|()| file.finish()).map_err(|unsayable| unsayable.why)
+            }
+        };
+        let refused = |why: &str| Failure::refused(format!("cannot render {namespace}: {why}"));
+        let text = text.map_err(|why| refused(&why))?;
+        if text.trim().is_empty() {
+            return Err(refused("the result is empty"));
+        }
+        Ok((text, if entries.iter().any(|entry| entry.secret) { Readers::Owner } else { Readers::AsBefore }))
+    }
+
+    fn write(&mut self) -> Result<(), Failure> {
+        let (out, Some((text, readers))) = (&self.arguments.out, &self.unwritten) else { return Ok(()) };
+        let is_changed = update_file(out, text.as_bytes(), *readers)
+            .map_err(|error| Failure::failed(format!("cannot write {}: {error}", out.display())))?;
+        if is_changed {
+            output::note(&format!("wrote {}", out.display()));
+        }
+        self.needs_exec |= is_changed;
+        self.unwritten = None;
+        Ok(())
+    }
+
+    async fn exec(&mut self) -> Result<(), Stop> {
+        let Some(script) = self.arguments.exec.as_ref().filter(|_| self.needs_exec) else { return Ok(()) };
+        let failed = |why: String| Stop::Failed(Failure::failed(format!("the command of --exec failed: {why}")));
+        let mut command = Command::new("sh");
+        command.args(["-c", script]).stdin(Stdio::null()).process_group(0);
+        let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+        let stop = match self.unless_stopped(timeout(EXEC_TIMEOUT, child.wait())).await {
+            Ok(Ok(status)) => {
+                let status = status.map_err(|error| failed(error.to_string()))?;
+                self.needs_exec = !status.success();
+                return if status.success() { Ok(()) } else { Err(failed(status.to_string())) };
+            }
+            Ok(Err(_)) => failed(format!("it did not end within {} s", EXEC_TIMEOUT.as_secs())),
+            Err(stop) => stop,
+        };
+        for signal in [libc::SIGTERM, libc::SIGKILL] {
+            // The child has an ID until it has been waited for. Until then, the system cannot reuse it.
+            let Some(group) = child.id() else { break };
+            // SAFETY: kill(2) accesses no memory of this process.
+            unsafe { libc::kill(-(group as libc::pid_t), signal) };
+            let _ = timeout(STOP_TIMEOUT, child.wait()).await;
+        }
+        Err(stop)
+    }
+
+    async fn unless_stopped<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Stop> {
+        match select(pin!(self.signals.next_stop()), pin!(work)).await {
+            Either::Left((name, _)) => Err(Stop::Signal(name)),
+            Either::Right((done, _)) => Ok(done),
+        }
+    }
+}
+
+/// When the file was modified. `None` if writing `text` loses nothing: the file is missing, empty or the same.
+fn other_content_since(path: &Path, text: &str) -> Option<WallTime> {
+    if fs::read(path).is_ok_and(|old| old.is_empty() || old == text.as_bytes()) {
+        return None;
+    }
+    let modified = fs::metadata(path).ok()?.modified().ok()?;
+    Some(WallTime(modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64))
+}
+
+/// Returns whether the content has changed. A file with the same content is replaced only to hide its secrets.
+fn update_file(path: &Path, content: &[u8], readers: Readers) -> io::Result<bool> {
+    let is_changed = !fs::read(path).is_ok_and(|old| old == content);
+    if is_changed || (readers == Readers::Owner && fs::metadata(path)?.permissions().mode() & 0o077 != 0) {
+        replace_file(path, content, readers)?;
+    }
+    Ok(is_changed)
+}

@@ -1,0 +1,128 @@
+//! `confman run`: runs a command with the entries of a namespace as environment variables.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+
+use super::feed::{self, FeedOptions, keep};
+use super::restart;
+use crate::cli::Failure;
+use crate::cli::connection::ReadOptions;
+use crate::client::{Feed, Source, Start};
+use crate::wire::{self, Entry};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(flatten)]
+    pub(super) source: FeedOptions,
+    /// Keep variables that are already set [default: the entries override them].
+    #[arg(long)]
+    keep: bool,
+    /// Restart the command when the entries change. It gets SIGTERM, and SIGKILL after 10 s.
+    #[arg(long)]
+    watch: bool,
+    /// The command and its arguments.
+    #[arg(trailing_var_arg = true, required = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+    #[command(flatten)]
+    options: ReadOptions,
+}
+
+const EXAMPLES: &str = "\
+Sets an environment variable for each entry. Its name is the key in upper case, with _ for every character that is not
+a letter or digit: db.url becomes DB_URL. The command is not started if a key has no valid variable name, or if two
+keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With --watch, confman keeps running, and forwards
+SIGTERM, SIGINT and SIGHUP to the command and the processes that it started.
+
+Examples:
+  confman run --namespace payments -- ./payments --port 8080
+  confman run --namespace payments --prefix db. -- sh -c 'psql \"$DB_URL\"'
+  confman run --namespace payments --watch -- ./payments
+  confman run --namespace payments --cache payments.cache -- ./payments
+  DB_URL=postgres://localhost/test confman run --namespace payments --keep -- ./payments
+
+Exit codes: those of the command. If it was not started: 1 namespace not found, 2 usage, 3 refused or an invalid
+variable name, 4 unavailable, 126 command not executable, 127 command not found.";
+
+/// Environment variables: name to value.
+pub(in crate::cli) type Variables = BTreeMap<String, String>;
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    if arguments.watch {
+        let code = arguments.options.run_indefinitely(async |client| restart::run(&client, arguments).await)?;
+        std::process::exit(code);
+    }
+    arguments.options.run(async |client| {
+        let variables = arguments.start(&mut arguments.source.feed(&client)).await?;
+        // Inside the runtime, whose end would wait for a name lookup that hangs. exec returns only if it fails.
+        Err(arguments.not_started(&arguments.command(&variables).exec()))
+    })
+}
+
+impl Arguments {
+    /// The first variables, from the cluster or from the cache.
+    pub async fn start(&self, feed: &mut Feed) -> Result<Variables, Failure> {
+        let Start { entries, source } = feed::start(feed).await?;
+        let variables = self.variables(&entries)?;
+        if self.source.cache.is_some() && !matches!(source, Source::Cache { .. }) {
+            restart::check_size(self, &variables).await?;
+            keep(feed, &entries).await;
+        }
+        Ok(variables)
+    }
+
+    /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
+    pub fn variables(&self, entries: &[Entry]) -> Result<Variables, Failure> {
+        let mut variables = variables(entries)?;
+        variables.retain(|name, _| !self.keep || std::env::var_os(name).is_none());
+        Ok(variables)
+    }
+
+    /// The command with these variables.
+    pub fn command(&self, variables: &Variables) -> Command {
+        let mut command = Command::new(&self.command[0]);
+        command.args(&self.command[1..]).envs(variables);
+        command
+    }
+
+    /// A command that does nothing, with arguments and environment of the same size. The system limits that size, and
+    /// reports an excess only when a process is started.
+    pub fn trial(&self, variables: &Variables) -> io::Result<Command> {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.arg("--version").args(&self.command).envs(variables);
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        Ok(command)
+    }
+
+    /// The error for a command that cannot be started, with the exit codes of `env` (POSIX, XCU).
+    pub fn not_started(&self, error: &io::Error) -> Failure {
+        let what = format!("cannot start {:?}: {error}", self.command[0]);
+        let failure = Failure { exit_code: 126, ..Failure::failed(what) };
+        match error.kind() {
+            io::ErrorKind::NotFound => Failure { exit_code: 127, ..failure },
+            io::ErrorKind::ArgumentListTooLong => failure.advise(
+                "The system limits the size of variables and of the whole environment: select fewer keys with --prefix",
+            ),
+            _ => failure,
+        }
+    }
+}
+
+/// The variables for entries, or an error that lists all keys that cannot be one.
+fn variables(entries: &[Entry]) -> Result<Variables, Failure> {
+    let (mut names, mut variables, mut wrong) = (wire::Variables::default(), Variables::new(), Vec::new());
+    for Entry { key, value_type, value, .. } in entries {
+        let value = value_type.as_text(value).to_owned();
+        match names.add(key, &value) {
+            Ok(name) => _ = variables.insert(name, value),
+            Err(unsayable) => wrong.push(unsayable.why),
+        }
+    }
+    if wrong.is_empty() {
+        return Ok(variables);
+    }
+    Err(Failure::refused(wrong.join("\n")).advise("Select other keys with --prefix"))
+}

@@ -1,0 +1,256 @@
+//! `confman backup`: writes the state of a running cluster at one revision to a file.
+
+use std::collections::VecDeque;
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use http_body_util::{BodyExt, Limited};
+use hyper::body::Incoming;
+use hyper::{Request, Response};
+
+use super::offline::{self, Seekable};
+use crate::cli::connection::{ConnectionOptions, Endpoints};
+use crate::cli::progress::Progress;
+use crate::cli::{Failure, output};
+use crate::client::Staleness;
+use crate::inspect::{Report, SnapshotReport};
+use crate::real::{self, ClientTls};
+
+/// The default timeout for connecting, and for the first response.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+/// The transfer fails if no data arrives for this time.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+const PATH: &str = "/api/v1/backup";
+/// Maximum size of a response that is not a backup.
+const REFUSAL_BYTES_MAX: usize = 64 << 10;
+
+#[derive(clap::Args)]
+#[command(after_help = AFTER_HELP)]
+pub(in crate::cli) struct Arguments {
+    /// The file to write, or - for standard output. Nothing is written to it until the backup is complete and verified.
+    file: PathBuf,
+    /// Overwrite an existing file.
+    #[arg(long)]
+    force: bool,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const AFTER_HELP: &str = "\
+Examples:
+  confman backup /backups/prod-$(date +%F).backup --address http://10.0.0.1:7400
+  confman backup - | gzip > prod.backup.gz
+
+Requires an admin key. Any running node can create a backup. --timeout applies to the start of the transfer only. The
+backup contains the state of one revision: all values, the history and the audit log. The cluster accepts writes in the
+meantime. Protect the file like the data itself. `confman inspect FILE` verifies it, `confman restore` creates a new
+cluster from it.";
+
+pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+    let Arguments { file, force, connection } = arguments;
+    let (endpoints, output) = (connection.endpoints(START_TIMEOUT)?, connection.format()?);
+    let is_stdout = file == Path::new("-") || is_same_file(&file, Path::new("/dev/stdout"));
+    if is_stdout && io::stdout().is_terminal() {
+        return Err(
+            Failure::invalid("a backup is not written to a terminal").advise("Redirect the output, or name a file")
+        );
+    }
+    let spool = (is_stdout || offline::is_stream(&file)).then(Seekable::temporary).transpose()?;
+    let target = spool.as_ref().map_or(&file, |spool| &spool.path);
+    refuse_to_overwrite(target, force)?;
+    let partial = PartialFile::create(target)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| Failure::failed(format!("cannot start the transfer: {error}")))?;
+    let revision = runtime.block_on(receive(&endpoints, &partial))?;
+    partial.file.sync_all().map_err(|error| partial.failed(error))?;
+    let backup = check(&partial.path)?;
+    if backup.last.to_string() != revision {
+        let what = format!("the node announced revision {revision}, but sent revision {}", backup.last);
+        return Err(Failure::failed(what).advise("No file was written. Try again"));
+    }
+    let summary = offline::summary(&SnapshotReport { file: file.display().to_string(), ..backup }, output);
+    if spool.is_none() {
+        refuse_to_overwrite(&file, force)?;
+        partial.keep(&file)?;
+        return offline::print(&summary);
+    }
+    let pass_on = || {
+        let mut out: Box<dyn Write> =
+            if is_stdout { Box::new(io::stdout()) } else { Box::new(OpenOptions::new().write(true).open(&file)?) };
+        io::copy(&mut File::open(&partial.path)?, &mut out)?;
+        out.flush()
+    };
+    pass_on()
+        .map_err(|error| Failure::failed(format!("cannot write all of the backup to {}: {error}", file.display())))?;
+    if is_stdout {
+        output::remark(summary.trim_end());
+        return Ok(());
+    }
+    offline::print(&summary)
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let id = |path: &Path| path.metadata().ok().map(|found| (found.dev(), found.ino()));
+    id(one).is_some() && id(one) == id(other)
+}
+
+fn refuse_to_overwrite(file: &Path, force: bool) -> Result<(), Failure> {
+    if force || !file.exists() {
+        return Ok(());
+    }
+    Err(Failure::invalid(format!("{} exists already", file.display()))
+        .advise("Choose another file, or overwrite it with --force"))
+}
+
+/// Reads the written file again, and verifies all of it.
+fn check(path: &Path) -> Result<SnapshotReport, Failure> {
+    let report = offline::check_file(path)?;
+    match report {
+        Report { snapshot: Some(backup), damage, .. } if damage.is_empty() => Ok(backup),
+        Report { damage, .. } => {
+            let what: Vec<String> = damage.iter().map(|damage| damage.what.clone()).collect();
+            Err(Failure::failed(format!("the received backup is damaged: {}", what.join("; "))).advise(
+                "No file was written. Try again. If it fails again, use another node, and check the log of this one",
+            ))
+        }
+    }
+}
+
+/// Receives a backup from the first current node, or else from the first one that sends it. Returns the revision that the
+/// node announced.
+async fn receive(endpoints: &Endpoints, partial: &PartialFile) -> Result<String, Failure> {
+    let tls = endpoints.tls.load()?;
+    let mut last = Failure::invalid("no address");
+    let mut attempts = VecDeque::from_iter(endpoints.addresses.iter().map(|it| (it.trim_end_matches('/'), true)));
+    while let Some((base, is_linearizable)) = attempts.pop_front() {
+        last = match request_from(base, is_linearizable, endpoints, tls.as_ref()).await {
+            Ok(response) if response.status() == 200 => {
+                if !is_linearizable {
+                    output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
+                }
+                return write(response, partial).await;
+            }
+            Ok(response) => {
+                attempts.extend((is_linearizable && response.status() == 503).then_some((base, false)));
+                refusal(&format!("{base}{PATH}"), response).await
+            }
+            Err(failure) => failure,
+        };
+        if last.exit_code != UNAVAILABLE {
+            break;
+        }
+    }
+    Err(last)
+}
+
+async fn request_from(
+    base: &str,
+    is_linearizable: bool,
+    endpoints: &Endpoints,
+    tls: Option<&ClientTls>,
+) -> Result<Response<Incoming>, Failure> {
+    let url = format!("{base}{PATH}");
+    // The node has to give up on the majority long before this command gives up on the node.
+    let linearizable = format!("{PATH}?consistency=linearizable&timeout={}ms", (endpoints.timeout / 6).as_millis());
+    let mut request = Request::get(if is_linearizable { &linearizable } else { PATH });
+    if let Some(key) = &endpoints.key {
+        request = request.header("x-api-key", key);
+    }
+    let request = request.body(Bytes::new()).map_err(|error| Failure::invalid(format!("invalid API key: {error}")))?;
+    let response = tokio::time::timeout(endpoints.timeout, real::begin_response(base, tls, request)).await;
+    response.unwrap_or_else(|_| Err("no response in time".to_owned())).map_err(|why| Failure {
+        exit_code: UNAVAILABLE,
+        ..Failure::failed(format!("{url}: {why}")).advise("Set --address to a running node, like http://10.0.0.1:7400")
+    })
+}
+
+/// Writes the backup to the file. Returns the revision that the node announced.
+async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Result<String, Failure> {
+    let revision = response.headers().get("x-confman-version").and_then(|value| value.to_str().ok());
+    let revision = revision.unwrap_or_default().to_owned();
+    if let Some(warning) = response.headers().get("x-confman-warning") {
+        output::remark(&format!("warning: {}", String::from_utf8_lossy(warning.as_bytes())));
+    }
+    let (mut out, mut bytes, mut progress) = (&partial.file, 0, Progress::of("KiB received", None));
+    loop {
+        match tokio::time::timeout(IDLE_TIMEOUT, response.body_mut().frame()).await {
+            Ok(None) => return Ok(revision),
+            Ok(Some(Ok(frame))) => {
+                let data = frame.into_data().unwrap_or_default();
+                out.write_all(&data).map_err(|error| partial.failed(error))?;
+                bytes += data.len();
+                crate::real::write_back::after(out, data.len(), bytes as u64).map_err(|error| partial.failed(error))?;
+                progress.show(bytes >> 10);
+            }
+            Ok(Some(Err(error))) => return Err(interrupted(&error)),
+            Err(_) => return Err(interrupted(&format_args!("no data for {} s", IDLE_TIMEOUT.as_secs()))),
+        }
+    }
+}
+
+fn interrupted(why: &dyn std::fmt::Display) -> Failure {
+    Failure::failed(format!("the transfer was interrupted: {why}"))
+        .advise("No file was written. Try again, or use another node")
+}
+
+/// Exit codes of commands that send requests to a cluster.
+const REFUSED: u8 = 3;
+const UNAVAILABLE: u8 = 4;
+
+async fn refusal(url: &str, response: Response<Incoming>) -> Failure {
+    let status = response.status().as_u16();
+    let body = Limited::new(response.into_body(), REFUSAL_BYTES_MAX).collect();
+    let body = tokio::time::timeout(IDLE_TIMEOUT, body).await.ok().and_then(Result::ok);
+    let body = body.map(|body| body.to_bytes()).unwrap_or_default();
+    let problem: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+    let detail = problem["detail"].as_str().unwrap_or("not a Confman node, or an older version");
+    let exit_code = if status == 503 { UNAVAILABLE } else { REFUSED };
+    Failure { exit_code, ..Failure::failed(format!("{url} responded with {status}: {detail}")) }
+}
+
+/// A temporary file in the folder of the final one, readable only by its owner. It is deleted when this is dropped.
+struct PartialFile {
+    path: PathBuf,
+    file: File,
+}
+
+impl PartialFile {
+    fn create(target: &Path) -> Result<PartialFile, Failure> {
+        let Some(name) = target.file_name() else {
+            return Err(Failure::invalid(format!("{} is not a file name", target.display())));
+        };
+        let name = format!(".{}.{}.partial", name.to_string_lossy(), std::process::id());
+        let path = target.with_file_name(name);
+        let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(|error| {
+            Failure::invalid(format!("cannot write {}: {error}", path.display()))
+                .advise("Choose a file in an existing folder that you can write to")
+        })?;
+        Ok(PartialFile { path, file })
+    }
+
+    fn failed(&self, error: io::Error) -> Failure {
+        Failure::failed(format!("cannot write {}: {error}", self.path.display()))
+            .advise("No file was kept. Choose a disk with enough space")
+    }
+
+    /// Renames it to the final file, durably.
+    fn keep(self, target: &Path) -> Result<(), Failure> {
+        fs::rename(&self.path, target).map_err(|error| self.failed(error))?;
+        let folder = match target.parent() {
+            Some(folder) if !folder.as_os_str().is_empty() => folder,
+            _ => Path::new("."),
+        };
+        File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| self.failed(error))
+    }
+}
+
+impl Drop for PartialFile {
+    fn drop(&mut self) {
+        // Fails if the file was kept: it has another name.
+        let _ = fs::remove_file(&self.path);
+    }
+}

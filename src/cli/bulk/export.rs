@@ -1,0 +1,155 @@
+//! `confman export`: writes entries as lines of JSON, or a namespace as a file of another format.
+
+mod losses;
+mod stores;
+
+use std::collections::BTreeSet;
+use std::io::IsTerminal;
+
+use clap::builder::PossibleValuesParser;
+
+use self::stores::StoreFormat;
+use crate::cli::connection::ConnectionOptions;
+use crate::cli::entries::{completed, read_all};
+use crate::cli::progress::Progress;
+use crate::cli::{Failure, namespaces, output};
+use crate::client::Client;
+use crate::formats::Line;
+use crate::wire::{Entry, FileFormat, FileWriter};
+
+#[derive(clap::Args)]
+#[command(after_help = EXPORT_EXAMPLES)]
+pub(in crate::cli) struct Export {
+    /// The namespaces [default: all].
+    namespaces: Vec<String>,
+    /// Export the entries at a revision, like 5:42, or at a time, like 2026-01-02T03:04:05Z [default: now]. Requires
+    /// the names of the namespaces.
+    #[arg(long, value_name = "REVISION|TIME", requires = "namespaces")]
+    at: Option<String>,
+    /// Write one namespace as a file of this format [default: lines of JSON].
+    #[arg(long, value_name = "FORMAT", value_parser = PossibleValuesParser::new(format_names()))]
+    format: Option<String>,
+    /// Include secrets, in plain text. Your key must be able to read all of them [default: leave them out].
+    #[arg(long)]
+    reveal: bool,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const EXPORT_EXAMPLES: &str = "\
+Prints one line of JSON for each entry at one revision: namespace, key, type, value and labels, sorted by
+namespace and key. `confman import` reads these lines. Inherited entries, the settings of namespaces, versions
+and the history are not exported: use `confman backup` for those.
+
+The formats env, dotenv, properties, yaml and json are for programs; ini, consul, etcd, azure and kubernetes are for
+other configuration stores. `confman import` reads all of them. Notes on standard error name the keys, types and
+labels that an import would not restore.
+
+Examples:
+  confman export > all.ndjson
+  confman export payments teams/orders --at 5:42 > some.ndjson
+  confman export payments --format dotenv > .env
+
+Exit codes: 0 success, 1 a namespace was not found (the others were printed), 2 usage, 3 refused, or a value that
+the format cannot represent, 4 unavailable, 6 the requested history is no longer kept.";
+
+fn format_names() -> Vec<&'static str> {
+    FileFormat::ALL.map(FileFormat::as_str).into_iter().chain(StoreFormat::ALL.map(|(name, _)| name)).collect()
+}
+
+/// Writes the entries in this format. The error names an entry that the format cannot represent.
+fn write(format: &str, namespace: &str, entries: &[Entry]) -> Result<String, String> {
+    if let Some((_, format)) = StoreFormat::ALL.iter().find(|(name, _)| *name == format) {
+        return format.write(namespace, entries);
+    }
+    let mut file = FileWriter::new(FileFormat::parse(format).expect("the command line takes no other format"));
+    for Entry { key, value_type, value, .. } in entries {
+        file.add(key, *value_type, value).map_err(|unsayable| unsayable.to_string())?;
+    }
+    Ok(file.finish())
+}
+
+/// Takes the masked secrets out, and names them.
+fn without_secrets(entries: Vec<Entry>) -> Vec<Entry> {
+    let (secrets, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.masked);
+    if let Some(first) = secrets.first() {
+        let keys = Vec::from_iter(secrets.iter().map(|entry| entry.key.as_str())).join(", ");
+        output::note(&format!("left out the secrets of {}: {keys}. Add --reveal to export them", first.namespace));
+    }
+    others
+}
+
+impl Export {
+    fn client(&self, client: Client) -> Client {
+        if self.reveal { client } else { client.masked() }
+    }
+}
+
+fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
+    let text = arguments.connection.run(async |client| {
+        let entries = without_secrets(read_all(&arguments.client(client), namespace, "", at).await?);
+        let text = write(format, namespace, &entries)
+            .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
+        losses::notes(format, namespace, &text, &entries).iter().for_each(|note| output::note(note));
+        Ok(text)
+    })?;
+    output::print(&text)
+}
+
+pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
+    let Export { namespaces, at, format, connection, .. } = arguments;
+    if let Some(format) = format {
+        let [namespace] = &namespaces[..] else {
+            return Err(Failure::invalid("--format requires exactly one namespace"));
+        };
+        return export_as_file(arguments, namespace, at.as_deref().unwrap_or_default(), format);
+    }
+    connection.run(async |client| {
+        let (client, mut at) = (arguments.client(client), at.clone());
+        let mut names: BTreeSet<String> = namespaces.iter().cloned().collect();
+        if names.is_empty() {
+            let mut pages = client.namespaces("");
+            while let Some(page) = pages.next_page().await? {
+                names.extend(page.items.into_iter().map(|namespace| namespace.path));
+                at = at.or(page.revision);
+            }
+        }
+        let is_several = names.len() > 1;
+        let mut missing = Vec::new();
+        // On a terminal, the entries themselves show the progress.
+        let mut progress = (!std::io::stdout().is_terminal()).then(|| Progress::of("entries", None));
+        for name in names {
+            let mut pages = client.list_at(&name, "", at.as_deref().unwrap_or_default())?;
+            let mut is_empty = true;
+            while let Some(page) = pages.next_page().await? {
+                if at.is_none() && is_several && client.version().is_some_and(|session| session.contains('@')) {
+                    // The cluster has several Raft groups. This list has a revision of each, from the same moment.
+                    let listed = client.namespaces("").with_page_size(1).next_page().await?;
+                    let cut = at.insert(listed.and_then(|page| page.revision).unwrap_or_default());
+                    pages = client.list_at(&name, "", cut)?;
+                    continue;
+                }
+                // All pages show the revision of the first one.
+                at = at.or(page.revision.clone());
+                let entries = completed(&client, &name, page).await?;
+                is_empty &= entries.is_empty();
+                let (mut text, count) = (String::new(), entries.len());
+                progress.iter_mut().filter(|_| entries.iter().any(|it| it.masked)).for_each(Progress::hide);
+                for line in without_secrets(entries).into_iter().map(Line::from) {
+                    text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
+                    text.push('\n');
+                }
+                output::print(&text)?;
+                progress.iter_mut().for_each(|progress| progress.advance(count));
+            }
+            // With `--at`, a namespace without entries that has been deleted since is also reported as missing.
+            if is_empty && !namespaces.is_empty() && client.namespace(&name).await?.is_none() {
+                missing.push(name);
+            }
+        }
+        if missing.is_empty() {
+            return Ok(());
+        }
+        Err(namespaces::not_found(&missing.join(", ")))
+    })
+}

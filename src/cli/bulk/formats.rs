@@ -1,0 +1,79 @@
+//! The formats of files on the command line: the values of `--format`, and the options that help with a file.
+
+use std::path::Path;
+
+use clap::ValueEnum;
+use clap::builder::PossibleValue;
+
+use crate::cli::Failure;
+use crate::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
+use crate::wire::ValueType;
+
+impl ValueEnum for Source {
+    fn value_variants<'a>() -> &'a [Source] {
+        &Source::SELECTABLE
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        let help = match self {
+            Source::Entries => "The output of `confman export` or `confman list -o json`",
+            Source::Env => "A .env file, or variables for a shell",
+            Source::Properties => "Java properties",
+            Source::Ini => "An INI file",
+            Source::Yaml => "A YAML document",
+            Source::Json => "A JSON document, like appsettings.json",
+            Source::Toml => "A TOML document",
+            Source::Consul => "The output of `consul kv export`",
+            Source::Etcd => r#"The output of `etcdctl get --prefix "" -w json`"#,
+            Source::Azure => "The output of `az appconfig kv list` or `az appconfig kv export`",
+            Source::Kubernetes => "ConfigMaps and Secrets, in YAML or JSON",
+            Source::Pulled => return None,
+        };
+        Some(PossibleValue::new(self.name()).aliases(self.alias()).help(help))
+    }
+}
+
+impl Remedy {
+    /// The advice of `confman import`.
+    pub(super) fn advice(self) -> &'static str {
+        match self {
+            Remedy::Namespace => "Set it with --namespace",
+            Remedy::Format => "Select the format with --format",
+            Remedy::SpringProfile => "Select profiles with --spring-profile",
+            Remedy::NoProfile => "Omit --spring-profile",
+            Remedy::Separator => "Omit --separator",
+        }
+    }
+}
+
+/// With the options of `confman import`.
+impl From<Unreadable> for Failure {
+    fn from(Unreadable { what, advice, option }: Unreadable) -> Failure {
+        let advice = Vec::from_iter(advice.as_deref().into_iter().chain(option.map(Remedy::advice)));
+        if advice.is_empty() { Failure::invalid(what) } else { Failure::invalid(what).advise(advice.join(". ")) }
+    }
+}
+
+/// What an import reads from a file. Not a stable interface.
+#[derive(Debug)]
+pub struct ProbedFile {
+    /// Key, type and value.
+    pub entries: Vec<(String, ValueType, String)>,
+    /// The line of each entry.
+    pub numbers: Vec<usize>,
+    /// Each with its line.
+    pub problems: Vec<(usize, String)>,
+    pub warnings: Vec<(usize, String)>,
+}
+
+/// Reads a file as `confman import` does, in the format of this name or a detected one. It is for the fuzzer and for
+/// tests against other readers, and not a stable interface.
+pub fn probe_file(name: &str, bytes: &[u8], format: Option<&str>) -> Result<ProbedFile, String> {
+    let (name, source) = (Some(Path::new(name)), format.and_then(Source::named));
+    let (text, mut warnings) = formats::decode(name, bytes, source).map_err(|error| error.to_string())?;
+    let parsed = formats::read(name, &text, source, &Destination::namespace("n")).map_err(|error| error.what)?;
+    warnings.extend(parsed.warnings);
+    let entries = parsed.lines.into_iter().map(|line| (line.key, line.value_type, line.value)).collect();
+    let owned = |problems: Problems| problems.iter().map(|(line, why)| (line, why.to_owned())).collect();
+    Ok(ProbedFile { entries, numbers: parsed.numbers, problems: owned(parsed.problems), warnings: owned(warnings) })
+}

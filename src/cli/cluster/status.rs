@@ -1,0 +1,149 @@
+//! `confman status`: the nodes of the cluster and their state.
+
+use serde::Serialize;
+
+use crate::cli::Failure;
+use crate::cli::connection::{ConnectionOptions, Format};
+use crate::cli::output::{self, Cell, Screen, Tone, plain};
+use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Warning};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const EXAMPLES: &str = "\
+Shows the cluster as one node sees it: role, term, applied revision, replication lag in log entries, version and
+address of each node. An alarm means that an operator has to act.
+
+Examples:
+  confman status
+  confman status --address http://10.0.0.2:7400
+  confman status --output json
+
+Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let format = arguments.connection.format()?;
+    let cluster = arguments.connection.run(async |client| Ok(client.cluster().await?))?;
+    match format {
+        Format::Text => output::print_painted(&describe(&cluster, Screen::stdout())),
+        Format::Json => output::print_json(&Status::of(cluster)),
+    }
+}
+
+/// The JSON of the command. Its alarms include the warnings of the node, so that a script has one list to check.
+#[derive(Serialize)]
+struct Status {
+    cluster: String,
+    node: u64,
+    nodes: Vec<ClusterNode>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    formats: Option<Formats>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    groups: Vec<Group>,
+    alarms: Vec<Warning>,
+}
+
+impl Status {
+    fn of(status: Cluster) -> Status {
+        let alarms = alarms(&status).collect();
+        let Cluster { cluster, node, nodes, formats, groups, .. } = status;
+        Status { cluster, node, nodes, formats, groups, alarms }
+    }
+}
+
+fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
+    let named = cluster.alarms.iter().cloned().map(|Alarm { kind, nodes, detail }| {
+        let kind = match kind {
+            AlarmKind::StateHashMismatch => "state-hash-mismatch",
+            AlarmKind::StateDamaged => "state-damaged",
+            AlarmKind::ApiKeysDiffer => "api-keys-differ",
+            AlarmKind::HistoryDiffers => "history-differs",
+            AlarmKind::ClocksDiffer => "clocks-differ",
+            AlarmKind::NotAMember => "not-a-member",
+        };
+        Warning { kind: kind.to_owned(), nodes, detail }
+    });
+    named.chain(cluster.warnings.iter().cloned())
+}
+
+fn describe(cluster: &Cluster, screen: Screen) -> String {
+    let mut text = String::new();
+    if screen.is_terminal() {
+        text += &screen.paint(&format!("cluster {}, seen by node {}\n\n", cluster.cluster, cluster.node), Tone::Plain);
+    }
+    let rows: Vec<_> = cluster.nodes.iter().map(row).collect();
+    text += &screen.table(&["NODE", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "ADDRESS"], &rows);
+    if let Some(upgrade) = cluster.formats.as_ref().and_then(upgrade) {
+        text += &screen.paint(&format!("{upgrade}\n"), Tone::Plain);
+    }
+    if !cluster.groups.is_empty() {
+        text += &format!("the table shows group 0 of {} groups: see `confman group list`\n", cluster.groups.len());
+    }
+    for warning in unencrypted(&cluster.nodes).into_iter().chain(super::group::warnings(&cluster.groups)) {
+        text += &screen.paint(&warning, Tone::Bad);
+        text.push('\n');
+    }
+    for Warning { kind, nodes, detail } in alarms(cluster) {
+        let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
+        text += &screen.paint(&format!("alarm: {kind}, nodes {}: {detail}", nodes.join(", ")), Tone::Bad);
+        text.push('\n');
+    }
+    text
+}
+
+/// What an upgrade in progress waits for.
+fn upgrade(formats: &Formats) -> Option<String> {
+    let Formats { level, next, waits_for, finishes_in_ms } = formats;
+    let until = match finishes_in_ms {
+        Some(ms) => {
+            let minutes = ms.div_ceil(60_000);
+            format!(
+                "all nodes run the new version. It finishes in {} h {} min, or with `confman cluster finish-upgrade`",
+                minutes / 60,
+                minutes % 60
+            )
+        }
+        None => format!("all nodes must run the new version first: {}", waits_for.join("; ")),
+    };
+    next.map(|next| format!("upgrade from format level {level} to {next}: {until}"))
+}
+
+/// The nodes that other machines can reach without TLS.
+fn unencrypted(nodes: &[ClusterNode]) -> Option<String> {
+    let exposed: Vec<String> = nodes
+        .iter()
+        .filter(|node| !node.unencrypted.is_empty())
+        .map(|node| format!("node {} ({})", node.node, node.unencrypted.join(", ")))
+        .collect();
+    let nodes = exposed.join("; ");
+    (!exposed.is_empty()).then(|| format!("warning: accepting connections from other machines without TLS: {nodes}"))
+}
+
+fn row(node: &ClusterNode) -> Vec<Cell> {
+    let number = plain(node.node.to_string());
+    let Some(group) = node.groups.first().filter(|_| node.reachable) else {
+        let nothing = || plain("-");
+        let missing = ("unreachable".to_owned(), Tone::Bad);
+        return vec![number, missing, nothing(), nothing(), nothing(), nothing(), plain(&node.url)];
+    };
+    let (state, role_tone) = match (&*group.role, group.leader) {
+        _ if !group.caught_up => (", catching up", Tone::Plain),
+        // It keeps its role until it hears of another leader.
+        ("leader", None) => (", no majority", Tone::Bad),
+        ("leader", _) => ("", Tone::Good),
+        _ => ("", Tone::Plain),
+    };
+    vec![
+        number,
+        (format!("{}{state}", group.role), role_tone),
+        plain(group.term.to_string()),
+        plain(group.applied.clone().unwrap_or_else(|| "-".to_owned())),
+        plain(group.lag.to_string()),
+        plain(node.version.clone().unwrap_or_else(|| "-".to_owned())),
+        plain(&node.url),
+    ]
+}

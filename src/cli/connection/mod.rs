@@ -1,0 +1,490 @@
+//! The options that client commands share: the cluster, the API key, the timeout, consistency and the output format.
+
+mod problem_text;
+pub(super) mod target;
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::pin::pin;
+use std::time::Duration;
+
+use clap::ValueEnum;
+use futures_util::future::LocalBoxFuture;
+use serde::{Deserialize, Serialize};
+
+use self::target::{ClusterChoice, Target};
+use crate::cli::access::profile::Profile;
+use crate::cli::nodes::dev;
+use crate::cli::review::policy;
+use crate::cli::{Failure, input, output};
+use crate::client::{Client, ClientConfig, Consistency, Error};
+use crate::config::parse_duration;
+use crate::real::{self, ClientTls, TlsOptions};
+use crate::wire::{Slug, Violation};
+
+/// Environment variables for the options of client commands. An empty variable counts as unset.
+pub(super) const VARIABLES: &[&str] =
+    &[ADDRESS, KEY, KEY_FILE, CA, CLIENT_CERT, CLIENT_KEY, DEV, PROFILE, TIMEOUT, OUTPUT];
+pub(super) const ADDRESS: &str = "CONFMAN_ADDRESS";
+const KEY: &str = "CONFMAN_KEY";
+const KEY_FILE: &str = "CONFMAN_KEY_FILE";
+const CA: &str = "CONFMAN_CA";
+const CLIENT_CERT: &str = "CONFMAN_CLIENT_CERT";
+const CLIENT_KEY: &str = "CONFMAN_CLIENT_KEY";
+pub(super) const DEV: &str = "CONFMAN_DEV";
+pub(super) const PROFILE: &str = "CONFMAN_PROFILE";
+const TIMEOUT: &str = "CONFMAN_TIMEOUT";
+const OUTPUT: &str = "CONFMAN_OUTPUT";
+
+/// After this time without a response, the command says that it is still trying.
+const SLOW_AFTER: Duration = Duration::from_secs(1);
+/// The default of `--timeout`.
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
+
+#[derive(clap::Args, Default)]
+#[command(next_help_heading = "Connection options")]
+pub(super) struct ConnectionOptions {
+    /// Node addresses, separated by commas [env: CONFMAN_ADDRESS] [default: the `confman dev` cluster in
+    /// ./confman-data, then the profile of `confman login`, then http://127.0.0.1:7400].
+    #[arg(long, value_name = "URL", value_delimiter = ',')]
+    address: Vec<String>,
+    /// The API key [env: CONFMAN_KEY]. Other users of this machine can see it: prefer the variable or a file.
+    // Not the id `key`: many commands have an argument `key`, the key of an entry.
+    #[arg(id = "api_key", long = "key", value_name = "KEY", conflicts_with = "key_file")]
+    key: Option<String>,
+    /// A file that contains the API key [env: CONFMAN_KEY_FILE].
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    #[command(flatten)]
+    tls: TlsFiles,
+    /// Use the `confman dev` cluster in this folder, with its admin key [env: CONFMAN_DEV].
+    #[arg(long, value_name = "DIR", conflicts_with = "address")]
+    dev: Option<PathBuf>,
+    /// Use a profile of `confman login` [env: CONFMAN_PROFILE].
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["address", "dev"])]
+    profile: Option<String>,
+    /// Timeout, like 500ms or 1m [env: CONFMAN_TIMEOUT] [default: 10s; 30s for backups and cluster changes; 60s to begin
+    /// a split or a move].
+    #[arg(long, value_name = "DURATION")]
+    timeout: Option<String>,
+    /// Output format [env: CONFMAN_OUTPUT] [default: text].
+    #[arg(long, short, value_name = "FORMAT")]
+    output: Option<Output>,
+}
+
+/// Options for `https://` addresses. A profile has them, too.
+#[derive(clap::Args, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct TlsFiles {
+    /// Trust the authorities in this PEM file, instead of those of the system [env: CONFMAN_CA].
+    #[arg(long, value_name = "FILE")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ca: Option<PathBuf>,
+    /// The client certificate, a PEM file [env: CONFMAN_CLIENT_CERT].
+    #[arg(long, value_name = "FILE")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_cert: Option<PathBuf>,
+    /// The private key of the client certificate [env: CONFMAN_CLIENT_KEY] [default: in the file of the certificate].
+    #[arg(long, value_name = "FILE")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    client_key: Option<PathBuf>,
+}
+
+impl TlsFiles {
+    /// The files, or those of the environment, or those of `cluster`.
+    pub fn or_environment(&self, cluster: &TlsFiles) -> TlsFiles {
+        let file = |given: &Option<PathBuf>, name: &str, own: &Option<PathBuf>| {
+            given.clone().or_else(|| variable(name).map(PathBuf::from)).or_else(|| own.clone())
+        };
+        let client_cert = file(&self.client_cert, CLIENT_CERT, &None);
+        let (client_cert, client_key) = match client_cert {
+            Some(certificate) => (Some(certificate), file(&self.client_key, CLIENT_KEY, &None)),
+            None => (cluster.client_cert.clone(), file(&self.client_key, CLIENT_KEY, &cluster.client_key)),
+        };
+        TlsFiles { ca: file(&self.ca, CA, &cluster.ca), client_cert, client_key }
+    }
+
+    /// The same files, independent of the working directory.
+    pub fn absolute(self) -> TlsFiles {
+        let absolute = |file: Option<PathBuf>| file.map(|file| std::path::absolute(&file).unwrap_or(file));
+        TlsFiles {
+            ca: absolute(self.ca),
+            client_cert: absolute(self.client_cert),
+            client_key: absolute(self.client_key),
+        }
+    }
+
+    pub fn has_certificate(&self) -> bool {
+        self.client_cert.is_some()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        *self == TlsFiles::default()
+    }
+
+    /// The TLS settings. `None` if the defaults apply.
+    pub fn load(&self) -> Result<Option<ClientTls>, Failure> {
+        if self.is_empty() {
+            return Ok(None);
+        }
+        ClientTls::new(&self.options()).map(Some).map_err(|error| Failure::invalid(error.to_string()))
+    }
+
+    fn options(&self) -> TlsOptions {
+        let TlsFiles { ca, client_cert, client_key } = self.clone();
+        TlsOptions { authority: ca, certificate: client_cert, key: client_key }
+    }
+}
+
+/// Waits for `work`, and prints a note if it takes long.
+async fn with_note_if_slow<T>(work: impl Future<Output = T>) -> T {
+    let mut work = pin!(work);
+    match tokio::time::timeout(SLOW_AFTER, work.as_mut()).await {
+        Ok(done) => done,
+        Err(_) => {
+            output::note("no response yet, still trying (see --timeout)");
+            work.await
+        }
+    }
+}
+
+/// Runs `work` with a client. The future is boxed, so that the runtime is compiled once and not for each command.
+fn with_client<T>(
+    endpoints: Endpoints,
+    consistency: Consistency,
+    work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let mut result = None;
+    let slot = &mut result;
+    run_boxed(
+        endpoints,
+        consistency,
+        Box::new(move |client| Box::pin(async move { *slot = Some(work(client).await) })),
+    )?;
+    result.expect("the work has run to its end")
+}
+
+fn run_boxed<'a>(
+    Endpoints { addresses, key, key_file, tls, timeout, target }: Endpoints,
+    consistency: Consistency,
+    work: Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, ()> + 'a>,
+) -> Result<(), Failure> {
+    let config = ClientConfig::new(addresses).map_err(|error| Failure::invalid(error.to_string()))?;
+    let mut config = config.with_timeout(timeout).with_consistency(consistency);
+    if let Some(key) = key {
+        config = config.with_key(key);
+    }
+    // A pipe cannot be read again.
+    if let Some(file) = key_file.filter(|file| file.is_file()) {
+        config = config.with_key_renewal(move || read_key(&file).ok());
+    }
+    let system = |error: std::io::Error| Failure::unavailable(format!("cannot start the client: {error}"));
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(system)?;
+    let host = if tls.is_empty() { real::client_host() } else { real::client_host_with_tls(&tls.options()) };
+    let host = host.map_err(|error| match error.kind() {
+        ErrorKind::InvalidInput => Failure::invalid(error.to_string()),
+        _ => system(error),
+    })?;
+    runtime.block_on(async {
+        let client = Client::new(config, host);
+        work(client.clone()).await;
+        if let Some(staleness) = client.take_staleness() {
+            output::note(&staleness.to_string());
+        }
+        if let Some(node) = client.written_to() {
+            target.tell_of_write(&node);
+        }
+    });
+    Ok(())
+}
+
+/// Options of commands that read entries, namespaces or the audit log.
+#[derive(clap::Args)]
+pub(super) struct ReadOptions {
+    #[command(flatten)]
+    connection: ConnectionOptions,
+    /// eventual: the state of a current node, or else stale data with a warning. linearizable: the latest state,
+    /// confirmed by a quorum.
+    #[arg(long, value_name = "MODE", value_enum, default_value = "eventual", help_heading = "Consistency")]
+    consistency: Mode,
+    /// Wait until the node has applied this version, such as the revision printed by `confman set`.
+    #[arg(long, value_name = "VERSION", help_heading = "Consistency")]
+    min_version: Option<String>,
+}
+
+/// Options of commands that execute one write.
+#[derive(clap::Args)]
+pub(super) struct WriteOptions {
+    #[command(flatten)]
+    connection: ConnectionOptions,
+    /// A unique key for this write, 1 to 255 characters without spaces. Repeating the write with the same key within
+    /// 24 hours returns the first result and changes nothing [default: random].
+    #[arg(long, value_name = "KEY", help_heading = "Idempotency")]
+    idempotency_key: Option<String>,
+}
+
+impl WriteOptions {
+    pub fn format(&self) -> Result<Format, Failure> {
+        self.connection.format()
+    }
+
+    /// Runs `write` with a client that has the idempotency key.
+    pub fn run<T>(&self, write: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.connection.run_linearizable(async |client| match &self.idempotency_key {
+            Some(key) => with_note_if_slow(write(client.with_idempotency_key(key))).await,
+            None => with_note_if_slow(write(client)).await,
+        })
+    }
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+pub(super) enum Mode {
+    Eventual,
+    Linearizable,
+}
+
+impl Mode {
+    /// The value of the parameter `consistency` in the REST API.
+    pub fn name(self) -> &'static str {
+        match self {
+            Mode::Eventual => "eventual",
+            Mode::Linearizable => "linearizable",
+        }
+    }
+}
+
+impl ReadOptions {
+    pub fn format(&self) -> Result<Format, Failure> {
+        self.connection.format()
+    }
+
+    /// Runs a command's work with a client.
+    pub fn run<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.run_indefinitely(async |client| with_note_if_slow(work(client)).await)
+    }
+
+    /// Like [`ReadOptions::run`], for work without an end: prints no note if it takes long.
+    pub fn run_indefinitely<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        let consistency = match self.consistency {
+            // A session: later requests of the same command never show an older state than earlier ones.
+            Mode::Eventual => Consistency::Session,
+            Mode::Linearizable => Consistency::Linearizable,
+        };
+        with_client(self.connection.endpoints(TIMEOUT_DEFAULT)?, consistency, async |client| {
+            if let Some(version) = &self.min_version {
+                client.seen(version)?;
+            }
+            work(client).await
+        })
+    }
+}
+
+/// The nodes to ask, and the API key.
+pub(super) struct Endpoints {
+    pub addresses: Vec<String>,
+    /// Not needed with a client certificate.
+    pub key: Option<String>,
+    /// Where the key is from.
+    key_file: Option<PathBuf>,
+    pub tls: TlsFiles,
+    pub timeout: Duration,
+    target: Target,
+}
+
+/// The output format.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Format {
+    Text,
+    Json,
+}
+
+/// The values of `--output`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Output {
+    Text,
+    Json,
+    #[value(hide = true)]
+    Markdown,
+}
+
+impl ConnectionOptions {
+    pub fn format(&self) -> Result<Format, Failure> {
+        match self.output()? {
+            Output::Text => Ok(Format::Text),
+            Output::Json => Ok(Format::Json),
+            Output::Markdown => Err(Failure::invalid("only `confman apply` prints markdown: expected text or json")),
+        }
+    }
+
+    pub fn output(&self) -> Result<Output, Failure> {
+        match (self.output, variable(OUTPUT)) {
+            (Some(format), _) => Ok(format),
+            (None, None) => Ok(Output::Text),
+            (None, Some(text)) => Output::from_str(&text, false)
+                .map_err(|_| Failure::invalid(format!("invalid {OUTPUT} {text:?}: expected text or json"))),
+        }
+    }
+
+    /// Runs a command's work with a client.
+    pub fn run<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.run_within(TIMEOUT_DEFAULT, work)
+    }
+
+    /// Like [`ConnectionOptions::run`], with linearizable reads: for commands that write what depends on what they have
+    /// read.
+    pub fn run_linearizable<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        with_client(self.endpoints(TIMEOUT_DEFAULT)?, Consistency::Linearizable, work)
+    }
+
+    /// Like [`ConnectionOptions::run`], with another default timeout.
+    pub fn run_within<T>(
+        &self,
+        timeout: Duration,
+        work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        with_client(self.endpoints(timeout)?, Consistency::default(), work)
+    }
+
+    /// The addresses, API key and timeout, also for requests that do not use the client.
+    pub fn endpoints(&self, timeout: Duration) -> Result<Endpoints, Failure> {
+        let target = self.target()?;
+        let (addresses, own_key, own_tls) = match target.choice.clone() {
+            ClusterChoice::Addresses(addresses) => (addresses, None, TlsFiles::default()),
+            ClusterChoice::Dev(folder) => {
+                let dev::Access { addresses, admin_key, authority } = dev::access(&folder)?;
+                (addresses, Some(admin_key), TlsFiles { ca: authority, ..TlsFiles::default() })
+            }
+            // CONFMAN_KEY may belong to another cluster, and must not be sent to this one.
+            ClusterChoice::Profile(_, Profile { addresses, key, tls })
+                if self.key.is_none() && self.key_file.is_none() =>
+            {
+                let tls = self.tls.or_environment(&tls);
+                return Ok(Endpoints { addresses, key, key_file: None, tls, timeout: self.timeout(timeout)?, target });
+            }
+            ClusterChoice::Profile(_, Profile { addresses, tls, .. }) => (addresses, None, tls),
+        };
+        let tls = self.tls.or_environment(&own_tls);
+        let addresses: Vec<String> = addresses.iter().map(|address| address.trim().to_owned()).collect();
+        let key = self.key()?.or(own_key);
+        if key.is_none() && !tls.has_certificate() {
+            return Err(Failure::invalid(format!("no API key for {}", addresses.join(", "))).advise(
+                "Run `confman login`, or set CONFMAN_KEY, CONFMAN_KEY_FILE or --key-file. For a `confman dev` cluster, \
+                 name its folder with --dev",
+            ));
+        }
+        let key_file = key_file(self.key_file.as_deref()).filter(|_| self.key.is_none());
+        Ok(Endpoints { addresses, key, key_file, tls, timeout: self.timeout(timeout)?, target })
+    }
+
+    fn target(&self) -> Result<Target, Failure> {
+        Target::choose(&self.address, self.dev.as_deref(), self.profile.as_deref())
+    }
+
+    /// The API key. The options `--key` and `--key-file` override both variables.
+    fn key(&self) -> Result<Option<String>, Failure> {
+        match &self.key {
+            Some(key) => Ok(Some(key.clone())),
+            None => given_key(self.key_file.as_deref()),
+        }
+    }
+
+    /// The options for a profile, independent of the command line and the environment.
+    pub fn of(profile: &Profile) -> ConnectionOptions {
+        ConnectionOptions {
+            address: profile.addresses.clone(),
+            key: profile.key.clone(),
+            tls: profile.tls.clone(),
+            ..ConnectionOptions::default()
+        }
+    }
+
+    fn timeout(&self, default: Duration) -> Result<Duration, Failure> {
+        let (name, text) = match (&self.timeout, variable(TIMEOUT)) {
+            (Some(text), _) => ("--timeout", text.clone()),
+            (None, Some(text)) => (TIMEOUT, text),
+            (None, None) => return Ok(default),
+        };
+        parse_duration(&text).filter(|timeout| !timeout.is_zero()).ok_or_else(|| {
+            Failure::invalid(format!("invalid {name} {text:?}: expected a duration like \"500ms\", \"3s\" or \"5m\""))
+        })
+    }
+}
+
+/// The API key from this file, or from the environment.
+pub(super) fn given_key(file: Option<&Path>) -> Result<Option<String>, Failure> {
+    key_file(file).map_or_else(|| Ok(variable(KEY)), |file| read_key(&file).map(Some))
+}
+
+/// The file with the API key: this one, or that of the environment unless it has the key itself.
+fn key_file(given: Option<&Path>) -> Option<PathBuf> {
+    given.map(Path::to_owned).or_else(|| variable(KEY_FILE).filter(|_| variable(KEY).is_none()).map(PathBuf::from))
+}
+
+pub(super) fn variable(name: &str) -> Option<String> {
+    // `CONFMAN_KEY=$(cat FILE)` may leave a carriage return.
+    let text = std::env::var(name).ok()?.trim_end_matches(['\r', '\n']).to_owned();
+    Some(text).filter(|text| !text.is_empty())
+}
+
+fn read_key(file: &Path) -> Result<String, Failure> {
+    let text = input::file(file)
+        .map_err(|error| Failure::invalid(format!("cannot read the key file {}: {error}", file.display())))?;
+    match text.trim() {
+        "" => Err(Failure::invalid(format!("the key file {} is empty", file.display()))),
+        key => Ok(key.to_owned()),
+    }
+}
+
+impl Failure {
+    /// Like `Failure::from`, but a 404 has exit code 1.
+    pub(super) fn of_resource(error: Error) -> Failure {
+        let is_missing = error.slug() == Some(Slug::NotFound);
+        let failure = Failure::from(error);
+        if is_missing { Failure::not_found(failure.what) } else { failure }
+    }
+}
+
+/// The values that a schema has refused.
+fn violations(error: &Error) -> Option<Vec<Violation>> {
+    let Error::Refused(refusal) = error else { return None };
+    serde_json::from_value(refusal.problem.as_ref()?.members.get("violations")?.clone()).ok()
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        let mut what = problem_text::for_command_line(&error.to_string());
+        what.extend(violations(&error).iter().flatten().map(|it| format!("\n{}", policy::violation_line(it))));
+        let failure = match &error {
+            Error::Invalid(_) => Failure::invalid(what),
+            Error::Refused(_) if error.oldest().is_some() => Failure { exit_code: 6, ..Failure::failed(what) },
+            // 400: the request itself is invalid.
+            Error::Refused(refusal) if refusal.status == 400 => Failure::invalid(what),
+            Error::Refused(_) => Failure::refused(what),
+            Error::Unavailable { .. } => Failure::unavailable(what),
+            Error::OutcomeUnknown { .. } | Error::Unexpected { may_have_happened: true, .. } => {
+                Failure { exit_code: 5, ..Failure::failed(what) }
+            }
+            Error::Unexpected { .. } => Failure::unavailable(what),
+        };
+        match &error {
+            Error::Refused(refusal) if refusal.status == 401 => {
+                failure.advise("Set the key with `confman login`, --key-file, CONFMAN_KEY or CONFMAN_KEY_FILE")
+            }
+            _ if error.slug() == Some(Slug::ChangeRequired) => {
+                failure.advise("Add --propose REASON to create a draft for review")
+            }
+            Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
+                failure.advise("Name the file with the authority of the cluster with --ca or CONFMAN_CA")
+            }
+            Error::Unavailable { why } if why.contains("certificate") => failure.advise("Nothing was changed"),
+            Error::Unavailable { .. } => failure.advise(
+                "Nothing was changed. Check that the nodes are running, and that --address or CONFMAN_ADDRESS has \
+                 their http.listen addresses",
+            ),
+            _ if error.may_have_happened() => {
+                failure.advise("The write may have been applied: read the current state before you write again")
+            }
+            _ => failure,
+        }
+    }
+}

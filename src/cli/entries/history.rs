@@ -1,0 +1,275 @@
+//! `confman history`, `diff` and `rollback`.
+
+use std::collections::BTreeSet;
+
+use super::{details, for_output, inheriting, masked, not_found, print_deleted};
+use crate::cli::bulk::plan::{Plan, PlanOptions, Snapshot};
+use crate::cli::connection::{ConnectionOptions, WriteOptions};
+use crate::cli::output::{self, Cell, Listing, plain};
+use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::{Failure, namespaces};
+use crate::client::{Client, Error, RolledBack};
+use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, Slug, TxnOp, ValueType};
+
+#[derive(clap::Args)]
+#[command(after_help = HISTORY_EXAMPLES)]
+pub(in crate::cli) struct History {
+    /// The namespace.
+    namespace: String,
+    /// The key.
+    key: String,
+    /// Maximum number of revisions to show, newest first [default: all].
+    #[arg(long, value_name = "NUMBER")]
+    limit: Option<usize>,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const HISTORY_EXAMPLES: &str = "\
+Lists the revisions of an entry, newest first: revision, time, author, action (set or deleted), type, version
+and value.
+
+Examples:
+  confman history payments db.url
+  confman history payments db.url --limit 1 --output json
+
+Exit codes: 0 success, 1 not found (the key was never set), 2 usage, 3 refused, 4 unavailable.";
+
+#[derive(clap::Args)]
+#[command(after_help = DIFF_EXAMPLES)]
+pub(in crate::cli) struct Diff {
+    /// The namespace.
+    namespace: String,
+    /// Another namespace. The first one is then shown as before, and this one as after.
+    other: Option<String>,
+    /// The start: a revision, like 5:42, or a time, like 2026-01-02T03:04:05Z. Required for one namespace.
+    #[arg(long, value_name = "REVISION|TIME", required_unless_present = "other")]
+    from: Option<String>,
+    /// Include what the namespaces inherit.
+    #[arg(long)]
+    effective: bool,
+    /// The end: a revision or a time [default: now].
+    #[arg(long, value_name = "REVISION|TIME")]
+    to: Option<String>,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const DIFF_EXAMPLES: &str = "\
+Lists the keys whose type or value differs: change (added, changed or removed), key, old value, new value. JSON
+output has the complete entries, and a JSON patch (RFC 6902) if both values have the type json.
+
+Examples:
+  confman diff staging/payments prod/payments
+  confman diff payments --from 5:42
+  confman diff payments --from 2026-01-02T00:00:00Z --to 2026-01-03T00:00:00Z
+  confman diff payments --from 5:42 --output json
+
+Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable, 6 the requested history is no longer kept.";
+
+#[derive(clap::Args)]
+#[command(after_help = ROLLBACK_EXAMPLES)]
+pub(in crate::cli) struct Rollback {
+    /// The namespace.
+    namespace: String,
+    /// The key.
+    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run"])]
+    key: Option<String>,
+    /// A revision of the entry, like 5:42.
+    revision: Option<String>,
+    /// Roll all entries of the namespace back to a revision or a time.
+    #[arg(long, value_name = "REVISION|TIME", conflicts_with = "idempotency_key")]
+    to: Option<String>,
+    /// With --to, do not restore secrets. Otherwise your key must be able to read those that are restored.
+    #[arg(long)]
+    keep_secrets: bool,
+    #[command(flatten)]
+    plan: PlanOptions,
+    #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+const ROLLBACK_EXAMPLES: &str = "\
+Sets the entry to the value and type that it had at the revision, as a new revision. Rolling back to a deletion
+deletes the entry. With --to, shows what changes in the whole namespace, asks on a terminal, and writes one transaction,
+or creates a draft where a policy wants approvals. Its parents do not change, and a secret remains one.
+
+Examples:
+  confman history payments db.url
+  confman rollback payments db.url 5:42
+  confman rollback payments --to 2026-01-02T03:04:05Z
+
+Exit codes: 0 success, 1 revision not found, 2 usage, 3 refused, 4 unavailable (nothing was written),
+5 outcome unknown, 6 the requested history is no longer kept.";
+
+pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
+    let History { namespace, key, limit, connection } = arguments;
+    let format = connection.format()?;
+    let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
+    let row = |item: HistoryItem| {
+        let action = if item.deleted { "deleted" } else { "set" };
+        let kind =
+            if item.secret.is_some() { "secret" } else { item.value_type.map_or("", ValueType::as_str) }.to_owned();
+        let version = item.version.map(|version| version.to_string()).unwrap_or_default();
+        let value = item.value.unwrap_or_default();
+        [item.revision, item.updated_at, item.updated_by, action.to_owned(), kind, version, value].map(plain).to_vec()
+    };
+    connection.run(async |client| {
+        let refused = |error| or_not_found(error, || not_found(namespace, key));
+        listing.print_pages(for_output(client, format).history(namespace, key)?, *limit, row, refused).await
+    })?;
+    listing.end()
+}
+
+pub(in crate::cli) const DIFF_COLUMNS: &[&str] = &["CHANGE", "KEY", "BEFORE", "AFTER"];
+
+pub(in crate::cli) fn diff_row(item: DiffItem) -> Vec<Cell> {
+    let change = format!("{:?}", item.change).to_lowercase();
+    let details = |entry: &Option<Entry>| entry.as_ref().map(details).unwrap_or_default();
+    let differ = details(&item.before) != details(&item.after);
+    let types = item
+        .before
+        .as_ref()
+        .zip(item.after.as_ref())
+        .is_some_and(|(one, other)| one.value == other.value && one.value_type != other.value_type);
+    let text = |entry: Option<Entry>| {
+        let kind = entry.as_ref().filter(|_| types).map(|entry| entry.value_type.as_str().to_owned());
+        let details = kind.into_iter().chain(details(&entry).into_iter().filter(|_| differ));
+        let details: String = details.map(|detail| format!(" [{detail}]")).collect();
+        entry.map(|entry| if entry.masked { "(secret)".to_owned() } else { entry.value }).unwrap_or_default() + &details
+    };
+    [change, item.key, text(item.before), text(item.after)].map(plain).to_vec()
+}
+
+/// Two secrets are not compared without their values.
+fn compared_row(item: DiffItem) -> Vec<Cell> {
+    let both = item.before.as_ref().zip(item.after.as_ref()).filter(|(one, other)| one.masked && other.masked);
+    let is_unknown =
+        both.is_some_and(|(one, other)| (one.value_type, &one.labels) == (other.value_type, &other.labels));
+    let mut row = diff_row(item);
+    if is_unknown {
+        row[0] = plain("unknown".to_owned());
+    }
+    row
+}
+
+pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
+    let Diff { namespace, other, from, effective, to, connection } = arguments;
+    let (format, from, to) =
+        (connection.format()?, from.as_deref().unwrap_or_default(), to.as_deref().unwrap_or_default());
+    let mut listing = Listing::new(format, DIFF_COLUMNS);
+    connection.run(async |client| {
+        let client = for_output(inheriting(client, !effective), format);
+        let pages = match other {
+            Some(other) => client.compare((namespace, from), (other, to))?,
+            None => client.diff(namespace, from, to)?,
+        };
+        listing.print_pages(pages, None, compared_row, Failure::from).await?;
+        for name in other.iter().flat_map(|other| [namespace, other]) {
+            if client.namespace(name).await?.is_none() {
+                output::note(&format!("namespace not found: {name}"));
+            }
+        }
+        Ok(())
+    })?;
+    listing.end()
+}
+
+/// Rolls a whole namespace back.
+fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
+    let Rollback { namespace, keep_secrets, plan: plan_options, review, options, .. } = arguments;
+    let format = options.format()?;
+    options.run(async |client| {
+        if to.is_empty() {
+            return Err(Failure::invalid("--to is empty: give a revision or a time"));
+        }
+        let (then, now) =
+            (Snapshot::read(&client, namespace, to).await?, Snapshot::read(&client, namespace, "").await?);
+        if then.entries.is_empty() && client.namespace(namespace).await?.is_none() {
+            return Err(namespaces::not_found(namespace));
+        }
+        let keys = BTreeSet::from_iter(then.entries.keys().chain(now.entries.keys()).cloned());
+        let mut plan = Plan::new(now);
+        for key in &keys {
+            let (old, current) = (then.entries.get(key), plan.target().entries.get(key));
+            match old {
+                _ if old.map(|it| &it.revision) == current.map(|it| &it.revision) => {}
+                _ if *keep_secrets && old.into_iter().chain(current).any(|it| it.secret) => {
+                    output::note(&format!("skipped {key}: it is a secret"))
+                }
+                Some(old) => plan.set(&client, then.revealed(&client, old).await.map_err(without_right)?).await?,
+                None => plan.delete(key),
+            }
+        }
+        let made =
+            plan.execute(&client, (plan_options, review, format), &format!("Roll {namespace} back to {to}")).await?;
+        plan.report(&made, format, &format!("rolled back {namespace} to {to}"))
+    })
+}
+
+fn without_right(error: Error) -> Failure {
+    let is_forbidden = error.slug() == Some(Slug::Forbidden);
+    let failure = Failure::from(error);
+    if is_forbidden { failure.advise("Add --keep-secrets, and roll each secret back by its key") } else { failure }
+}
+
+pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
+    let Rollback { namespace, key, revision, to, review, options, .. } = arguments;
+    let (Some(key), Some(revision)) = (key, revision) else {
+        return rollback_all(arguments, to.as_deref().unwrap_or_default());
+    };
+    let format = options.format()?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async |client| {
+            let op = restoring_op(&client, namespace, key, revision).await?;
+            change::propose_op(&client, reason, op).await
+        })?;
+        return change::print_created(format, &draft);
+    }
+    let rolled = options.run(async |client| {
+        let rolled = review.writer(client).rollback(namespace, key, revision).await;
+        rolled.map_err(|error| {
+            let what = error.to_string();
+            or_not_found(error, || Failure::not_found(what))
+        })
+    })?;
+    match rolled {
+        RolledBack::Set(written) => {
+            let entry = if written.now.secret { masked(written.now) } else { written.now };
+            let Entry { version, revision: now, .. } = &entry;
+            let text = format!("rolled back {namespace}/{key} to {revision}: version {version}, revision {now}\n");
+            output::print_result(format, &entry, &text)
+        }
+        RolledBack::Deleted(deleted) => print_deleted(format, namespace, key, &deleted),
+    }
+}
+
+/// The operation that restores a revision of an entry, with exactly its labels.
+async fn restoring_op(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<TxnOp, Failure> {
+    let refused = |error: Error| or_not_found(error, || not_found(namespace, key));
+    let mut pages = client.masked().history(namespace, key)?;
+    while let Some(page) = pages.next_page().await.map_err(refused)? {
+        if let Some(item) = page.items.into_iter().find(|item| item.revision == revision) {
+            let HistoryItem { value, value_type, labels, secret, .. } = item;
+            let value = if secret.is_some() {
+                client.get_at(namespace, key, revision).await?.map(|it| it.value)
+            } else {
+                value
+            };
+            let (value_type, labels) = (value_type.unwrap_or_default(), Some(labels.unwrap_or_default()));
+            let (namespace, key) = (namespace.to_owned(), key.to_owned());
+            return Ok(match value {
+                Some(value) => TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret }),
+                None => TxnOp::Delete { namespace, key },
+            });
+        }
+    }
+    Err(Failure::not_found(format!("the history of {namespace}/{key} has no revision {revision}")))
+}
+
+/// Reports a 404 as "not found" with exit code 1.
+fn or_not_found(error: Error, not_found: impl FnOnce() -> Failure) -> Failure {
+    if error.slug() == Some(Slug::NotFound) { not_found() } else { error.into() }
+}

@@ -1,0 +1,395 @@
+//! Entries on the command line: `confman get`, `set`, `delete` and `list`.
+
+pub(super) mod history;
+pub(super) mod search;
+pub(super) mod txn;
+
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+
+use clap::ValueEnum;
+use clap::builder::PossibleValue;
+use serde_json::json;
+
+use crate::cli::connection::{Format, ReadOptions, WriteOptions};
+use crate::cli::output::{self, Listing, Screen, plain};
+use crate::cli::progress::Progress;
+use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::{Failure, input, namespaces};
+use crate::client::{Client, Deleted, Page};
+use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+
+#[derive(clap::Args)]
+#[command(after_help = GET_EXAMPLES)]
+pub(super) struct Get {
+    /// The namespace, like payments or teams/payments.
+    namespace: String,
+    /// The key, like db.url.
+    key: String,
+    /// Read the entry at a revision, like 5:42, or at a time, like 2026-01-02T03:04:05Z.
+    #[arg(long, value_name = "REVISION|TIME")]
+    at: Option<String>,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
+    #[command(flatten)]
+    options: ReadOptions,
+}
+
+const GET_EXAMPLES: &str = "\
+Prints the value unchanged. On a terminal, a line break follows.
+
+Examples:
+  confman get payments db.url
+  confman get payments db.url --output json
+  confman get payments db.url --at 2026-01-02T03:04:05Z
+  confman get teams/payments ca.pem > ca.pem
+  DB_URL=$(confman get payments db.url) || exit
+  confman get payments db.url --consistency linearizable
+
+Exit codes: 0 success, 1 not found, 2 usage, 3 refused, 4 unavailable, 6 the requested history is no longer kept.";
+
+#[derive(clap::Args)]
+#[command(after_help = SET_EXAMPLES)]
+pub(super) struct Set {
+    /// The namespace. It is created if it does not exist.
+    namespace: String,
+    /// The key.
+    key: String,
+    /// The value, or - to read it from standard input. Put -- before a value that looks like an option.
+    #[arg(allow_negative_numbers = true, required_unless_present_any = ["secret", "file"])]
+    value: Option<String>,
+    /// Read the value from this file.
+    #[arg(long, value_name = "FILE", conflicts_with = "value")]
+    file: Option<PathBuf>,
+    /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. An entry that is a secret
+    /// remains one without this option.
+    #[arg(long)]
+    secret: bool,
+    /// The type of the value. A value that does not parse as its type is refused [default: the type of the entry if the
+    /// value parses as it, otherwise string].
+    #[arg(long = "type", value_name = "TYPE", value_enum)]
+    value_type: Option<ValueType>,
+    /// Set a label. Can be repeated. The entry then has only these labels; without this option it keeps those it has.
+    #[arg(long = "label", value_name = "NAME:VALUE")]
+    labels: Vec<String>,
+    /// Remove all labels.
+    #[arg(long, conflicts_with = "labels")]
+    no_labels: bool,
+    #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+const SET_EXAMPLES: &str = "\
+Examples:
+  confman set payments db.url postgres://db-1/payments
+  confman set payments limits '{\"perDay\":100}' --type json
+  confman set payments ca.pem - < ca.pem
+  confman set payments db.password --secret
+  confman set payments jvm.options -- -Xmx2g
+  confman set payments db.url postgres://db-1/payments --label env:prod --label team:payments
+
+Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable (nothing was written), 5 outcome unknown
+(read the entry before you set it again).";
+
+#[derive(clap::Args)]
+#[command(after_help = DELETE_EXAMPLES)]
+pub(super) struct Delete {
+    /// The namespace.
+    namespace: String,
+    /// The key.
+    key: String,
+    #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+const DELETE_EXAMPLES: &str = "\
+Examples:
+  confman delete payments db.url
+
+Exit codes: 0 success, 1 not found, 2 usage, 3 refused, 4 unavailable (nothing was deleted),
+5 outcome unknown.";
+
+#[derive(clap::Args)]
+#[command(after_help = LIST_EXAMPLES)]
+pub(super) struct List {
+    /// The namespace.
+    namespace: String,
+    /// List only keys with this prefix.
+    #[arg(long, value_name = "PREFIX", default_value = "")]
+    prefix: String,
+    /// List only entries with this label: name:value, or name with any value. Can be repeated.
+    #[arg(long = "label", value_name = "LABEL")]
+    labels: Vec<String>,
+    /// Print the labels in another column.
+    #[arg(long)]
+    show_labels: bool,
+    /// Leave out what the namespace inherits.
+    #[arg(long)]
+    own: bool,
+    #[command(flatten)]
+    options: ReadOptions,
+}
+
+/// The last one is printed on request.
+const LIST_COLUMNS: [&str; 7] = ["KEY", "TYPE", "VERSION", "UPDATED", "BY", "VALUE", "LABELS"];
+
+const LIST_EXAMPLES: &str = "\
+Prints all entries at one revision, sorted by key. On a terminal this is a table, with long values
+truncated. Otherwise each line has key, type, version, time, author and value, separated by tabs;
+line breaks and tabs in a value are written as \\n and \\t. A secret has the type secret and no value;
+JSON output has its value if your key may read it. On a terminal, an inherited entry shows where it is from.
+
+Examples:
+  confman list payments
+  confman list payments --prefix db. | cut -f 1
+  confman list payments --label env:prod --show-labels
+  confman list payments --output json
+
+Exit codes: 0 success (also for an unknown namespace), 2 usage, 3 refused, 4 unavailable.";
+
+/// The names of the types on the command line are those in JSON.
+impl ValueEnum for ValueType {
+    fn value_variants<'a>() -> &'a [ValueType] {
+        &ValueType::ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        Some(PossibleValue::new(self.as_str()))
+    }
+}
+
+/// What an entry has besides its value and type. A label is shown like `env:prod`.
+pub(super) fn details(entry: &Entry) -> Vec<String> {
+    entry.labels.iter().flatten().map(|(name, value)| format!("{name}:{value}")).collect()
+}
+
+/// An entry as a secret without its value.
+pub(super) fn masked(entry: Entry) -> Entry {
+    Entry { value: String::new(), secret: true, masked: true, ..entry }
+}
+
+/// The client for a command that shows what a namespace inherits, unless it has `--own`.
+pub(super) fn inheriting(client: Client, own: bool) -> Client {
+    if own { client } else { client.effective() }
+}
+
+/// The client for this output. A table shows no secret.
+pub(super) fn for_output(client: Client, format: Format) -> Client {
+    if format == Format::Text { client.masked() } else { client }
+}
+
+/// The items of a page, with those that it has withheld. Fails if this client may not read one. Another node may have
+/// a master key that the node of the page lacks.
+pub(super) async fn completed(client: &Client, namespace: &str, page: Page<Entry>) -> Result<Vec<Entry>, Failure> {
+    let (mut entries, at) = (page.items, page.revision.unwrap_or_default());
+    for key in &page.withheld {
+        entries.extend(client.get_at(namespace, key, &at).await?);
+    }
+    entries.sort_by(|one, other| one.key.cmp(&other.key));
+    Ok(entries)
+}
+
+/// Reads all entries with this prefix, at a revision or a time if `at` is not empty. Fails if the namespace does not
+/// exist, which is probably a typo.
+pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at: &str) -> Result<Vec<Entry>, Failure> {
+    let (mut pages, mut entries) = (client.list_at(namespace, prefix, at)?, Vec::new());
+    let mut progress = Progress::of("entries", None);
+    while let Some(page) = pages.next_page().await? {
+        entries.extend(completed(client, namespace, page).await?);
+        progress.show(entries.len());
+    }
+    if entries.is_empty() && client.namespace(namespace).await?.is_none() {
+        return Err(namespaces::not_found(namespace));
+    }
+    Ok(entries)
+}
+
+/// Warns of each plain entry that a transaction makes a secret.
+pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
+    for op in txn.ops.iter().filter(|op| matches!(op, TxnOp::SetSecret { secret: true, .. })) {
+        let (namespace, key) = op.name();
+        if client.masked().get(namespace, key).await.is_ok_and(|found| found.is_some_and(|entry| !entry.secret)) {
+            warn_of_old_values(&format!("{namespace}/{key}"));
+        }
+    }
+}
+
+/// Warns that an entry has become a secret.
+pub(super) fn warn_of_old_values(name: &str) {
+    output::note(&format!(
+        "{name} was not a secret before. Its old values remain readable in the history, the audit log and backups: change \
+         the password"
+    ));
+}
+
+pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
+    let Get { namespace, key, at, own, options } = arguments;
+    let format = options.format()?;
+    let entry = options.run(async |client| {
+        let client = inheriting(client, *own);
+        Ok(match at {
+            None => client.get(namespace, key).await?,
+            Some(at) => client.get_at(namespace, key, at).await?,
+        })
+    })?;
+    let entry = entry.ok_or_else(|| not_found(namespace, key))?;
+    match format {
+        Format::Json => output::print_json(&entry),
+        Format::Text if Screen::stdout().is_terminal() => output::print(&(entry.value + "\n")),
+        Format::Text => output::print(&entry.value),
+    }
+}
+
+pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
+    Failure::not_found(format!("entry not found: {namespace}/{key}"))
+}
+
+impl Set {
+    /// The value, and whether it comes from another program.
+    fn value(&self) -> Result<(String, bool), Failure> {
+        let cannot = |what: &str, error: io::Error| Failure::invalid(format!("cannot read {what}: {error}"));
+        match (self.value.as_deref(), &self.file) {
+            (_, Some(file)) => {
+                Ok((input::file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
+            }
+            (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
+                Ok((rpassword::prompt_password("Secret value: ").map_err(|error| cannot("the secret", error))?, false))
+            }
+            (None | Some("-"), _) => Ok((input::stdin_of_request()?, true)),
+            (Some(_), _) if self.secret => {
+                let what =
+                    "a secret on the command line is visible to other processes, and is kept in the shell's history";
+                Err(Failure::invalid(what).advise("Omit the value for a prompt, or use --file or standard input"))
+            }
+            (Some(value), _) => Ok((value.to_owned(), false)),
+        }
+    }
+}
+
+pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
+    let Set { namespace, key, secret, value_type, labels, no_labels, review, options, .. } = arguments;
+    let (format, (value, is_piped)) = (options.format()?, arguments.value()?);
+    if *secret && value.is_empty() {
+        return Err(Failure::invalid("the secret is empty: nothing was written"));
+    }
+    if *secret && value.ends_with('\n') && value.lines().count() == 1 {
+        output::note(
+            "the secret ends with a line break, which is stored too: use printf instead of echo to avoid that",
+        );
+    }
+    let typed = |value_type| match value_type {
+        // The output of another command ends with a line break.
+        ValueType::Number | ValueType::Boolean if is_piped => value.trim(),
+        _ => &value,
+    };
+    let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
+    let labels = (*no_labels || !labels.is_empty()).then_some(labels);
+    // The content to set, the type that the entry loses, and whether it was plain.
+    let prepare = async |client: &Client| -> Result<(NewValue, Option<ValueType>, bool), Failure> {
+        let old = if value_type.is_none() || *secret { client.masked().get(namespace, key).await? } else { None };
+        let (value_type, lost_type) = match (value_type, old.as_ref().map(|old| old.value_type).unwrap_or_default()) {
+            (Some(given), _) => (*given, None),
+            (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
+            (None, current) => (ValueType::String, Some(current)),
+        };
+        let new = NewValue {
+            value: typed(value_type).to_owned(),
+            value_type,
+            labels: labels.clone(),
+            secret: secret.then_some(true),
+        };
+        Ok((new, lost_type, old.is_some_and(|old| !old.secret)))
+    };
+    let warn = |lost_type: Option<ValueType>, was_plain: bool| {
+        if let Some(lost) = lost_type.map(ValueType::as_str) {
+            let change = if review.propose.is_some() {
+                "the draft changes the type".to_owned()
+            } else {
+                format!("the type changed from {lost}")
+            };
+            output::note(&format!("{change} to string, because the value does not parse as {lost}"));
+        }
+        if *secret && was_plain {
+            warn_of_old_values(&format!("{namespace}/{key}"));
+        }
+    };
+    if let Some(reason) = &review.propose {
+        let (draft, lost_type, was_plain) = options.run(async |client| {
+            let (new, lost_type, was_plain) = prepare(&client).await?;
+            // A draft may have old values with duplicate keys, but this value is new.
+            let why = |error: InvalidValue| {
+                if *secret { "the secret does not parse as its type".to_owned() } else { error.to_string() }
+            };
+            new.value_type.check_new(&new.value).map_err(|error| Failure::refused(why(error)))?;
+            let op = TxnOp::set(namespace.clone(), key.clone(), new);
+            Ok((change::propose_op(&client, reason, op).await?, lost_type, was_plain))
+        })?;
+        warn(lost_type, was_plain);
+        return change::print_created(format, &draft);
+    }
+    let (written, lost_type, was_plain) = options.run(async |client| {
+        let (new, lost_type, was_plain) = prepare(&client).await?;
+        Ok((review.writer(client).set_value(namespace, key, &new).await?, lost_type, was_plain))
+    })?;
+    warn(lost_type, was_plain);
+    let did = if written.created { "created" } else { "updated" };
+    let entry = if written.now.secret { masked(written.now) } else { written.now };
+    let Entry { version, revision, .. } = &entry;
+    output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
+}
+
+fn parse_label(text: &str) -> Result<(String, String), Failure> {
+    let (name, value) = text
+        .split_once(':')
+        .ok_or_else(|| Failure::invalid(format!("invalid label {text:?}: use name:value, like env:prod")))?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
+    let Delete { namespace, key, review, options } = arguments;
+    let format = options.format()?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async |client| {
+            client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
+            change::propose_op(&client, reason, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() }).await
+        })?;
+        return change::print_created(format, &draft);
+    }
+    let deleted = options.run(async |client| Ok(review.writer(client).delete(namespace, key).await?))?;
+    print_deleted(format, namespace, key, &deleted.ok_or_else(|| not_found(namespace, key))?)
+}
+
+pub(super) fn print_deleted(format: Format, namespace: &str, key: &str, deleted: &Deleted) -> Result<(), Failure> {
+    let Deleted { revision } = deleted;
+    let text = format!("deleted {namespace}/{key}: revision {revision}\n");
+    output::print_result(format, &json!({ "namespace": namespace, "key": key, "revision": revision }), &text)
+}
+
+pub(super) fn list(arguments: &List) -> Result<(), Failure> {
+    let List { namespace, prefix, labels, show_labels, own, options } = arguments;
+    let columns = if *show_labels { LIST_COLUMNS.len() } else { LIST_COLUMNS.len() - 1 };
+    let (format, is_terminal) = (options.format()?, Screen::stdout().is_terminal());
+    let mut listing = Listing::new(format, &LIST_COLUMNS[..columns]);
+    let row = |entry: Entry| {
+        let labels = details(&entry).join(", ");
+        let (kind, version) =
+            (if entry.secret { "secret" } else { entry.value_type.as_str() }.to_owned(), entry.version.to_string());
+        let from = entry.from.filter(|_| is_terminal).map(|from| format!(" (from {from})")).unwrap_or_default();
+        let cells = [entry.key + &from, kind, version, entry.updated_at, entry.updated_by, entry.value, labels];
+        cells.map(plain)[..columns].to_vec()
+    };
+    options.run(async |client| {
+        let pages = for_output(inheriting(client.clone(), *own), format).list_with_labels(namespace, prefix, labels)?;
+        listing.print_pages(pages, None, row, Failure::from).await?;
+        if listing.is_empty && client.namespace(namespace).await?.is_none() {
+            output::note(&format!("namespace not found: {namespace}"));
+        }
+        Ok(())
+    })?;
+    listing.end()
+}

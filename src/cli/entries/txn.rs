@@ -1,0 +1,73 @@
+//! `confman txn`.
+
+use crate::cli::connection::{Format, WriteOptions};
+use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::{Failure, input, output};
+use crate::wire::{self, TxnOutcome, TxnRequest};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    /// A file with the transaction in JSON, or - for standard input.
+    file: String,
+    #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+const EXAMPLES: &str = "\
+Applies several changes at one revision, or none if a comparison fails. A comparison has the
+expected revision of an entry, or null if the entry must not exist:
+  {\"compare\":[{\"namespace\":\"payments\",\"key\":\"a\",\"revision\":\"5:42\"}],\"ops\":[...]}
+
+Examples:
+  confman txn change.json
+  echo '{\"ops\":[{\"set\":{\"namespace\":\"payments\",\"key\":\"a\",\"value\":\"1\"}},
+                {\"delete\":{\"namespace\":\"payments\",\"key\":\"b\"}}]}' | confman txn -
+
+Exit codes: 0 success, 2 usage, 3 refused (for example, a comparison failed), 4 unavailable
+(nothing was changed), 5 outcome unknown (read the entries before you try again).";
+
+/// Reads a transaction from a file, or from standard input if the name is `-`.
+pub(in crate::cli) fn read(file: &str) -> Result<TxnRequest, Failure> {
+    let text = match file {
+        "-" => input::stdin_of_request()?,
+        file => input::file(file.as_ref()).map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?,
+    };
+    wire::from_json(&text).map_err(|error| {
+        Failure::invalid(format!("invalid transaction in {file}: {error}")).advise("See `confman txn --help`")
+    })
+}
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { file, review, options } = arguments;
+    let format = options.format()?;
+    let txn = read(file)?;
+    if let Some(reason) = &review.propose {
+        let draft = options.run(async move |client| {
+            super::warn_of_new_secrets(&client, &txn).await;
+            change::propose(&client, reason, txn).await
+        })?;
+        return change::print_created(format, &draft);
+    }
+    let response = options.run(async |client| {
+        super::warn_of_new_secrets(&client, &txn).await;
+        Ok(review.writer(client).txn(&txn).await?)
+    })?;
+    if matches!(format, Format::Json) {
+        return output::print_json(&response);
+    }
+    let mut text = String::new();
+    for result in &response.results {
+        let action = match result.outcome {
+            TxnOutcome::Created => "created",
+            TxnOutcome::Set => "updated",
+            TxnOutcome::Deleted => "deleted",
+            TxnOutcome::Absent => "not found:",
+        };
+        let version = result.version.map(|version| format!(": version {version}")).unwrap_or_default();
+        text.push_str(&format!("{action} {}/{}{version}\n", result.namespace, result.key));
+    }
+    output::print(&(text + &format!("revision {}\n", response.revision)))
+}

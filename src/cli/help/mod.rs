@@ -1,0 +1,76 @@
+//! The headings of `confman --help`, and `confman completions`.
+
+pub(super) mod completions;
+
+use std::fmt::Write;
+
+use clap::Command;
+
+/// Each heading, the folder in `cli/` that has its code, and its commands.
+const HEADINGS: &[(&str, &str, &[&str])] = &[
+    ("Entries", "entries", &["get", "set", "delete", "list", "txn", "history", "diff", "rollback", "search"]),
+    ("Many entries at once", "bulk", &["export", "import", "pull", "apply", "promote"]),
+    ("Applications", "applications", &["run", "render", "watch"]),
+    ("Namespaces", "namespaces", &["namespaces", "quota"]),
+    ("Review and audit", "review", &["change", "policy", "audit", "hook"]),
+    ("Access and encryption", "access", &["login", "logout", "key", "secrets", "tls"]),
+    ("Cluster", "cluster", &["status", "cluster", "group", "bench"]),
+    ("Nodes", "nodes", &["dev", "serve", "config"]),
+    ("Backups", "backups", &["backup", "restore", "inspect"]),
+    ("Help", "help", &["completions", "help"]),
+];
+
+/// Lists the commands of `program` under their headings. clap has one heading for all commands, so it renders each list
+/// as that of a program of its own. This takes time: call it only to print help.
+pub(super) fn with_headings(program: Command) -> Command {
+    // Building adds the command `help`.
+    let mut built = program.clone();
+    built.build();
+    let style = *program.get_styles().get_header();
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n\n".to_owned();
+    for (heading, _, names) in HEADINGS {
+        let commands = names.iter().filter_map(|name| built.find_subcommand(name));
+        let list = Command::new("confman")
+            .disable_help_subcommand(true)
+            .subcommands(commands.enumerate().map(|(n, command)| command.clone().display_order(n)))
+            .help_template("{subcommands}")
+            .render_help();
+        let _ = writeln!(template, "{style}{heading}:{style:#}\n{}", list.ansi());
+    }
+    program.help_template(format!("{template}{style}Options:{style:#}\n{{options}}{{after-help}}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use clap::CommandFactory;
+
+    use super::*;
+    use crate::cli::Arguments;
+
+    #[test]
+    fn the_help_shows_each_command_once_under_its_heading() {
+        let mut program = with_headings(Arguments::command());
+        let help = program.render_help().to_string();
+        let mut shown = Vec::new();
+        for (heading, _, names) in HEADINGS {
+            let list = help.split("\n\n").find_map(|block| block.strip_prefix(&format!("{heading}:\n")));
+            // A description that is too long continues on a line with more indentation.
+            let rows = list.expect(heading).lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+            assert_eq!(Vec::from_iter(rows.filter(|name| !name.is_empty())), *names, "{help}");
+            shown.extend_from_slice(names);
+        }
+        let mut all = Vec::from_iter(program.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name));
+        all.sort_unstable();
+        shown.sort_unstable();
+        assert_eq!(shown, all);
+    }
+
+    #[test]
+    fn each_heading_has_its_folder() {
+        for (_, folder, _) in HEADINGS {
+            assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli").join(folder).is_dir(), "{folder}");
+        }
+    }
+}

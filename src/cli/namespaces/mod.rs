@@ -1,0 +1,219 @@
+//! `confman namespaces`.
+
+pub(super) mod quota;
+
+use clap::Subcommand;
+use serde_json::json;
+
+use crate::cli::Failure;
+use crate::cli::bulk::plan::{Made, Plan, PlanOptions, Snapshot};
+use crate::cli::connection::{ConnectionOptions, Format, ReadOptions};
+use crate::cli::output::{self, Cell, Listing, Screen, plain};
+use crate::cli::review::change::ReviewOptions;
+use crate::client::{Client, Deleted, Error, Written};
+use crate::wire::{Namespace, NamespaceSettings, Slug};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+const EXAMPLES: &str = "\
+Examples:
+  confman namespaces list
+  confman namespaces get payments
+  confman namespaces set payments --owner payments@example.org --description 'Payment services'
+  confman namespaces set payments --owner treasury@example.org
+  confman namespaces set prod/payments --parent base --parent eu
+  confman namespaces delete payments --recursive
+
+Exit codes: 0 success, 1 not found, 2 usage, 3 refused (for example, the namespace still has entries), 4 unavailable,
+5 outcome unknown.";
+
+#[derive(Subcommand)]
+enum Command {
+    /// List namespaces with owner, creation time and description.
+    List {
+        /// List only paths with this prefix.
+        #[arg(long, value_name = "PREFIX", default_value = "")]
+        prefix: String,
+        #[command(flatten)]
+        options: ReadOptions,
+    },
+    /// Show a namespace.
+    Get {
+        /// The path of the namespace.
+        namespace: String,
+        #[command(flatten)]
+        options: ReadOptions,
+    },
+    /// Create a namespace, or change its owner, description or parents.
+    Set {
+        /// The path of the namespace.
+        namespace: String,
+        /// The owner. Required for a new namespace without parents.
+        #[arg(long)]
+        owner: Option<String>,
+        /// The description.
+        #[arg(long)]
+        description: Option<String>,
+        /// A namespace to inherit from. Can be repeated: earlier ones win. The namespace then has only these parents.
+        #[arg(long = "parent", value_name = "NAMESPACE", group = "inheritance")]
+        parents: Vec<String>,
+        /// Remove all parents.
+        #[arg(long, group = "inheritance")]
+        no_parents: bool,
+        /// Change the parents where a policy wants approvals. Only its admin may, and the audit log shows the reason.
+        #[arg(long = "override", value_name = "REASON", requires = "inheritance")]
+        override_reason: Option<String>,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Delete a namespace.
+    Delete {
+        /// The path of the namespace.
+        namespace: String,
+        /// Delete its entries first, after showing them. Namespaces below it remain.
+        #[arg(long, short)]
+        recursive: bool,
+        #[command(flatten)]
+        plan: PlanOptions,
+        #[command(flatten)]
+        review: ReviewOptions,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+}
+
+const HEADING: &[&str] = &["NAMESPACE", "OWNER", "CREATED", "DESCRIPTION"];
+
+pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    match &arguments.command {
+        Command::List { prefix, options } => list(prefix, options),
+        Command::Get { namespace, options } => {
+            let format = options.format()?;
+            let found = options.run(async |client| Ok(client.namespace(namespace).await?))?;
+            show(found.ok_or_else(|| not_found(namespace))?, format)
+        }
+        Command::Set { namespace, owner, description, parents, no_parents, override_reason, connection } => {
+            let format = connection.format()?;
+            let written = connection.run_linearizable(async |client| match (owner, description) {
+                _ if *no_parents || !parents.is_empty() => {
+                    let new = NamespaceSettings {
+                        description: description.clone(),
+                        owner: owner.clone(),
+                        parents: Some(parents.clone()),
+                    };
+                    let client = override_reason.as_ref().map_or(client.clone(), |reason| client.with_override(reason));
+                    client.set_settings(namespace, &new).await.map_err(needs_override)
+                }
+                (Some(owner), Some(description)) => Ok(client.set_namespace(namespace, description, owner).await?),
+                _ => update(&client, namespace, owner.as_deref(), description.as_deref()).await,
+            })?;
+            show(written.now, format)
+        }
+        Command::Delete { namespace, recursive, plan, review, connection } => {
+            if !recursive && (plan.dry_run || review.propose.is_some()) {
+                return Err(Failure::invalid("--dry-run and --propose require --recursive"));
+            }
+            let format = connection.format()?;
+            let deleted = connection.run_linearizable(async |client| {
+                if *recursive && !empty(&client, namespace, (plan, review, format)).await? {
+                    return Ok(None);
+                }
+                let deleted = review.writer(client).delete_namespace(namespace).await.map_err(needs_override)?;
+                deleted.ok_or_else(|| not_found(namespace)).map(Some)
+            })?;
+            let Some(Deleted { revision }) = deleted else { return Ok(()) };
+            let text = format!("deleted namespace {namespace}: revision {revision}\n");
+            output::print_result(format, &json!({ "path": namespace, "revision": revision }), &text)
+        }
+    }
+}
+
+/// Deletes all entries of a namespace. Returns false after a dry run, and for a draft.
+async fn empty(
+    client: &Client,
+    namespace: &str,
+    options: (&PlanOptions, &ReviewOptions, Format),
+) -> Result<bool, Failure> {
+    client.namespace(namespace).await?.ok_or_else(|| not_found(namespace))?;
+    let mut plan = Plan::new(Snapshot::read(client, namespace, "").await?);
+    let keys = Vec::from_iter(plan.target().entries.keys().cloned());
+    keys.iter().for_each(|key| plan.delete(key));
+    // A parent must keep its entries, and so must a namespace that this key may not delete.
+    if let Err(error) = options.1.writer(client.clone()).may_delete_namespace(namespace).await
+        && !matches!(error.slug(), Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed | Slug::ChangeRequired))
+    {
+        return Err(error.into());
+    }
+    let made = plan.execute(client, options, &format!("Delete all entries of {namespace}")).await?;
+    if let Made::Proposed(_) = made {
+        output::note("delete the namespace when this draft is published");
+    }
+    let is_empty = !options.0.dry_run && options.1.propose.is_none() && !matches!(made, Made::Proposed(_));
+    if !is_empty {
+        plan.report(&made, options.2, "")?;
+    }
+    Ok(is_empty)
+}
+
+/// Parents cannot be changed by a draft.
+fn needs_override(error: Error) -> Failure {
+    if error.slug() != Some(Slug::ChangeRequired) {
+        return error.into();
+    }
+    Failure::refused("nothing was written: a policy requires approvals, and a draft cannot change or remove parents")
+        .advise("An admin of the policy can add --override REASON")
+}
+
+/// Updates the owner, the description or both. Retries if somebody else changes the namespace in the meantime, so that
+/// their change is not lost.
+async fn update(
+    client: &Client,
+    namespace: &str,
+    owner: Option<&str>,
+    description: Option<&str>,
+) -> Result<Written<Namespace>, Failure> {
+    loop {
+        let found = client.namespace(namespace).await?;
+        let owner = owner.or(found.as_ref().map(|found| found.owner.as_str())).ok_or_else(|| {
+            Failure::invalid(format!("namespace {namespace} does not exist, and a new one requires an owner"))
+                .advise("Set the owner with --owner")
+        })?;
+        let description = description.or(found.as_ref().map(|found| found.description.as_str())).unwrap_or_default();
+        match client.update_namespace(namespace, found.as_ref(), description, owner).await {
+            Err(error) if error.slug() == Some(Slug::PreconditionFailed) => {}
+            written => return Ok(written?),
+        }
+    }
+}
+
+/// Whether a namespace is `top`, or lies below it.
+pub(super) fn is_within(namespace: &str, top: &str) -> bool {
+    namespace.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+pub(super) fn not_found(namespace: &str) -> Failure {
+    Failure::not_found(format!("namespace not found: {namespace}"))
+}
+
+fn show(namespace: Namespace, format: Format) -> Result<(), Failure> {
+    let mut text = Screen::stdout().table(HEADING, &[row(namespace.clone())]);
+    if !namespace.parents.is_empty() {
+        text += &format!("parents: {}\n", output::harmless(&namespace.parents.join(", ")));
+    }
+    output::print_painted_result(format, &namespace, &text)
+}
+
+fn row(namespace: Namespace) -> Vec<Cell> {
+    [namespace.path, namespace.owner, namespace.created_at, namespace.description].map(plain).to_vec()
+}
+
+fn list(prefix: &str, options: &ReadOptions) -> Result<(), Failure> {
+    let mut listing = Listing::new(options.format()?, HEADING);
+    options.run(async |client| listing.print_pages(client.namespaces(prefix), None, row, Failure::from).await)?;
+    listing.end()
+}

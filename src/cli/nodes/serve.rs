@@ -1,0 +1,290 @@
+//! `confman serve`: runs one node until a signal stops it.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::{self, Either};
+use tokio::runtime::{Builder, Handle};
+
+use super::configuration::ConfigArguments;
+use super::logging::{self, Logging};
+use crate::cli::Failure;
+use crate::cli::access::keyring;
+use crate::cli::signals::{self, Request, Signals};
+use crate::config::{Loaded, NodeConfig, TlsConfig, Unencrypted};
+use crate::host::{Host, Transport};
+use crate::node::{Node, StartError, Startup};
+use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(flatten)]
+    config: ConfigArguments,
+}
+
+const EXAMPLES: &str = "\
+Examples:
+  confman serve --config /etc/confman/node.toml
+  CONFMAN_RAFT_HEARTBEAT=100ms confman serve --config node.toml --log debug
+
+Most settings can also be set with environment variables. Options override variables, and variables override the file.
+`confman config check` shows the result. SIGTERM and SIGINT stop the node gracefully. SIGHUP reloads API keys,
+master keys and the log level, and reads the TLS certificates again.";
+
+/// The actors have threads of their own, so that thousands of clients do not delay a heartbeat. They have few, because a
+/// message between two actors on one thread wakes no other thread.
+const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let loaded = arguments.config.load()?;
+    let logging = logging::start(&loaded.log)?;
+    if !loaded.ignored.is_empty() {
+        tracing::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
+    }
+    let start = |threads: &mut Builder| {
+        threads.enable_all().build().map_err(|error| Failure::failed(format!("cannot start threads: {error}")))
+    };
+    let clients = start(Builder::new_multi_thread().thread_name("http"))?;
+    let actor_threads = clients.metrics().num_workers().div_ceil(PROCESSORS_PER_ACTOR_THREAD);
+    let actors = start(Builder::new_multi_thread().thread_name("actors").worker_threads(actor_threads))?;
+    let outcome = clients.block_on(async {
+        let signals = Signals::catch().map_err(signals::unhandled)?;
+        let tls = Tls::open(&loaded.node)?;
+        run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals, actors.handle()).await
+    });
+    // The remaining tasks have been told to stop, or are no longer needed.
+    clients.shutdown_timeout(Duration::from_secs(1));
+    actors.shutdown_timeout(Duration::from_secs(1));
+    outcome
+}
+
+/// TLS of both ports, and to the identity provider. `None` where it is not used.
+pub(in crate::cli) struct Tls {
+    http: Option<PortTls>,
+    peer: Option<PeerTls>,
+    to_identity_provider: Option<Arc<dyn Transport>>,
+}
+
+impl Tls {
+    /// Reads the certificates that the configuration names.
+    pub fn open(config: &NodeConfig) -> Result<Tls, Failure> {
+        let open = |port: Port, config: &Option<TlsConfig>| {
+            config.as_ref().map(|config| PortTls::open(port, config)).transpose()
+        };
+        let invalid = |error: TlsError| Failure::invalid(error.to_string());
+        let http = open(Port::Clients, &config.http.tls).map_err(invalid)?;
+        let peer = open(Port::Peers, &config.peer.tls).map_err(invalid)?;
+        let peer = peer.map(|port| PeerTls { port, connects: config.peer.connects_with_tls });
+        let to_identity_provider = config.oidc.as_ref().map(|oidc| {
+            let options = TlsOptions { authority: oidc.authority.clone(), ..TlsOptions::default() };
+            real::transport_by_proxy(&options)
+        });
+        let to_identity_provider =
+            to_identity_provider.transpose().map_err(|error| Failure::invalid(error.to_string()))?;
+        Ok(Tls { http, peer, to_identity_provider })
+    }
+
+    /// What would make handshakes fail.
+    pub fn check(&self, config: &NodeConfig) -> Vec<Finding> {
+        let host = |address: &str| Some(address.parse::<http::Uri>().ok()?.host()?.to_owned());
+        let for_clients = host(&config.http.url).filter(|_| config.http.url.starts_with("https://"));
+        let mut findings = Vec::from_iter(self.http.iter().flat_map(|port| port.check(for_clients.as_deref())));
+        findings.extend(self.peer.iter().flat_map(|peer| peer.port.check(host(&config.peer.address).as_deref())));
+        if config.oidc.as_ref().is_some_and(|oidc| oidc.authority.is_none() && oidc.issuer.starts_with("https://")) {
+            findings.extend(real::check_system_authorities());
+        }
+        findings
+    }
+
+    fn ports(&self) -> impl Iterator<Item = &PortTls> {
+        self.http.iter().chain(self.peer.as_ref().map(|peer| &peer.port))
+    }
+}
+
+/// The configuration of the running node, and how to reload it.
+struct Reloader<'a> {
+    arguments: &'a ConfigArguments,
+    logging: Logging,
+    loaded: Loaded,
+    tls: Tls,
+}
+
+impl Reloader<'_> {
+    /// Reloads the configuration, and applies the settings that can change without a restart. An invalid configuration
+    /// changes nothing.
+    fn reload(&mut self, node: &Node) {
+        self.tls.ports().for_each(|port| port.reload(true));
+        let changed = self.arguments.load().and_then(|loaded| self.logging.change(&loaded.log).map(|()| loaded));
+        let loaded = match changed {
+            Ok(loaded) => loaded,
+            Err(failure) => {
+                tracing::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
+                return;
+            }
+        };
+        node.reload_keys(loaded.node.api_keys.clone());
+        match keyring::read_file(&loaded) {
+            Ok(keys) => node.reload_master_keys(keys),
+            Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
+        }
+        if let Some(oidc) = &loaded.node.oidc {
+            node.reload_token_grants(oidc);
+        }
+        let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
+        let keys = loaded.node.api_keys.len();
+        tracing::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
+        if !need_restart.is_empty() {
+            tracing::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
+        }
+        // The other settings stay those of the running node, for the comparison at the next reload.
+        self.loaded.log = loaded.log;
+    }
+}
+
+/// Opens ports and files, starts the node, and serves until a signal asks to stop.
+async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Handle) -> Result<(), Failure> {
+    let config = reloader.loaded.node.clone();
+    let failed = |error: &dyn std::fmt::Display| Failure::failed(error.to_string());
+    // The port is checked first, because it fails fast.
+    let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
+    let (client_tls, peer_tls) = (reloader.tls.http.clone(), reloader.tls.peer.clone());
+    let (host, peers) = once_released(async || {
+        let (dir, listen, tls) = (config.data_dir.clone(), config.peer.listen.clone(), peer_tls.clone());
+        let opened = actors.spawn(async move { RealHost::open(&dir, &listen, tls).await });
+        opened.await.unwrap_or_else(|lost| Err(OpenError::System(lost.into())))
+    })
+    .await?;
+    for port in reloader.tls.ports() {
+        tokio::spawn(port.clone().follow_files());
+    }
+    tracing::info!(
+        node = config.node.0,
+        cluster = config.cluster,
+        version = env!("CARGO_PKG_VERSION"),
+        http = config.http.listen,
+        peer = %peers,
+        data = %config.data_dir.display(),
+        "starting"
+    );
+    warn_if_unencrypted(&config);
+    for Finding { what, .. } in reloader.tls.check(&config) {
+        tracing::warn!("{what}");
+    }
+    let mut http_config = config.http.clone();
+    let connections_max = real::connections_within_file_limit(http_config.connections_max);
+    if connections_max < http_config.connections_max {
+        tracing::warn!(
+            connections = connections_max,
+            "accepting fewer connections than http.connectionsMax, because the limit of open files is too low: raise \
+             it (LimitNOFILE=65536 in systemd, ulimit -n 65536 in a shell), or lower http.connectionsMax"
+        );
+        http_config.connections_max = connections_max;
+    }
+    let startup = Startup::new(&host, config.storage.reserve_bytes);
+    real::register_process_metrics(startup.metrics());
+    let among_actors = actors.enter();
+    real::watch_runtime(startup.metrics());
+    drop(among_actors);
+    let provider_authority = config.oidc.as_ref().and_then(|oidc| oidc.authority.as_deref());
+    real::register_expiry_metrics(startup.metrics(), reloader.tls.ports().cloned().collect(), provider_authority);
+    let startup = match &config.monitoring.traces {
+        Some(traces) => {
+            let node = [
+                ("service.version", env!("CARGO_PKG_VERSION").to_owned()),
+                ("service.namespace", config.cluster.clone()),
+                ("service.instance.id", config.node.to_string()),
+            ];
+            startup.with_traces(real::export_traces(&traces.endpoint, &node).map_err(|error| failed(&error))?)
+        }
+        None => startup,
+    };
+    let startup = match &reloader.tls.to_identity_provider {
+        Some(transport) => startup.with_identity_provider(transport.clone()),
+        None => startup,
+    };
+    let targets = reloader.loaded.hooks.clone();
+    let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
+    let master_keys = keyring::read_file(&reloader.loaded);
+    let master_keys =
+        master_keys.inspect_err(|why| tracing::warn!(why, "starting without master keys, and so without secrets"));
+    let startup = startup.with_master_keys(master_keys.unwrap_or_default());
+    let startup = startup.with_interfaces(reloader.loaded.interfaces.clone());
+    let mut outcome = Ok(None);
+    real::serve_http(http, startup.service(), &http_config, client_tls, async {
+        // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
+        // clients, and a signal can stop the node.
+        let starting = actors.spawn(start_node(host, config, startup.clone()));
+        let node = match future::select(starting, pin!(signals.next_stop())).await {
+            Either::Left((Ok(Ok(node)), _)) => node,
+            Either::Left((Ok(Err(failure)), _)) => return outcome = Err(failure),
+            Either::Left((Err(lost), _)) => return outcome = Err(failed(&lost)),
+            Either::Right((signal, starting)) => {
+                starting.abort();
+                return tracing::info!(signal, "stopped during startup");
+            }
+        };
+        tracing::info!(url = http_config.url, "serving");
+        let signal = loop {
+            match signals.next().await {
+                Request::Stop(signal) => break signal,
+                Request::Reload => reloader.reload(&node),
+            }
+        };
+        node.end_watches();
+        tracing::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
+        outcome = Ok(Some(node));
+    })
+    .await;
+    if let Some(node) = outcome? {
+        node.stop().await;
+        tracing::info!("stopped");
+    }
+    Ok(())
+}
+
+/// How long a start waits for a port or for the data directory, and how often it tries.
+const RELEASE_WAIT: Duration = Duration::from_secs(3);
+const RELEASE_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Opens what an earlier process may still hold. After `kill -9`, the system needs a moment to end it.
+async fn once_released<T>(open: impl AsyncFn() -> Result<T, OpenError>) -> Result<T, Failure> {
+    let begun = Instant::now();
+    loop {
+        match open().await {
+            Err(OpenError::PortTaken { .. } | OpenError::DataDirLocked { .. }) if begun.elapsed() < RELEASE_WAIT => {
+                tokio::time::sleep(RELEASE_INTERVAL).await;
+            }
+            opened => return opened.map_err(|error| Failure::failed(error.to_string())),
+        }
+    }
+}
+
+fn warn_if_unencrypted(config: &NodeConfig) {
+    let Unencrypted { http, peer } = config.unencrypted();
+    let ports = [("http", http, &config.http.listen), ("peer", peer, &config.peer.listen)];
+    let ports: Vec<String> =
+        ports.iter().filter(|(_, is_open, _)| *is_open).map(|(name, _, at)| format!("{name}.listen {at}")).collect();
+    if !ports.is_empty() {
+        tracing::warn!(
+            ports = ports.join(", "),
+            "accepting connections from other machines without TLS: keys and values can be read on the network. \
+             `confman tls new` creates certificates"
+        );
+    }
+}
+
+/// Connections that the kernel queues until they are accepted. Further clients get no response, and retry after a
+/// second.
+const CLIENT_BACKLOG: u32 = 4096;
+
+/// Starts the node. It runs in its own tasks.
+async fn start_node(host: Host, config: NodeConfig, startup: Startup) -> Result<Node, Failure> {
+    let data = config.data_dir.clone();
+    let refused = |error: StartError| {
+        Failure::failed(error.to_string())
+            .advise(format!("File names are relative to the data directory, {}", data.display()))
+    };
+    Node::start_with::<real::Runtime>(host, config, &startup).await.map_err(refused)
+}

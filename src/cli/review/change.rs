@@ -1,0 +1,388 @@
+//! `confman change`, and the options `--propose` and `--override` of the commands that write entries.
+
+mod editor;
+mod text;
+
+use std::io::{self, IsTerminal};
+
+use clap::builder::PossibleValue;
+use clap::{Subcommand, ValueEnum};
+
+use self::editor::{Sheet, Workspace};
+pub(in crate::cli) use self::text::result as result_line;
+use crate::base::limits::TXN_OPS_MAX;
+use crate::cli::Failure;
+use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
+use crate::cli::entries::txn;
+use crate::cli::output::{self, Listing, plain};
+use crate::client::{ChangeStep, Client};
+use crate::wire::{ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+const EXAMPLES: &str = "\
+A change is a stored transaction with a reason. Readers of entries see it only once it is published. The commands set,
+delete, txn, import and rollback also create one, with --propose REASON.
+
+Examples:
+  confman change new payments db.url db.pool --reason 'Move to the new database' --confirm-within 10m
+  confman change list --state draft
+  confman change show 19b7d5c1a2e4f09c
+  confman change approve 19b7d5c1a2e4f09c
+  confman change publish 19b7d5c1a2e4f09c
+  confman change confirm 19b7d5c1a2e4f09c
+
+Exit codes: 0 success, 1 not found or cancelled, 2 usage, 3 refused, 4 unavailable (nothing was changed), 5 outcome
+unknown.";
+
+#[derive(Subcommand)]
+enum Command {
+    /// Edit entries in $VISUAL or $EDITOR, and create a draft of what differs.
+    New(New),
+    /// Edit a change, or rebase it on the current entries. All approvals become void.
+    Edit(Edit),
+    /// List changes, newest first.
+    List {
+        /// List only changes in this namespace and below it.
+        #[arg(long, short, value_name = "NAMESPACE")]
+        namespace: Option<String>,
+        /// List only changes in this state.
+        #[arg(long, value_name = "STATE", value_enum)]
+        state: Option<ChangeState>,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Show a change with its approvals, comments and differences.
+    Show {
+        /// The id of the change.
+        id: String,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Approve a change.
+    Approve(Decision),
+    /// Reject a change. It cannot be published afterwards.
+    Reject(Step),
+    /// Publish a change, or schedule it if it has a time.
+    Publish(Decision),
+    /// Confirm a published change, so that it is not reverted at its deadline.
+    Confirm(Step),
+    /// Restore what a change has replaced. Where approvals are needed, this creates a draft.
+    Revert(Step),
+    /// Add a comment to a change.
+    Comment {
+        /// The id of the change.
+        id: String,
+        /// The comment.
+        text: String,
+        #[command(flatten)]
+        options: WriteOptions,
+    },
+}
+
+#[derive(clap::Args)]
+struct New {
+    /// The namespace.
+    #[arg(required_unless_present = "file", conflicts_with = "file")]
+    namespace: Option<String>,
+    /// The keys to edit [default: all of the namespace].
+    #[arg(value_name = "KEY")]
+    keys: Vec<String>,
+    /// Why the change is needed.
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+    #[command(flatten)]
+    content: Content,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+#[derive(clap::Args)]
+struct Edit {
+    /// The id of the change.
+    id: String,
+    /// Why the change is needed [default: its current reason].
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    #[command(flatten)]
+    content: Content,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+#[derive(clap::Args)]
+struct Content {
+    /// Read a transaction in JSON from this file, or from standard input with -, and open no editor.
+    #[arg(long, value_name = "FILE")]
+    file: Option<String>,
+    /// Publishing schedules the change for this time, like 2026-01-02T03:04:05Z. '' removes the time.
+    #[arg(long, value_name = "TIME")]
+    publish_at: Option<String>,
+    /// Revert the change unless somebody confirms it within this time, like 10m. '' removes the deadline.
+    #[arg(long, value_name = "DURATION")]
+    confirm_within: Option<String>,
+}
+
+impl Content {
+    /// A time that is not given is taken from `old`.
+    fn draft(&self, reason: &str, txn: TxnRequest, old: Option<&ChangeRequest>) -> DraftRequest {
+        let time = |given: &Option<String>, old: Option<&String>| {
+            given.as_ref().or(old).filter(|time| !time.is_empty()).cloned()
+        };
+        DraftRequest {
+            publish_at: time(&self.publish_at, old.and_then(|old| old.publish_at.as_ref())),
+            confirm_within: time(&self.confirm_within, old.and_then(|old| old.confirm_within.as_ref())),
+            ..draft(reason, txn)
+        }
+    }
+}
+
+#[derive(clap::Args)]
+struct Step {
+    /// The id of the change.
+    id: String,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+#[derive(clap::Args)]
+struct Decision {
+    /// The id of the change.
+    id: String,
+    /// The digest of the version that you have reviewed [default: the current one; on a terminal, the command shows
+    /// the change and asks].
+    #[arg(long, value_name = "DIGEST")]
+    digest: Option<String>,
+    #[command(flatten)]
+    options: WriteOptions,
+}
+
+/// Options of commands that write entries, for namespaces whose policy requires approvals.
+#[derive(clap::Args)]
+pub(in crate::cli) struct ReviewOptions {
+    /// Write nothing, and create a draft with this reason instead. See `confman change`.
+    #[arg(long, value_name = "REASON", help_heading = "Review")]
+    pub propose: Option<String>,
+    /// Write without the approvals that a policy requires. Only its admin may, and the audit log shows the reason.
+    #[arg(long = "override", value_name = "REASON", conflicts_with = "propose", help_heading = "Review")]
+    override_reason: Option<String>,
+}
+
+impl ReviewOptions {
+    /// The client for a direct write.
+    pub fn writer(&self, client: Client) -> Client {
+        match &self.override_reason {
+            Some(reason) => client.with_override(reason.as_str()),
+            None => client,
+        }
+    }
+}
+
+/// The names of the states on the command line are those in JSON.
+impl ValueEnum for ChangeState {
+    fn value_variants<'a>() -> &'a [ChangeState] {
+        &ChangeState::ALL
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        Some(PossibleValue::new(self.as_str()))
+    }
+}
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    match &arguments.command {
+        Command::New(arguments) => new(arguments),
+        Command::Edit(arguments) => edit(arguments),
+        Command::List { namespace, state, connection } => {
+            let heading = &["ID", "STATE", "AUTHOR", "UPDATED", "APPROVALS", "ENTRIES", "REASON"];
+            let mut listing = Listing::new(connection.format()?, heading);
+            connection.run_linearizable(async |client| {
+                let pages = client.changes(namespace.as_deref().unwrap_or_default(), *state);
+                listing.print_pages(pages, None, row, Failure::from).await
+            })?;
+            listing.end()
+        }
+        Command::Show { id, connection } => {
+            let format = connection.format()?;
+            let change = connection.run_linearizable(async |client| fetch(&client, id).await)?;
+            output::print_result(format, &change, &text::describe(&change))
+        }
+        Command::Approve(decision) => decide(decision, "Approve", ChangeStep::Approve),
+        Command::Publish(decision) => decide(decision, "Publish", ChangeStep::Publish),
+        Command::Reject(Step { id, options }) => step(options, id, ChangeStep::Reject),
+        Command::Confirm(Step { id, options }) => step(options, id, ChangeStep::Confirm),
+        Command::Revert(Step { id, options }) => step(options, id, ChangeStep::Revert),
+        Command::Comment { id, text, options } => step(options, id, ChangeStep::Comment(text.clone())),
+    }
+}
+
+fn row(change: ChangeRequest) -> Vec<output::Cell> {
+    let (state, entries) = (text::state(&change), change.diff.len().to_string());
+    let approvals = format!("{}/{}", change.approvals.len(), change.approvals_needed);
+    [change.id, state, change.author, change.updated_at, approvals, entries, change.reason].map(plain).to_vec()
+}
+
+async fn fetch(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
+    client.resource::<ChangeRequest>(id).await?.ok_or_else(|| Failure::not_found(format!("change not found: {id}")))
+}
+
+fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
+    DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() }
+}
+
+/// Creates a draft of a transaction.
+pub(in crate::cli) async fn propose(client: &Client, reason: &str, txn: TxnRequest) -> Result<ChangeRequest, Failure> {
+    check_size(&txn)?;
+    Ok(client.propose(&draft(reason, txn)).await?)
+}
+
+/// Creates a draft of one operation.
+pub(in crate::cli) async fn propose_op(client: &Client, reason: &str, op: TxnOp) -> Result<ChangeRequest, Failure> {
+    propose(client, reason, TxnRequest { compare: Vec::new(), ops: vec![op] }).await
+}
+
+fn check_size(txn: &TxnRequest) -> Result<(), Failure> {
+    let count = txn.ops.len();
+    if count <= TXN_OPS_MAX {
+        return Ok(());
+    }
+    let what = format!("a change can set or delete at most {TXN_OPS_MAX} entries, and this one has {count}");
+    Err(Failure::invalid(what).advise("Nothing was changed. Divide the entries among several changes"))
+}
+
+pub(in crate::cli) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
+    output::print_result(format, change, &created_line(change))
+}
+
+pub(in crate::cli) fn created_line(change: &ChangeRequest) -> String {
+    text::result("created", change)
+}
+
+/// Submits the transaction of a file, or the one that the user makes of a sheet in the editor.
+fn compose(
+    content: &Content,
+    sheet: impl FnOnce() -> Result<Sheet, Failure>,
+    submit: impl FnOnce(TxnRequest) -> Result<ChangeRequest, Failure>,
+) -> Result<ChangeRequest, Failure> {
+    let submit = |txn: TxnRequest| check_size(&txn).and_then(|()| submit(txn));
+    if let Some(file) = &content.file {
+        return submit(txn::read(file)?);
+    }
+    let sheet = sheet()?;
+    let workspace = Workspace::new(sheet.text())?;
+    let edited = workspace.edit().and_then(|text| sheet.transaction(&text).map_err(Failure::invalid));
+    let submitted = match edited {
+        Ok(txn) if txn.ops.is_empty() => return Err(Failure::failed("no entry differs, so no change was saved")),
+        edited => edited.and_then(submit),
+    };
+    submitted.map_err(|failure| workspace.keep(failure))
+}
+
+fn new(arguments: &New) -> Result<(), Failure> {
+    let New { namespace, keys, reason, content, options } = arguments;
+    let format = options.format()?;
+    let namespace = namespace.as_deref().unwrap_or_default();
+    let read = || {
+        options.run(async |client| {
+            let mut sheet = Sheet::for_new();
+            if keys.is_empty() {
+                for entry in client.masked().list(namespace, "")?.all().await? {
+                    sheet.add_entry(&entry);
+                }
+            }
+            for key in keys {
+                match client.masked().get(namespace, key).await? {
+                    Some(entry) => sheet.add_entry(&entry),
+                    None => sheet.add_absent(namespace, key),
+                }
+            }
+            Ok(sheet)
+        })
+    };
+    let submit = |txn: TxnRequest| {
+        let draft = content.draft(reason, txn, None);
+        options.run(async |client| Ok(client.propose(&draft).await?))
+    };
+    print_created(format, &compose(content, read, submit)?)
+}
+
+fn edit(arguments: &Edit) -> Result<(), Failure> {
+    let Edit { id, reason, content, options } = arguments;
+    let format = options.format()?;
+    let old = options.run(async |client| fetch(&client, id).await)?;
+    let read = || {
+        if let Some(item) = old.diff.iter().find(|item| item.proposed.as_ref().is_some_and(|new| new.value.is_none())) {
+            let what =
+                format!("the change sets the secret {}/{}, which an editor cannot show", item.namespace, item.key);
+            return Err(Failure::invalid(what).advise("Send all its operations with --file, or propose a new change"));
+        }
+        options.run(async |client| {
+            let mut sheet = Sheet::for_edit();
+            for item in &old.diff {
+                // The response omits live values beyond a limit.
+                let live = match (item.stale, &item.live) {
+                    (false, _) => item.base.clone(),
+                    (true, Some(live)) => Some(live.clone()),
+                    (true, None) => client.masked().get(&item.namespace, &item.key).await?,
+                };
+                sheet.add_proposed(item, live);
+            }
+            for compare in &old.compare {
+                if !old.diff.iter().any(|item| item.namespace == compare.namespace && item.key == compare.key) {
+                    sheet.add_condition(compare, client.masked().get(&compare.namespace, &compare.key).await?.as_ref());
+                }
+            }
+            Ok(sheet)
+        })
+    };
+    let submit = |txn: TxnRequest| {
+        let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old));
+        review(options, id, ChangeStep::Edit(draft))
+    };
+    let change = compose(content, read, submit)?;
+    output::print_result(format, &change, &text::result("edited", &change))
+}
+
+/// Makes a step that names a digest.
+fn decide(decision: &Decision, verb: &str, with_digest: fn(String) -> ChangeStep) -> Result<(), Failure> {
+    let Decision { id, digest, options } = decision;
+    let digest = match digest {
+        Some(digest) => digest.clone(),
+        None => {
+            let change = options.run(async |client| fetch(&client, id).await)?;
+            if io::stdin().is_terminal() && io::stderr().is_terminal() {
+                output::remark(&text::describe(&change));
+                output::confirm(&format!("{verb} this change?"))?;
+            }
+            change.digest
+        }
+    };
+    step(options, id, with_digest(digest))
+}
+
+fn review(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<ChangeRequest, Failure> {
+    options.run(async |client| client.review(id, step).await.map_err(Failure::of_resource))
+}
+
+/// Makes a step, and prints its result.
+fn step(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<(), Failure> {
+    let format = options.format()?;
+    let change = review(options, id, step.clone())?;
+    let did = match step {
+        ChangeStep::Edit(_) => "edited",
+        ChangeStep::Approve(_) => "approved",
+        ChangeStep::Publish(_) if change.state == ChangeState::Scheduled => "scheduled",
+        ChangeStep::Publish(_) => "published",
+        ChangeStep::Confirm => "confirmed",
+        ChangeStep::Revert if change.state == ChangeState::Draft => "created",
+        ChangeStep::Revert => "reverted",
+        ChangeStep::Reject => "rejected",
+        ChangeStep::Comment(_) => "commented on",
+    };
+    output::print_result(format, &change, &text::result(did, &change))
+}

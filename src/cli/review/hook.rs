@@ -1,0 +1,216 @@
+//! `confman hook`.
+
+use std::time::Duration;
+
+use clap::builder::PossibleValue;
+use clap::{Subcommand, ValueEnum};
+use serde_json::json;
+
+use crate::cli::Failure;
+use crate::cli::connection::{ConnectionOptions, Format};
+use crate::cli::output::{self, Cell, Listing, plain};
+use crate::wire::{Hook, HookFormat, HookResponse, SetHookRequest};
+
+/// The default of `--timeout` for a test. The node waits for the receiver.
+const TEST_TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    #[command(subcommand)]
+    command: Command,
+}
+
+const EXAMPLES: &str = "\
+A hook posts audit events to a URL. Setting it requires the role admin on its namespace, and the setting hooks.allow of
+the nodes must name the receiver.
+
+Examples:
+  confman hook set deploys https://ci.example.org/confman --namespace payments --action 'change.*'
+  confman hook test deploys
+  confman hook show deploys
+  confman hook delete deploys
+
+Exit codes: 0 success, 1 not found, 2 usage, 3 refused (test: not delivered), 4 unavailable (nothing was changed),
+5 outcome unknown.";
+
+#[derive(Subcommand)]
+enum Command {
+    /// List the hooks. The table shows only the host of each URL.
+    List {
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Show a hook with its position and the last responses of its receiver.
+    Show(Named),
+    /// Create a hook, or replace all its settings. The secret of a new hook is printed only once.
+    Set {
+        /// The name of the hook.
+        name: String,
+        /// The receiver.
+        url: String,
+        /// Send only events of this namespace and of those below it [default: all].
+        #[arg(long, short, value_name = "NAMESPACE")]
+        namespace: Option<String>,
+        /// Send only this action, like change.publish or change.*. Can be repeated [default: all].
+        #[arg(long = "action", value_name = "ACTION")]
+        actions: Vec<String>,
+        /// The form of the messages.
+        #[arg(long, value_name = "FORMAT", value_enum, default_value = "json")]
+        format: HookFormat,
+        /// Include the values of entries.
+        #[arg(long)]
+        values: bool,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Send one message to the receiver.
+    Test(Named),
+    /// Delete a hook.
+    Delete(Named),
+}
+
+#[derive(clap::Args)]
+struct Named {
+    /// The name of the hook.
+    name: String,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+impl ValueEnum for HookFormat {
+    fn value_variants<'a>() -> &'a [HookFormat] {
+        &[HookFormat::Json, HookFormat::Slack]
+    }
+
+    fn to_possible_value(&self) -> Option<PossibleValue> {
+        Some(PossibleValue::new(format_name(*self)))
+    }
+}
+
+fn format_name(format: HookFormat) -> &'static str {
+    match format {
+        HookFormat::Json => "json",
+        HookFormat::Slack => "slack",
+    }
+}
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    match &arguments.command {
+        Command::List { connection } => {
+            let heading = &["NAME", "HOST", "NAMESPACE", "ACTIONS", "FORMAT", "STATE"];
+            let mut listing = Listing::new(connection.format()?, heading);
+            connection.run_linearizable(async |client| {
+                listing.print_pages(client.resources::<Hook>(), None, row, Failure::from).await
+            })?;
+            listing.end()
+        }
+        Command::Show(Named { name, connection }) => {
+            let format = connection.format()?;
+            let hook = connection.run_linearizable(async |client| Ok(client.resource::<Hook>(name).await?))?;
+            let hook = hook.ok_or_else(|| not_found(name))?;
+            output::print_result(format, &hook, &describe(&hook))
+        }
+        Command::Set { name, url, namespace, actions, format, values, connection } => {
+            let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
+            let request = SetHookRequest { url, namespace, actions, format: *format, values: *values };
+            let format = connection.format()?;
+            let hook = connection.run(async |client| Ok(client.set_hook(name, &request).await?))?;
+            let text = match &hook.secret {
+                Some(secret) => {
+                    output::note("save the secret now: it is not shown again");
+                    format!("created hook {name}: revision {}\nsecret {secret}\n", hook.revision)
+                }
+                None => format!("updated hook {name}: revision {}\n", hook.revision),
+            };
+            output::print_result(format, &hook, &text)
+        }
+        Command::Test(Named { name, connection }) => {
+            let format = connection.format()?;
+            let response = connection
+                .run_within(TEST_TIMEOUT, async |client| client.test_hook(name).await.map_err(Failure::of_resource))?;
+            if response.delivered {
+                return output::print_result(format, &response, &format!("{}\n", outcome(&response)));
+            }
+            if format == Format::Json {
+                output::print_json(&response)?;
+            }
+            Err(Failure::refused(outcome(&response)))
+        }
+        Command::Delete(Named { name, connection }) => {
+            let format = connection.format()?;
+            let deleted = connection.run(async |client| Ok(client.delete_resource::<Hook>(name).await?))?;
+            let revision = deleted.ok_or_else(|| not_found(name))?.revision;
+            let text = format!("deleted hook {name}: revision {revision}\n");
+            output::print_result(format, &json!({ "name": name, "revision": revision }), &text)
+        }
+    }
+}
+
+fn not_found(name: &str) -> Failure {
+    Failure::not_found(format!("hook not found: {name}"))
+}
+
+/// The host and port of a URL. The rest can be a credential.
+fn host(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    authority.rsplit_once('@').map_or(authority, |(_, host)| host)
+}
+
+fn state(hook: &Hook) -> &'static str {
+    match hook.responses.first() {
+        _ if hook.paused => "paused",
+        Some(last) if !last.delivered => "failing",
+        _ => "active",
+    }
+}
+
+fn actions(hook: &Hook) -> String {
+    if hook.actions.is_empty() { "*".to_owned() } else { hook.actions.join(", ") }
+}
+
+fn outcome(response: &HookResponse) -> String {
+    let status = response.status.map(|status| format!(": status {status}")).unwrap_or_default();
+    let error = response.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+    format!("{}{status}{error}", if response.delivered { "delivered" } else { "not delivered" })
+}
+
+fn row(hook: Hook) -> Vec<Cell> {
+    let (namespace, actions) = (hook.namespace.as_deref().unwrap_or("*"), actions(&hook));
+    let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, format_name(hook.format), state(&hook)];
+    cells.map(plain).to_vec()
+}
+
+fn describe(hook: &Hook) -> String {
+    let mut fields = vec![
+        ("hook", hook.name.clone()),
+        ("state", state(hook).to_owned()),
+        ("url", hook.url.clone()),
+        ("namespace", hook.namespace.as_deref().unwrap_or("*").to_owned()),
+        ("actions", actions(hook)),
+        ("format", format_name(hook.format).to_owned()),
+        ("values", if hook.values { "yes" } else { "no" }.to_owned()),
+        ("position", hook.position.clone()),
+        ("lag", hook.lag.map_or("unknown".to_owned(), |lag| lag.to_string())),
+        ("updated", format!("{} by {}", hook.updated_at, hook.updated_by)),
+    ];
+    for response in &hook.responses {
+        fields
+            .push(("response", format!("{} revision {} {}", response.timestamp, response.revision, outcome(response))));
+    }
+    let lines: Vec<String> = fields.iter().map(|(name, value)| format!("{name:<11}{value}\n")).collect();
+    lines.concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_host_has_no_credential() {
+        for url in ["https://a.example:8/secret", "https://a.example:8?secret", "http://u:secret@a.example:8/x@y"] {
+            assert_eq!(host(url), "a.example:8");
+        }
+    }
+}

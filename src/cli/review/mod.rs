@@ -1,0 +1,6 @@
+//! The commands that review changes before they are made, and report them afterwards.
+
+pub(super) mod audit;
+pub(super) mod change;
+pub(super) mod hook;
+pub(super) mod policy;

@@ -1,0 +1,7 @@
+//! What all commands have of their process: arguments, standard input and output, and signals.
+
+pub(super) mod input;
+pub(super) mod order;
+pub(super) mod output;
+pub(super) mod progress;
+pub(super) mod signals;

@@ -1,0 +1,395 @@
+//! Output on stdout: a table with a heading on a terminal; otherwise, for other programs, complete cells separated by
+//! tabs.
+
+use std::borrow::Cow;
+use std::io::{self, IsTerminal, Write};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::base::limits::PAGE_ITEMS_MAX;
+use crate::base::with_short_quotes;
+use crate::cli::Failure;
+use crate::cli::connection::Format;
+use crate::client::{Error, Pages};
+
+/// Exit code: standard output cannot be written (`EX_IOERR` of sysexits.h).
+const UNWRITABLE: u8 = 74;
+/// Longer cells are truncated on a terminal.
+const CELL_CHARS_MAX: usize = 60;
+
+/// Writes all of the text to stdout. If the reader has closed the pipe, the process exits with 0: use this only for
+/// commands that have nothing left to do but print.
+pub(in crate::cli) fn print(text: &str) -> Result<(), Failure> {
+    print_painted(&for_stdout(text))
+}
+
+/// Like [`print()`], for the text of a [`Screen`], which may have colours.
+pub(in crate::cli) fn print_painted(text: &str) -> Result<(), Failure> {
+    match write(text) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => std::process::exit(0),
+        written => written.map_err(unwritable),
+    }
+}
+
+/// Programs get the text as it is.
+fn for_stdout(text: &str) -> Cow<'_, str> {
+    if io::stdout().is_terminal() { harmless(text).into() } else { text.into() }
+}
+
+/// Escapes the characters that a terminal would execute, or that would reorder the text. JSON stays valid.
+pub(in crate::cli) fn harmless(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for (at, c) in text.char_indices() {
+        let is_layout = matches!(c, '\n' | '\t') || text[at..].starts_with("\r\n");
+        if is_command(c) && !is_layout {
+            shown += &format!("\\u{:04x}", u32::from(c));
+        } else {
+            shown.push(c);
+        }
+    }
+    shown
+}
+
+fn is_command(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+fn write(text: &str) -> io::Result<()> {
+    let mut out = io::stdout().lock();
+    out.write_all(text.as_bytes()).and_then(|()| out.flush())
+}
+
+fn unwritable(error: io::Error) -> Failure {
+    Failure { exit_code: UNWRITABLE, ..Failure::failed(format!("cannot write to standard output: {error}")) }
+}
+
+/// Completes when stdout has lost its reader: the pipe was closed or the terminal is gone. Never completes for a file.
+pub(in crate::cli) async fn closed() {
+    let (sender, receiver) = tokio::sync::oneshot::channel();
+    let wait_for_hangup = move || {
+        let mut stdout = libc::pollfd { fd: libc::STDOUT_FILENO, events: 0, revents: 0 };
+        // SAFETY: poll(2) gets one entry, which outlives the call.
+        while unsafe { libc::poll(&mut stdout, 1, -1) } < 0 {
+            if io::Error::last_os_error().kind() != io::ErrorKind::Interrupted {
+                return;
+            }
+        }
+        // Without a receiver, the command has ended already.
+        let _ = sender.send(());
+    };
+    // Without this thread, the next write notices the closed pipe.
+    let _ = std::thread::Builder::new().name("stdout".to_owned()).spawn(wait_for_hangup);
+    if receiver.await.is_err() {
+        std::future::pending().await
+    }
+}
+
+/// Progress lines on stdout. The command's work continues if nobody reads them.
+pub(in crate::cli) struct ProgressLines {
+    /// The first failed write. Nothing is written after it.
+    error: Option<io::Error>,
+}
+
+impl ProgressLines {
+    pub fn new() -> ProgressLines {
+        ProgressLines { error: None }
+    }
+
+    pub fn print(&mut self, text: &str) {
+        self.print_painted(&for_stdout(text));
+    }
+
+    /// Like [`ProgressLines::print`], for the text of a [`Screen`].
+    pub fn print_painted(&mut self, text: &str) {
+        if self.error.is_none() {
+            self.error = write(text).err();
+        }
+    }
+
+    /// To be called when the work is done. Returns the first write error, unless the reader has closed the pipe.
+    pub fn finish(self) -> Result<(), Failure> {
+        match self.error.filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {
+            Some(error) => Err(unwritable(error)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Prints a line on stderr, ignoring write errors.
+pub(in crate::cli) fn remark(text: &str) {
+    let _ = writeln!(io::stderr(), "{}", harmless(text));
+}
+
+/// A [`remark`] that names this program.
+pub(in crate::cli) fn note(text: &str) {
+    remark(&format!("confman: {}", with_short_quotes(text)));
+}
+
+/// Names the secrets that a node has left out.
+pub(in crate::cli) fn note_withheld(keys: &[String]) {
+    if !keys.is_empty() {
+        note(&format!(
+            "left out the secrets that your key may not read, or the node cannot decrypt: {}",
+            keys.join(", ")
+        ));
+    }
+}
+
+/// Asks whether to go on, if a person is there to answer.
+pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
+    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Ok(());
+    }
+    // If stderr is closed, the answer is empty: no confirmation.
+    let _ = write!(io::stderr(), "{} [y/N] ", harmless(question));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer).map_err(|error| Failure::invalid(format!("no confirmation: {error}")))?;
+    let agrees = matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
+    if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
+}
+
+/// A number with its noun: `1 change`, `2 changes`.
+pub(in crate::cli) fn count(number: usize, singular: &str, plural: &str) -> String {
+    format!("{number} {}", if number == 1 { singular } else { plural })
+}
+
+/// Prints a JSON document on one line.
+pub(in crate::cli) fn print_json(value: &impl Serialize) -> Result<(), Failure> {
+    print(&(json(value) + "\n"))
+}
+
+fn json(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("responses are plain data with string keys")
+}
+
+/// Prints the result of a command: the value as JSON, or the text.
+pub(in crate::cli) fn print_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+    match format {
+        Format::Json => print_json(value),
+        Format::Text => print(text),
+    }
+}
+
+/// Like [`print_result`], for the text of a [`Screen`].
+pub(in crate::cli) fn print_painted_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+    match format {
+        Format::Json => print_json(value),
+        Format::Text => print_painted(text),
+    }
+}
+
+/// A list that is printed page by page: as a table, or as a JSON array with one line per item.
+pub(in crate::cli) struct Listing {
+    screen: Screen,
+    format: Format,
+    heading: &'static [&'static str],
+    pub is_empty: bool,
+}
+
+impl Listing {
+    pub fn new(format: Format, heading: &'static [&'static str]) -> Listing {
+        Listing { screen: Screen::stdout(), format, heading, is_empty: true }
+    }
+
+    pub fn print<T: Serialize>(&mut self, items: Vec<T>, row: impl Fn(T) -> Vec<Cell>) -> Result<(), Failure> {
+        if items.is_empty() {
+            return Ok(());
+        }
+        let is_first = std::mem::take(&mut self.is_empty);
+        match self.format {
+            Format::Json => {
+                let start = if is_first { "[" } else { ",\n" };
+                let items: Vec<String> = items.iter().map(json).collect();
+                print(&format!("{start}{}", items.join(",\n")))
+            }
+            Format::Text => {
+                let rows: Vec<_> = items.into_iter().map(row).collect();
+                print_painted(&self.screen.table(if is_first { self.heading } else { &[] }, &rows))
+            }
+        }
+    }
+
+    /// Prints these pages, up to `limit` items. `refused` converts the errors of the client.
+    pub async fn print_pages<T: Serialize + DeserializeOwned>(
+        &mut self,
+        pages: Pages<T>,
+        limit: Option<usize>,
+        row: impl Fn(T) -> Vec<Cell>,
+        refused: impl Fn(Error) -> Failure,
+    ) -> Result<(), Failure> {
+        let mut left = limit.unwrap_or(usize::MAX);
+        let mut pages = pages.with_page_size(left.clamp(1, PAGE_ITEMS_MAX));
+        while left > 0 {
+            let Some(mut page) = pages.next_page().await.map_err(&refused)? else { break };
+            note_withheld(&page.withheld);
+            page.items.truncate(left);
+            left -= page.items.len();
+            self.print(page.items, &row)?;
+        }
+        Ok(())
+    }
+
+    pub fn end(self) -> Result<(), Failure> {
+        match self.format {
+            Format::Json => print(if self.is_empty { "[]\n" } else { "]\n" }),
+            Format::Text => Ok(()),
+        }
+    }
+}
+
+/// A cell of a table.
+pub(in crate::cli) type Cell = (String, Tone);
+
+/// The capabilities of stdout.
+#[derive(Clone, Copy)]
+pub(in crate::cli) struct Screen {
+    is_terminal: bool,
+    colours: bool,
+}
+
+/// The style of a cell.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::cli) enum Tone {
+    Plain,
+    Heading,
+    Good,
+    Bad,
+}
+
+impl Screen {
+    /// Detects whether stdout is a terminal. Colours are off if `NO_COLOR` is set (no-color.org) or `TERM` is `dumb`.
+    pub fn stdout() -> Screen {
+        let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+        let is_terminal = io::stdout().is_terminal();
+        let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
+        Screen { is_terminal, colours: is_terminal && !is_set("NO_COLOR") && !is_dumb }
+    }
+
+    pub fn is_terminal(self) -> bool {
+        self.is_terminal
+    }
+
+    pub fn paint(self, text: &str, tone: Tone) -> String {
+        let text = if self.is_terminal { harmless(text) } else { text.to_owned() };
+        let code = match tone {
+            Tone::Plain => return text,
+            _ if !self.colours => return text,
+            Tone::Heading => "1",
+            Tone::Good => "32",
+            Tone::Bad => "31",
+        };
+        format!("\x1b[{code}m{text}\x1b[0m")
+    }
+
+    /// Formats rows as a table. An empty heading is omitted.
+    pub fn table(self, heading: &[&str], rows: &[Vec<Cell>]) -> String {
+        let mut lines = String::new();
+        if !self.is_terminal {
+            for row in rows {
+                let cells: Vec<String> = row.iter().map(|(cell, _)| one_line(cell)).collect();
+                lines += &(cells.join("\t") + "\n");
+            }
+            return lines;
+        }
+        let heading: Vec<_> = heading.iter().map(|cell| ((*cell).to_owned(), Tone::Heading)).collect();
+        let rows: Vec<Vec<Cell>> = Some(heading)
+            .into_iter()
+            .filter(|heading| !heading.is_empty())
+            .chain(rows.iter().cloned())
+            .map(|row| row.into_iter().map(|(cell, tone)| (truncated(&one_line(&cell)), tone)).collect())
+            .collect();
+        let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
+        let width = |column: usize| {
+            rows.iter()
+                .filter_map(|row| row.get(column))
+                .map(|(cell, _)| cell.chars().count())
+                .max()
+                .unwrap_or_default()
+        };
+        let widths: Vec<usize> = (0..columns).map(width).collect();
+        for row in &rows {
+            let mut line = String::new();
+            for (column, (cell, tone)) in row.iter().enumerate() {
+                let is_last = column + 1 == row.len();
+                line += &self.paint(cell, *tone);
+                if !is_last {
+                    line += &" ".repeat(widths[column] - cell.chars().count() + 2);
+                }
+            }
+            lines += &(line + "\n");
+        }
+        lines
+    }
+}
+
+/// A cell without a style.
+pub(in crate::cli) fn plain(text: impl Into<String>) -> Cell {
+    (text.into(), Tone::Plain)
+}
+
+/// Escapes line breaks, tabs and control characters, which would end the line or the cell, or be interpreted by the
+/// terminal.
+fn one_line(text: &str) -> String {
+    let mut line = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '\\' => line.push_str("\\\\"),
+            '\n' => line.push_str("\\n"),
+            '\r' => line.push_str("\\r"),
+            '\t' => line.push_str("\\t"),
+            c if c.is_control() => line.extend(c.escape_unicode()),
+            c => line.push(c),
+        }
+    }
+    line
+}
+
+fn truncated(line: &str) -> String {
+    if line.chars().count() <= CELL_CHARS_MAX {
+        return line.to_owned();
+    }
+    line.chars().take(CELL_CHARS_MAX - 1).chain(['…']).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use expect_test::expect;
+
+    use super::*;
+
+    #[test]
+    fn text_cannot_command_a_terminal() {
+        assert_eq!(harmless("a\tä\r\nb\n"), "a\tä\r\nb\n");
+        assert_eq!(harmless("\x1b[2J\r\u{9b}\u{202e}"), r"\u001b[2J\u000d\u009b\u202e");
+    }
+
+    fn rows() -> Vec<Vec<Cell>> {
+        vec![
+            vec![plain("a"), ("bad".to_owned(), Tone::Bad), plain("x\ty\n\x1b[2J\\")],
+            vec![plain("longer"), plain("1"), plain("z".repeat(70))],
+        ]
+    }
+
+    #[test]
+    fn without_a_terminal_cells_are_complete_and_separated_by_tabs() {
+        let screen = Screen { is_terminal: false, colours: false };
+        let table = screen.table(&["A", "B", "C"], &rows());
+        let lines: Vec<&str> = table.lines().collect();
+        assert_eq!(lines[0], "a\tbad\tx\\ty\\n\\u{1b}[2J\\\\");
+        assert_eq!((lines.len(), lines[1].len()), (2, "longer\t1\t".len() + 70));
+    }
+
+    #[test]
+    fn a_terminal_gets_an_aligned_table() {
+        let screen = Screen { is_terminal: true, colours: false };
+        expect![[r#"
+            A       B    C
+            a       bad  x\ty\n\u{1b}[2J\\
+            longer  1    zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz…
+        "#]]
+        .assert_eq(&screen.table(&["A", "B", "C"], &rows()));
+        let colours = Screen { is_terminal: true, colours: true }.table(&["A", "B", "C"], &rows());
+        assert!(colours.contains("\x1b[31mbad\x1b[0m"), "{colours}");
+    }
+}
