@@ -7,7 +7,7 @@ use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, Pages, Written, path};
 use crate::wire::{
-    ApiKeySecret, DiffItem, Entry, Keyring, Namespace, NamespaceSettings, NewApiKey, NewValue, SearchItem, Slug,
+    ApiKeySecret, DiffItem, Entry, Keyring, Namespace, NamespaceSettings, NewApiKey, NewValue, SearchItem,
 };
 
 /// Which options of a client apply to a read.
@@ -42,8 +42,7 @@ impl Client {
         if !query.is_empty() {
             let separator = if call.path.contains('?') { '&' } else { '?' };
             match self.exchange(&call.clone().with_path(format!("{}{separator}{query}", call.path))).await {
-                Err(error)
-                    if error.slug() == Some(Slug::InvalidRequest) && error.to_string().contains("unknown query") => {}
+                Err(error) if error.is_unknown_parameter() => {}
                 outcome => return outcome,
             }
         }

@@ -53,6 +53,15 @@ impl Error {
         }
     }
 
+    /// Whether a node has refused a query parameter that it does not know.
+    pub(crate) fn is_unknown_parameter(&self) -> bool {
+        let Error::Refused(Refusal { problem: Some(problem), .. }) = self else { return false };
+        // Nodes up to version 0.3.0 send no member. Their text can no longer change.
+        let is_of_old_node = problem.detail.starts_with("unknown query parameter ");
+        self.slug() == Some(Slug::InvalidRequest)
+            && (problem.members.contains_key("unknownParameter") || is_of_old_node)
+    }
+
     /// For [`Slug::Compacted`]: the oldest revision whose state is still available. A watch that resumes from there
     /// misses changes. To miss none, read the current entries, and watch from the revision of that read.
     pub fn oldest(&self) -> Option<&str> {
