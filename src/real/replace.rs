@@ -1,4 +1,7 @@
 //! Replaces a file in one step, so that a reader or a crash sees all of the old content or all of the new.
+//!
+//! The crate `tempfile` is not used here. Its `persist` does not sync, and the new file has neither the owner nor the
+//! permissions of the old one. For the random name that remains, it would add six packages to the feature `client`.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};

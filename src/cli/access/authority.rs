@@ -1,9 +1,7 @@
 //! A certificate authority in a folder: `authority.pem`, `authority.key`, and the certificates that it has signed.
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
@@ -13,6 +11,7 @@ use time::{Duration, OffsetDateTime};
 use x509_parser::pem::parse_x509_pem;
 
 use crate::cli::Failure;
+use crate::real::{Readers, replace_file};
 
 const AUTHORITY_DAYS: i64 = 3650;
 
@@ -52,8 +51,8 @@ impl Authority {
             parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
             parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
             let signed = parameters.self_signed(&pair).map_err(|error| cannot("create", &certificate, &error))?;
-            write(&key, &pair.serialize_pem(), 0o600)?;
-            write(&certificate, &signed.pem(), 0o644)?;
+            write(&key, &pair.serialize_pem(), Readers::Owner)?;
+            write(&certificate, &signed.pem(), Readers::AsBefore)?;
             Issuer::new(parameters, pair)
         };
         Ok(Authority { folder: folder.to_owned(), issuer })
@@ -68,7 +67,7 @@ impl Authority {
             Ok(text) => KeyPair::from_pem(&text).map_err(|error| cannot("use", &key, &error))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let pair = KeyPair::generate().map_err(|error| cannot("create", &key, &error))?;
-                write(&key, &pair.serialize_pem(), 0o600)?;
+                write(&key, &pair.serialize_pem(), Readers::Owner)?;
                 pair
             }
             Err(error) => return Err(cannot("read", &key, &error)),
@@ -85,7 +84,7 @@ impl Authority {
                 names.map_err(|error| cannot("create", &certificate, &error))?.subject_alt_names;
         }
         let signed = parameters.signed_by(&pair, &self.issuer).map_err(|error| cannot("sign", &certificate, &error))?;
-        write(&certificate, &signed.pem(), 0o644)
+        write(&certificate, &signed.pem(), Readers::AsBefore)
     }
 }
 
@@ -107,17 +106,8 @@ fn parameters(days: i64, common_name: &str) -> CertificateParams {
     parameters
 }
 
-/// Replaces a file atomically.
-fn write(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
-    let mut name = path.file_name().unwrap_or_default().to_owned();
-    name.push(format!(".{}.tmp", std::process::id()));
-    let temporary = path.with_file_name(name);
-    let written = || {
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temporary)?;
-        file.write_all(text.as_bytes())?;
-        fs::rename(&temporary, path)
-    };
-    written().map_err(|error| cannot("write", path, &error))
+fn write(path: &Path, text: &str, readers: Readers) -> Result<(), Failure> {
+    replace_file(path, text.as_bytes(), readers).map_err(|error| cannot("write", path, &error))
 }
 
 fn cannot(what: &str, path: &Path, error: &dyn std::fmt::Display) -> Failure {

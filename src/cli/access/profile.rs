@@ -1,9 +1,9 @@
 //! `confman login` and `logout`: profiles. A profile has the addresses and the API key of a cluster.
 
 use std::collections::BTreeMap;
-use std::fs::{self, OpenOptions};
-use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs;
+use std::io::{self, IsTerminal};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::cli::connection::target::{ClusterChoice, Target};
 use crate::cli::connection::{self, ConnectionOptions, TlsFiles};
 use crate::cli::{Failure, input, output};
+use crate::real::{Readers, replace_file};
 
 /// The default name of a profile.
 const NAME_DEFAULT: &str = "default";
@@ -93,13 +94,10 @@ impl Profiles {
     /// Replaces the file atomically.
     fn write(&self, path: &Path) -> Result<(), Failure> {
         let text = toml::to_string(self).expect("text and lists of text are TOML");
-        let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
         let write = || {
             let folder = path.parent().unwrap_or(Path::new("."));
             fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-            let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-            file.write_all(text.as_bytes())?;
-            fs::rename(&temporary, path)
+            replace_file(path, text.as_bytes(), Readers::Owner)
         };
         write().map_err(|error| Failure::failed(format!("cannot write {}: {error}", path.display())))
     }

@@ -4,7 +4,6 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -16,6 +15,7 @@ use crate::cli::access::secrets;
 use crate::cli::nodes::configuration::read_config;
 use crate::config::NodeConfig;
 use crate::real::{ClientTls, TlsOptions};
+use crate::real::{Readers, replace_file};
 
 /// The files of a local cluster. Holds the lock of the folder, and its ports.
 pub(super) struct Cluster {
@@ -212,9 +212,7 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
     }
     let dev = DevFile { format: FORMAT, nodes: count, admin_key, reader_key };
     let text = serde_json::to_string_pretty(&dev).map_err(|error| Failure::failed(format!("dev.json: {error}")))?;
-    let (temporary, file) = (folder.join("dev.json.tmp"), folder.join("dev.json"));
-    write_private(&temporary, &text)?;
-    fs::rename(&temporary, &file).map_err(|error| cannot("write", &file, &error))
+    write_private(&folder.join("dev.json"), &text)
 }
 
 const LOCAL_SECTIONS: &str =
@@ -241,10 +239,7 @@ fn member_text(id: u64, (http, peer): (u16, u16), tls: bool) -> String {
 
 /// Writes a file that only its owner can read, because it contains secrets.
 fn write_private(path: &Path, text: &str) -> Result<(), Failure> {
-    let mut options = OpenOptions::new();
-    let opened = options.write(true).create(true).truncate(true).mode(0o600).open(path);
-    let written = opened.and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(|error| cannot("write", path, &error))
+    replace_file(path, text.as_bytes(), Readers::Owner).map_err(|error| cannot("write", path, &error))
 }
 
 fn read_node(folder: &Path, id: u64) -> Result<DevNode, Failure> {
