@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use ipnet::IpNet;
+
 use super::section::Section;
 
 /// See the module. Without targets, hooks are off.
@@ -10,8 +12,7 @@ pub struct HookTargets(Vec<(Hosts, Option<u16>)>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Hosts {
-    /// An address, and the number of its bits that count.
-    Network(IpAddr, u32),
+    Network(IpNet),
     /// A name in lower case. With a dot at its start, all names below it.
     Name(String),
 }
@@ -31,7 +32,7 @@ pub(super) fn read(top: &Section<'_, '_>) -> HookTargets {
 }
 
 fn parse(text: &str) -> Option<(Hosts, Option<u16>)> {
-    let alone = |address: IpAddr| Hosts::Network(address, bits(address).1);
+    let alone = |address: IpAddr| Hosts::Network(address.into());
     if let Ok(socket) = text.parse::<SocketAddr>() {
         return Some((alone(socket.ip()), Some(socket.port())));
     }
@@ -39,8 +40,7 @@ fn parse(text: &str) -> Option<(Hosts, Option<u16>)> {
         return Some((alone(address), None));
     }
     if let Some((address, length)) = text.split_once('/') {
-        let (address, length) = (address.parse().ok()?, length.parse().ok()?);
-        return (length <= bits(address).1).then_some((Hosts::Network(address, length), None));
+        return Some((Hosts::Network(IpNet::new(address.parse().ok()?, length.parse().ok()?).ok()?), None));
     }
     let (name, port) = match text.split_once(':') {
         Some((name, port)) => (name, Some(port.parse().ok()?)),
@@ -49,14 +49,6 @@ fn parse(text: &str) -> Option<(Hosts, Option<u16>)> {
     let is_label = |it: &str| !it.is_empty() && it.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     let is_valid = name.strip_prefix("*.").unwrap_or(name).split('.').all(is_label);
     is_valid.then(|| (Hosts::Name(name.trim_start_matches('*').to_ascii_lowercase()), port))
-}
-
-/// An address as a number, and its length.
-fn bits(address: IpAddr) -> (u128, u32) {
-    match address {
-        IpAddr::V4(address) => (address.to_bits().into(), 32),
-        IpAddr::V6(address) => (address.to_bits(), 128),
-    }
 }
 
 /// Whether an address is on the internet: not private, shared, local or reserved, and not a translation of such a one.
@@ -82,12 +74,8 @@ impl HookTargets {
     /// private network, so a name alone allows only public addresses.
     pub fn allow(&self, name: &str, at: SocketAddr) -> bool {
         let (name, address) = (name.to_ascii_lowercase(), at.ip().to_canonical());
-        let (number, length) = bits(address);
         self.0.iter().filter(|(_, port)| port.is_none_or(|port| port == at.port())).any(|(hosts, _)| match hosts {
-            Hosts::Network(network, counted) => {
-                let (own, own_length) = bits(*network);
-                own_length == length && (own ^ number).checked_shr(length - counted).unwrap_or(0) == 0
-            }
+            Hosts::Network(network) => network.contains(&address),
             Hosts::Name(listed) if listed == "localhost" => name == "localhost" && address.is_loopback(),
             Hosts::Name(listed) => {
                 is_public(address) && (*listed == name || listed.starts_with('.') && name.ends_with(listed))

@@ -1,8 +1,8 @@
 //! Private copies, for commands that must not change the original.
 
-use std::fs::{self, DirBuilder};
+use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// A folder that only its owner can read. It is deleted when this is dropped.
@@ -10,15 +10,13 @@ pub struct TemporaryFolder(PathBuf);
 
 impl TemporaryFolder {
     pub fn new(within: &Path) -> io::Result<TemporaryFolder> {
-        for number in 0u32.. {
-            let path = within.join(format!("confman-{}-{number}", std::process::id()));
-            match DirBuilder::new().mode(0o700).create(&path) {
-                Ok(()) => return Ok(TemporaryFolder(path)),
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(io::Error::new(error.kind(), format!("{}: {error}", path.display()))),
-            }
-        }
-        Err(io::Error::other("no free name for a temporary folder"))
+        // By default, others could read it.
+        let folder = tempfile::Builder::new()
+            .prefix("confman-")
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(within)?;
+        // This type deletes it: its `Drop` is a part of the released API.
+        Ok(TemporaryFolder(folder.keep()))
     }
 
     pub fn path(&self) -> &Path {

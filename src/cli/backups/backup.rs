@@ -1,9 +1,9 @@
 //! `confman backup`: writes the state of a running cluster at one revision to a file.
 
 use std::collections::VecDeque;
-use std::fs::{self, File, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::io::{self, IsTerminal, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
+use tempfile::TempPath;
 
 use super::offline::{self, Seekable};
 use crate::cli::connection::{ConnectionOptions, Endpoints};
@@ -214,7 +215,7 @@ async fn refusal(url: &str, response: Response<Incoming>) -> Failure {
 
 /// A temporary file in the folder of the final one, readable only by its owner. It is deleted when this is dropped.
 struct PartialFile {
-    path: PathBuf,
+    path: TempPath,
     file: File,
 }
 
@@ -223,34 +224,32 @@ impl PartialFile {
         let Some(name) = target.file_name() else {
             return Err(Failure::invalid(format!("{} is not a file name", target.display())));
         };
-        let name = format!(".{}.{}.partial", name.to_string_lossy(), std::process::id());
-        let path = target.with_file_name(name);
-        let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(|error| {
-            Failure::invalid(format!("cannot write {}: {error}", path.display()))
-                .advise("Choose a file in an existing folder that you can write to")
-        })?;
+        let (prefix, folder) = (format!(".{}.", name.to_string_lossy()), target.parent().unwrap_or(Path::new(".")));
+        let created =
+            tempfile::Builder::new().prefix(&prefix).suffix(".partial").tempfile_in(folder).map_err(|error| {
+                Failure::invalid(format!("cannot write {}: {error}", target.display()))
+                    .advise("Choose a file in an existing folder that you can write to")
+            })?;
+        let (file, path) = created.into_parts();
         Ok(PartialFile { path, file })
     }
 
     fn failed(&self, error: io::Error) -> Failure {
-        Failure::failed(format!("cannot write {}: {error}", self.path.display()))
-            .advise("No file was kept. Choose a disk with enough space")
+        not_kept(&self.path, &error)
     }
 
     /// Renames it to the final file, durably.
     fn keep(self, target: &Path) -> Result<(), Failure> {
-        fs::rename(&self.path, target).map_err(|error| self.failed(error))?;
+        self.path.persist(target).map_err(|failed| not_kept(target, &failed.error))?;
         let folder = match target.parent() {
             Some(folder) if !folder.as_os_str().is_empty() => folder,
             _ => Path::new("."),
         };
-        File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| self.failed(error))
+        File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| not_kept(target, &error))
     }
 }
 
-impl Drop for PartialFile {
-    fn drop(&mut self) {
-        // Fails if the file was kept: it has another name.
-        let _ = fs::remove_file(&self.path);
-    }
+fn not_kept(path: &Path, error: &io::Error) -> Failure {
+    Failure::failed(format!("cannot write {}: {error}", path.display()))
+        .advise("No file was kept. Choose a disk with enough space")
 }

@@ -1,12 +1,11 @@
 //! The progress bar of a long command: one line on stderr, if that is a terminal.
 
-use std::io::{self, IsTerminal, Write};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-/// The width of the bar in characters.
-const WIDTH: usize = 24;
-/// The time between two frames, and before the first one: a short command shows no bar.
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+
+/// The time before the first frame, so that a short command shows no bar. Also the time between two frames.
 const FRAME: Duration = Duration::from_millis(150);
 
 pub(in crate::cli) struct Progress {
@@ -14,10 +13,9 @@ pub(in crate::cli) struct Progress {
     label: &'static str,
     total: Option<usize>,
     done: usize,
-    frames: usize,
-    drawn_at: Instant,
-    is_shown: bool,
-    is_terminal: bool,
+    first_frame: Instant,
+    /// Erases its line when it is dropped.
+    bar: Option<ProgressBar>,
 }
 
 impl Progress {
@@ -25,17 +23,14 @@ impl Progress {
         Progress::of("", Some(total))
     }
 
-    /// Without a total, a block moves through the bar.
+    /// Without a total, a spinner takes the place of the bar.
     pub fn of(label: &'static str, total: Option<usize>) -> Progress {
-        let is_terminal = io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-        Progress { label, total, done: 0, frames: 0, drawn_at: Instant::now(), is_shown: false, is_terminal }
+        Progress { label, total, done: 0, first_frame: Instant::now() + FRAME, bar: None }
     }
 
-    /// Erases the line with `\r` and "erase in line" (ECMA-48, 8.3.41), so that the next output can take its place.
+    /// Erases the line, so that the next output can take its place.
     pub fn hide(&mut self) {
-        if std::mem::take(&mut self.is_shown) {
-            let _ = write!(io::stderr(), "\r\x1b[K");
-        }
+        self.bar = None;
     }
 
     pub fn advance(&mut self, more: usize) {
@@ -44,10 +39,9 @@ impl Progress {
 
     pub fn show(&mut self, done: usize) {
         self.done = done;
-        let was_hidden = self.frames > 0 && !self.is_shown;
-        if self.is_terminal && (was_hidden || self.drawn_at.elapsed() >= FRAME) {
-            self.is_shown = write!(io::stderr(), "\r{}\x1b[K", self.line()).is_ok();
-            (self.frames, self.drawn_at) = (self.frames + 1, Instant::now());
+        if Instant::now() >= self.first_frame {
+            let bar = self.bar.take().unwrap_or_else(|| self.new_bar());
+            self.bar.insert(bar).set_position(done as u64);
         }
     }
 
@@ -56,7 +50,7 @@ impl Progress {
         let (running, ended) = mpsc::channel::<()>();
         std::thread::scope(|scope| {
             let draw = move || {
-                while self.is_terminal && ended.recv_timeout(FRAME) == Err(RecvTimeoutError::Timeout) {
+                while ended.recv_timeout(FRAME) == Err(RecvTimeoutError::Timeout) {
                     self.show(done());
                 }
             };
@@ -67,23 +61,16 @@ impl Progress {
         })
     }
 
-    fn line(&self) -> String {
-        let (label, done) = (self.label, self.done);
-        let (filled, numbers) = match self.total {
-            Some(total) => (0..done * WIDTH / total.max(1), format!("{done} of {total} ")),
-            None => {
-                let start = self.frames % WIDTH;
-                (start..start + 4, if done > 0 { format!("{done} ") } else { String::new() })
-            }
+    fn new_bar(&self) -> ProgressBar {
+        let template = match self.total {
+            Some(_) => "[{bar:24}] {pos} of {len} {msg}",
+            None if self.done > 0 => "{spinner} {pos} {msg}",
+            None => "{spinner} {msg}",
         };
-        let bar = String::from_iter((0..WIDTH).map(|at| if filled.contains(&at) { '#' } else { '-' }));
-        format!("[{bar}] {numbers}{label}")
-    }
-}
-
-impl Drop for Progress {
-    fn drop(&mut self) {
-        self.hide();
+        let style = ProgressStyle::with_template(template).expect("the templates are valid");
+        ProgressBar::with_draw_target(self.total.map(|total| total as u64), ProgressDrawTarget::stderr())
+            .with_style(style.progress_chars("#-").tick_chars(r"-\|/ "))
+            .with_message(self.label)
     }
 }
 
@@ -92,14 +79,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_bar_shows_the_share_or_moves() {
-        let line = |total, done, frames| {
+    fn the_bar_appears_late_and_returns_after_other_output() {
+        for total in [Some(8), None] {
             let mut progress = Progress::of("MiB", total);
-            (progress.done, progress.frames) = (done, frames);
-            progress.line()
-        };
-        assert_eq!(line(Some(8), 2, 0), "[######------------------] 2 of 8 MiB");
-        assert_eq!(line(Some(0), 0, 0), "[------------------------] 0 of 0 MiB");
-        assert_eq!(line(None, 5, 26), "[--####------------------] 5 MiB");
+            let shown = |progress: &Progress| progress.bar.as_ref().map(|bar| (bar.position(), bar.length()));
+            progress.first_frame += Duration::from_secs(3600);
+            progress.advance(1);
+            assert_eq!(shown(&progress), None);
+            progress.first_frame = Instant::now();
+            progress.advance(1);
+            assert_eq!(shown(&progress), Some((2, total.map(|_| 8))));
+            progress.hide();
+            assert_eq!(shown(&progress), None);
+            progress.advance(1);
+            assert_eq!(shown(&progress), Some((3, total.map(|_| 8))));
+        }
     }
 }
