@@ -1,6 +1,8 @@
 //! URL paths for names. Names are escaped so that the node receives exactly the name of the caller, valid or not, and
 //! never another path.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
 use super::Error;
 
 /// The path of an entry.
@@ -90,19 +92,13 @@ pub(super) fn with_query(path: &str, pairs: &[(&str, &str)]) -> String {
 
 /// Percent-encodes all characters, also `/`, except the unreserved ones (RFC 3986, section 2.3).
 pub(super) fn escaped(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => escaped.push(char::from(byte)),
-            byte => escaped.push_str(&format!("%{byte:02X}")),
-        }
-    }
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
     // `-` separates namespace and key in paths, and proxies may resolve `.` and `..`.
-    match escaped.as_str() {
+    match text {
         "-" => "%2D".to_owned(),
         "." => "%2E".to_owned(),
         ".." => "%2E%2E".to_owned(),
-        _ => escaped,
+        _ => utf8_percent_encode(text, ESCAPED).to_string(),
     }
 }
 

@@ -14,8 +14,9 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::str;
 use std::sync::LazyLock;
+
+use percent_encoding::percent_decode_str;
 
 use crate::http::routes::endpoints;
 
@@ -66,21 +67,12 @@ pub(crate) fn decode(text: &str) -> Result<Cow<'_, str>, &'static str> {
     if !text.contains('%') {
         return Ok(Cow::Borrowed(text));
     }
-    let digit = |byte: Option<&u8>| byte.and_then(|&byte| char::from(byte).to_digit(16));
-    let (mut bytes, mut decoded) = (text.as_bytes(), Vec::with_capacity(text.len()));
-    while let Some((&first, rest)) = bytes.split_first() {
-        if first != b'%' {
-            decoded.push(first);
-            bytes = rest;
-            continue;
-        }
-        let (Some(high), Some(low)) = (digit(rest.first()), digit(rest.get(1))) else {
-            return Err("a '%' in a URL is followed by two hexadecimal digits; a '%' itself is written %25");
-        };
-        decoded.push((high * 16 + low) as u8);
-        bytes = &rest[2..];
+    // The library keeps a malformed escape as it is. Two URLs would then name one key.
+    let is_whole = |escape: &str| escape.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(is_whole) {
+        return Err("a '%' in a URL is followed by two hexadecimal digits; a '%' itself is written %25");
     }
-    String::from_utf8(decoded).map(Cow::Owned).map_err(|_| "what is percent-encoded in a URL must be UTF-8")
+    percent_decode_str(text).decode_utf8().map_err(|_| "what is percent-encoded in a URL must be UTF-8")
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! The difference between two JSON values, as a JSON Patch (RFC 6902).
+//!
+//! The package `json-patch` has no limit on its work: its `diff` builds all operations, each with a copy of its path. Two
+//! values of half a megabyte can make a patch of gigabytes. Here, the comparison ends when the patch is longer than
+//! the value. The tests apply our patches with that package.
 
 use serde_json::{Value, json};
 
