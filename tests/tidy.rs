@@ -11,6 +11,8 @@ mod can_fail;
 mod limits;
 #[path = "tidy/project.rs"]
 mod project;
+#[path = "tidy/reads.rs"]
+mod reads;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -45,7 +47,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         "api",
         &[
             "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire", "metrics", "schema",
-            "secrets",
+            "secrets", "oidc",
         ],
     ),
     ("formats", &["wire", "model"]),
@@ -536,6 +538,11 @@ fn what_is_banned_is_not_there() {
 #[test]
 fn sizes_counts_and_times_are_limits() {
     assert_none(limits::check(&sources()));
+}
+
+#[test]
+fn protocols_read_with_a_reader() {
+    assert_none(reads::check(&sources()));
 }
 
 #[test]

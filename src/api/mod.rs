@@ -2,7 +2,7 @@
 //!
 //! | folder | content |
 //! |---|---|
-//! | `service` | what protocols call: a [`Submission`] for each write, and the reads |
+//! | `service` | what protocols call: a [`Submission`] for each write, and a `Reader` for all reads |
 //! | `groups` | finds the Raft group of a request, on this node or on another one, and combines several |
 //! | `replica` | the API actor of one group on this node, and the reads of its state |
 
@@ -29,9 +29,11 @@ pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
 pub use replica::read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
 pub use replica::vault::{Keys, Vault};
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
+pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::disclosure::{Audience, Disclosure, Hidden};
 pub use service::feed::{Feed, Message};
 pub use service::hooks::Pending;
+pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::submit::{Submission, SubmitError};
 
 pub use crate::audit::{AuditRecord, Verification};

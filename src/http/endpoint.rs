@@ -38,6 +38,8 @@ pub(super) struct Endpoint {
     pub has_etag: bool,
     /// Whether a read combines several Raft groups. Its handler then waits until each is new enough.
     pub spans_groups: bool,
+    /// Whether the response may contain a credential or a secret that no reader has revealed.
+    pub discloses: bool,
     /// The accepted forms of the request body. Empty if the endpoint takes no body.
     pub body: &'static [Media],
     /// All responses except problems and 304.
@@ -166,6 +168,7 @@ const fn endpoint(
         ignores_query: false,
         has_etag: false,
         spans_groups: false,
+        discloses: false,
         body: &[],
         answers: &[],
         problems: &[],

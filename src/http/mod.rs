@@ -8,7 +8,8 @@
 //! 3. `request::admit` checks authentication, grants, `Accept` and the query parameters.
 //! 4. For a read, `request::read` finds the Raft group and waits until that is new enough. `request::relay` sends it to
 //!    another node if this one has no replica.
-//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `api/`.
+//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `api/`. It
+//!    reads with a `Reader`, and writes with a `Submission`.
 //!
 //! For the protocols of other products, `protocol` takes the place of steps 3 and 4.
 
@@ -44,7 +45,7 @@ use self::request::{auth, relay};
 use self::response::answer;
 use self::response::cache::Cache;
 use self::rest::metrics;
-use crate::api::{ApiHandle, Groups};
+use crate::api::{ApiHandle, Caller, Client, Groups, Reader};
 use crate::base::RequestId;
 use crate::config::{ApiKey, FollowerWrites, Interfaces, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
@@ -182,6 +183,11 @@ impl HttpState {
 
     fn groups(&self) -> &Groups {
         &self.0.groups
+    }
+
+    /// An eventual reader. A handler of the REST API gets its reader from the call.
+    fn reader<'a>(&'a self, caller: &'a Caller, context: &'a answer::Context) -> Reader<'a> {
+        Reader::new(self.groups(), Client::Own(caller, self), &context.disclosed)
     }
 
     fn on_replica(&self, replica: ApiHandle) -> HttpState {

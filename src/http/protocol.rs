@@ -8,14 +8,13 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Uri};
 use axum::response::Response;
 
-use super::request::auth::{Caller, X_API_KEY};
+use super::request::auth::X_API_KEY;
 use super::request::query::form_decode;
 use super::request::{admit, path};
 use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
-use super::rest::secrets;
 use super::{HttpState, consul, spring};
-use crate::api::{Audience, Freshness, Hidden, Wanted};
+use crate::api::{Caller, Hidden, Reader, Refusal};
 use crate::config::Interfaces;
 use crate::host::{AnyVisitor, BoxFuture};
 use crate::model::Entry;
@@ -85,11 +84,7 @@ pub(super) async fn serve(
         let (headers, visitor) = (parts.headers, parts.extensions.remove());
         // Freed now, and not when thousands of waits end.
         drop((parts.uri, parts.extensions));
-        let visit = Visit { context, headers, body, visitor, path, query, caller: caller.clone() };
-        let response = (route.handler)(state.clone(), visit).await?;
-        // The handler may have read a state in which the key is already revoked.
-        caller.filter(|_| route.method == "GET").map_or(Ok(()), |caller| state.must_know(&caller))?;
-        Ok(response)
+        (route.handler)(state.clone(), Visit { context, headers, body, visitor, path, query, caller }).await
     };
     outcome.await.unwrap_or_else(protocol.refuse)
 }
@@ -116,31 +111,17 @@ impl Visit {
     }
 }
 
-impl HttpState {
-    /// For a read that includes all acknowledged writes. Only group 0 knows whether the key was revoked.
-    pub(super) async fn linearizable(&self, caller: &Caller) -> Result<Wanted, Problem> {
-        if self.groups().splits() > 0 && caller.has_key_in_cluster() {
-            Box::pin(self.api().fresh(&Freshness { linearizable: true, ..Freshness::default() })).await?;
-        }
-        Ok(Wanted { linearizable: true, ..Wanted::default() })
+/// Replaces the encrypted value of a secret with its plain text, or fails: a mask must not pass for a value.
+pub(super) async fn reveal(reader: &Reader<'_>, entry: &mut Entry) -> Result<(), Problem> {
+    let plain = reader.plain(entry).await.map_err(|refusal| match refusal {
+        Refusal::Hidden(key, Hidden::Forbidden(namespace)) => Problem::new(
+            Slug::Forbidden,
+            format!("{key} is a secret: reading it requires the right `secrets` on {namespace}"),
+        ),
+        other => other.into(),
+    })?;
+    if let Some(plain) = plain {
+        entry.content.value = plain;
     }
-
-    /// Replaces the encrypted value of a secret with its plain text, or fails: a mask must not pass for a value.
-    pub(super) async fn reveal(&self, caller: &Caller, entry: &mut Entry) -> Result<(), Problem> {
-        if !entry.content.is_sealed {
-            return Ok(());
-        }
-        let audience = Audience::new(caller.principal.clone(), caller.rights.clone(), true);
-        let plain = self.groups().disclosure_of(&audience, entry).await?.plain(entry);
-        let key = &entry.key;
-        let plain = plain.map_err(|hidden| match hidden {
-            Hidden::Forbidden(namespace) => Problem::new(
-                Slug::Forbidden,
-                format!("{key} is a secret: reading it requires the right `secrets` on {namespace}"),
-            ),
-            other => secrets::hidden(key.as_str(), other),
-        })?;
-        entry.content.value = plain.expect("it is a secret, and was asked for");
-        Ok(())
-    }
+    Ok(())
 }

@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Pagination;
+use crate::model;
 
 /// [`NamespaceSettings`] without parents.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +45,19 @@ pub struct Namespace {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parents: Vec<String>,
+}
+
+impl From<model::NamespaceState> for Namespace {
+    fn from(namespace: model::NamespaceState) -> Namespace {
+        Namespace {
+            path: namespace.path.to_string(),
+            description: namespace.description,
+            owner: namespace.owner,
+            created_at: namespace.created_at.to_string(),
+            revision: namespace.revision.to_string(),
+            parents: namespace.parents.iter().map(model::Namespace::to_string).collect(),
+        }
+    }
 }
 
 /// A page of namespaces, in byte order.

@@ -53,6 +53,30 @@ fn a_constant_that_should_be_a_limit_is_found() {
 }
 
 #[test]
+fn a_read_without_a_reader_is_found() {
+    let found = |path: &str, text: &str| {
+        let api =
+            "impl Groups {\n    pub async fn entries() {}\n    pub(crate) fn novel() {}\n    pub fn level() {}\n}";
+        let files = [("src/api/groups/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
+        Vec::from_iter(reads::check(&read(files.into())).into_iter().map(|finding| finding.line))
+    };
+    for bad in [
+        "state.groups().entries(&query)",
+        "groups.novel()",
+        "replica.clone().entries(&query)",
+        "let page = state\n    .groups()\n    .entries(&query);",
+        "Groups::entries(all, &query)",
+        "let all = state.groups();",
+    ] {
+        assert_eq!(found("src/http/rest/list.rs", bad).len(), 1, "{bad}");
+        assert_eq!(found("src/node/timers.rs", bad), [0; 0], "{bad}");
+    }
+    for good in ["reader.entries(&query)", "state.groups().level()", "groups.len()", "let groups = state.groups();"] {
+        assert_eq!(found("src/http/rest/list.rs", good), [0; 0], "{good}");
+    }
+}
+
+#[test]
 fn each_ban_bites() {
     for (scope, patterns, _) in BANS {
         for pattern in *patterns {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::replica::read::effective::lineage;
+use crate::api::replica::read::effective;
 use crate::api::{ApiHandle, Freshness, Moment, ReadAnswer, ReadError, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, LogId, Monotonic};
@@ -54,11 +54,8 @@ impl ApiHandle {
         let read = self.look(&view, move |view| {
             let EntryQuery { namespace, prefix, after, limit, is_effective, .. } = &query;
             let of = Selection { namespace, prefix, content: &ContentFilter::default(), is_effective: *is_effective };
-            let (after, bytes_max, index) = (after.as_ref(), PAGE_ITEMS_BYTES.get(), at.map(|at| at.index));
-            let found = match is_effective {
-                true => view.effective_list(&lineage(view, namespace, index)?, of, after, *limit, bytes_max)?,
-                false => view.list(of, after, *limit, bytes_max, index)?,
-            };
+            let limits = (*limit, PAGE_ITEMS_BYTES.get());
+            let (found, _) = effective::page(view, of, at.map(|at| at.index), after.as_ref(), limits)?;
             let revision = at.or(view.applied()).unwrap_or_default();
             Ok(EntryPage { entries: found.entries, revision, next: found.next })
         });
@@ -92,7 +89,7 @@ impl Groups {
         }
     }
 
-    /// A page of entries. The caller checks the grants, and passes secrets through a [`Disclosure`](crate::api::Disclosure).
+    /// A page of entries, whoever asks. Protocols use a `Reader`.
     pub async fn entries(&self, query: &EntryQuery, wanted: &Wanted) -> Result<EntryPage, ReadError> {
         self.learn(&wanted.versions, wanted.timeout).await?;
         self.between_splits(|| async {

@@ -81,8 +81,7 @@ impl ApiHandle {
 }
 
 impl Groups {
-    /// Fails unless all groups of the scope respond. The caller checks the grants of the namespaces that it names, and
-    /// passes secrets through a [`Disclosure`](crate::api::Disclosure).
+    /// Fails unless all groups of the scope respond. Protocols use a `Reader`, which checks the grants.
     pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail, wanted: &Wanted) -> Result<Tree, ReadError> {
         self.between_splits(|| async {
             let (splits, groups) = (self.splits(), self.groups_of(scope));

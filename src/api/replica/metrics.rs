@@ -85,15 +85,6 @@ impl ApiHandle {
             "When the next API key of the cluster expires, as Unix time. 0 if none does.",
             next.unwrap_or_default().0 as f64 / 1000.0,
         )?;
-        let mut failures = BTreeMap::new();
-        for ((hook, _), count) in self.groups().hook_failures().iter() {
-            *failures.entry(hook.clone()).or_default() += f64::from(*count);
-        }
-        report.gauges(
-            "confman_hook_failures",
-            "Failed attempts of a hook since its last delivery, in the groups that this node leads.",
-            failures.into_iter().map(|(hook, count)| ([("hook", hook)], count)),
-        )?;
         report.gauge(
             "confman_quota_used_ratio",
             "The highest share of a quota that is used, in the groups on this node.",

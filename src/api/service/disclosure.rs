@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde::{Deserialize, Serialize};
 
 use crate::api::replica::vault::{Keys, Vault};
-use crate::api::{Difference, Groups, ReadError};
+use crate::api::{Difference, Groups, ReadError, Reader};
 use crate::model::{Entry, Grants, Namespace, Role};
 use crate::secrets::Unopened;
 use crate::wire;
@@ -128,7 +128,7 @@ impl Disclosure {
     /// An entry as a client sees it in the namespace `heir`.
     pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
         let plain = self.plain(&entry)?;
-        Ok(wire::Entry::from(entry).revealed(plain).inherited_by(heir.as_str()))
+        Ok(Reader::masked(entry, heir).revealed(plain))
     }
 
     /// Both entries of a difference, each in its namespace. `None` if only their encrypted forms differ.

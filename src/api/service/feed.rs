@@ -12,7 +12,7 @@ use bytes::Bytes;
 use crate::api::groups::replica::Question;
 use crate::api::groups::{GroupWatcher, Groups, Wanted};
 use crate::api::replica::read::effective::{Inherited, InheritedQuery};
-use crate::api::{Age, Audience, Difference, Filter, Hidden, ReadAnswer, ReadError};
+use crate::api::{Age, Audience, Difference, Filter, Hidden, ReadAnswer, ReadError, Reader};
 use crate::base::{Level, LogId, Monotonic, VersionVector};
 use crate::model::{Entry, Namespace};
 use crate::watch::{Event, Revision};
@@ -175,7 +175,7 @@ impl Feed {
             Some(secret) if secret.content.is_sealed => {
                 Hidden::withheld(self.groups.disclosure_of(&self.audience, &secret).await?.show(secret, heir))
             }
-            plain => Ok(plain.map(|entry| wire::Entry::from(entry).inherited_by(heir.as_str()))),
+            plain => Ok(plain.map(|entry| Reader::masked(entry, heir))),
         }
     }
 }

@@ -2,24 +2,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard, OnceLock};
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
 use crate::api::groups::replica::Question;
 use crate::api::groups::{Groups, Wanted};
-use crate::api::{ApiHandle, AuditRecord, ReadError};
+use crate::api::{ApiHandle, AuditRecord, ReadError, Reader, ResourceFilter};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Receivers, StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{AuditEvent, EventFilter, Hook};
+use crate::metrics::Metrics;
+use crate::model::{AuditEvent, EventFilter, Hook, Role};
 
 limits! {
     /// The number of events that are read at once. A revision can have more.
     STEP_EVENTS: usize = 256;
     /// The number of events that are read to count what is waiting.
     COUNTED_EVENTS_MAX: usize = 10_000;
+    /// How long a scrape waits to learn which hooks its key may see.
+    VISIBLE_WAIT: Duration = Duration::from_millis(500);
 }
+
+/// The label for all hooks that a key may not see. No name of a hook begins with an underscore.
+const OTHER_HOOKS: &str = "_OTHER";
 
 /// What the hooks of a node share.
 #[derive(Default)]
@@ -95,6 +102,36 @@ impl Groups {
     /// The failed attempts since the last delivery, for each hook and group that this node serves.
     pub fn hook_failures(&self) -> MutexGuard<'_, BTreeMap<(String, GroupId), u32>> {
         self.table().hooks.failures.lock().expect("no holder of this lock can panic")
+    }
+
+    /// The failures of hooks, as one scrape sees them. Hooks that it may not see are summed under one label, so that an
+    /// alert still fires. Without a reader, those are all.
+    pub(crate) async fn hook_metrics(&self, reader: Option<&Reader<'_>>) -> Metrics {
+        let failures = self.hook_failures().clone();
+        let sees_all = reader.is_some_and(|reader| reader.grants().require(Role::Admin, None).is_ok());
+        let mut visible = Vec::new();
+        if let Some(reader) = reader.filter(|reader| reader.grants().allow_somewhere(Role::Admin))
+            && !sees_all
+            && !failures.is_empty()
+        {
+            let hooks = reader.resources::<Hook>(ResourceFilter::default(), None, usize::MAX);
+            let hooks = self.host().until(self.host().clock.now().after(VISIBLE_WAIT.get()), hooks).await;
+            visible = hooks.and_then(Result::ok).map(|(_, page)| page.found).unwrap_or_default();
+        }
+        let mut sums = BTreeMap::<String, f64>::new();
+        for ((hook, _), count) in failures {
+            let is_visible = sees_all || visible.iter().any(|found| found.name() == hook);
+            *sums.entry(if is_visible { hook } else { OTHER_HOOKS.to_owned() }).or_default() += f64::from(count);
+        }
+        let metrics = Metrics::default();
+        metrics.register(move |report| {
+            report.gauges(
+                "confman_hook_failures",
+                "Failed attempts of a hook since its last delivery, in the groups that this node leads.",
+                sums.iter().map(|(hook, count)| ([("hook", hook.as_str())], *count)),
+            )
+        });
+        metrics
     }
 
     /// See [`View::restored`](crate::model::View::restored), of group 0.

@@ -12,18 +12,17 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::{flags_of, name_in, names, number, plain_text};
-use crate::api::{Age, Detail, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree, Wanted};
+use crate::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree};
 use crate::base::JsonValue;
 use crate::base::limits::limits;
 use crate::http::HttpState;
-use crate::http::protocol::Visit;
-use crate::http::request::auth::Caller;
+use crate::http::protocol::{Visit, reveal};
 use crate::http::response::answer::OwnBody;
 use crate::http::response::cache::{self, Vacancy};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
-use crate::http::rest::{secrets, watch};
-use crate::model::{Entry, Namespace, Role};
+use crate::http::rest::watch;
+use crate::model::{Entry, Namespace};
 use crate::wire::Slug;
 
 limits! {
@@ -53,12 +52,6 @@ struct Form<'a> {
     is_raw: bool,
 }
 
-/// The body of a response, unless there are no entries.
-struct Listed {
-    body: Option<Bytes>,
-    has_secrets: bool,
-}
-
 pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
     let (name, caller) = (name_in(&visit)?.to_owned(), visit.caller().clone());
     let [wants_keys, wants_tree, is_raw, is_stale, is_consistent] =
@@ -72,41 +65,41 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     // The rest of the request is freed before a wait, and not when thousands of queries end.
     let (context, visitor) = visit.into_rest();
     let form = Form { name: &name, separator: separator.as_deref(), is_list, is_raw: is_raw && !is_list };
-    let scope = Arc::new(if is_list { below(&name, &caller)? } else { one(&name, &caller)? });
+    let eventual = state.reader(&caller, &context);
+    let scope = Arc::new(if is_list { below(&name, &eventual)? } else { one(&name, &eventual)? });
 
     let (groups, deadline) = (state.groups(), after.map(|_| state.host().clock.now().after(wait)));
-    let wanted = if is_stale { Wanted::default() } else { state.linearizable(&caller).await? };
+    let reader = if is_stale { eventual } else { eventual.linearizable().await? };
     let is_shared = is_list || after.is_some();
     let dated = if is_stale { groups.groups_of(&scope) } else { Vec::new() };
     let (tree, mut age) = {
-        let read = pin!(groups.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }, &wanted));
+        let read = pin!(reader.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }));
         groups.with_age(&dated, read).await
     };
     let mut tree = tree?;
-    let (index, Listed { body, has_secrets }) = if is_shared {
-        let key = cache::name(&("consul", &caller.rights, &form));
+    let (index, body) = if is_shared {
+        let key = cache::Key::new(&reader, &("consul", &form));
         // The client has seen more at another node.
         if is_stale && Some(tree.index) < after {
-            tree = Box::pin(groups.tree(&scope, Detail::Nothing, &state.linearizable(&caller).await?)).await?;
+            tree = Box::pin(reader.linearizable().await?.tree(&scope, Detail::Nothing)).await?;
         }
         let mut tree = Arc::new(tree);
         if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
             watch::stay(visitor.as_ref())?;
             let is_stalled = || dated.iter().any(|group| groups.is_stalled(*group));
-            let may_go_on = || !is_stalled() && state.must_know(&caller).is_ok() && state.api().may_watch().is_ok();
             let began = state.host().clock.now();
-            let woken = groups.tree_after(tree, &scope, (deadline, !is_stale), &may_go_on).await;
+            let woken = reader.tree_after(tree, &scope, deadline, &is_stalled).await;
             context.progress.blocked(state.host().clock.now().since(began));
             tree = woken?;
             age = Age::oldest(dated.iter().map(|group| groups.age(*group)));
         }
         match state.cache().find(key, &tree.version).await {
-            Ok(kept) => (tree.index, Listed { body: Some(kept.bytes.clone()), has_secrets: false }),
-            Err(vacancy) => Box::pin(read_and_keep(&state, &caller, (&scope, &tree), &form, vacancy)).await?,
+            Ok(kept) => (tree.index, Some(kept.bytes.clone())),
+            Err(vacancy) => Box::pin(read_and_keep(&state, &reader, (&scope, &tree), &form, vacancy)).await?,
         }
     } else {
-        let (body, has_secrets) = encode(&state, &caller, &mut tree, &form).await?;
-        (tree.index, Listed { body: body.map(Bytes::from), has_secrets })
+        let (body, _) = encode(&state, &reader, &mut tree, &form).await?;
+        (tree.index, body.map(Bytes::from))
     };
     let mut response = match body {
         None => {
@@ -122,36 +115,36 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     headers.insert(INDEX, index.into());
     headers.insert(KNOWN_LEADER, HeaderValue::from_static(if has_leader { "true" } else { "false" }));
     headers.insert(LAST_CONTACT, stale::milliseconds(age));
-    stale::mark(Ok(secrets::private(response, has_secrets)), age)
+    stale::mark(Ok(response), age)
 }
 
-/// Reads the entries of a tree, or newer ones. Also returns their index.
+/// Reads the entries of a tree, or newer ones. Returns their index, and their body if there are any.
 async fn read_and_keep(
     state: &HttpState,
-    caller: &Caller,
+    reader: &Reader<'_>,
     (scope, seen): (&Arc<Scope>, &Tree),
     form: &Form<'_>,
     vacancy: Vacancy<'_>,
-) -> Result<(u64, Listed), Problem> {
-    let (groups, detail) = (state.groups(), if form.separator.is_some() { Detail::Names } else { Detail::Values });
-    let mut tree = groups.tree(scope, detail, &groups.not_before(seen)).await?;
-    let (body, has_secrets) = encode(state, caller, &mut tree, form).await?;
+) -> Result<(u64, Option<Bytes>), Problem> {
+    let detail = if form.separator.is_some() { Detail::Names } else { Detail::Values };
+    let mut tree = reader.not_before(seen).tree(scope, detail).await?;
+    let (body, has_secrets) = encode(state, reader, &mut tree, form).await?;
     let is_kept = tree.version == seen.version && !has_secrets;
     let body = body.map(|body| if is_kept { vacancy.fill(body, 0).bytes.clone() } else { body.into() });
-    Ok((tree.index, Listed { body, has_secrets }))
+    Ok((tree.index, body))
 }
 
 /// Takes the entries out of a tree. Returns their body if there are any, and whether it has secrets.
 async fn encode(
     state: &HttpState,
-    caller: &Caller,
+    reader: &Reader<'_>,
     tree: &mut Tree,
     form: &Form<'_>,
 ) -> Result<(Option<Vec<u8>>, bool), Problem> {
     let mut found = named(state, tree, form.name).await?;
     let has_secrets = form.separator.is_none() && found.iter().any(|it| it.entry.content.is_sealed);
     for Named { entry, .. } in found.iter_mut().filter(|_| has_secrets) {
-        Box::pin(state.reveal(caller, entry)).await?;
+        Box::pin(reveal(reader, entry)).await?;
     }
     if found.is_empty() || form.is_raw {
         return Ok((found.pop().map(|it| it.entry.content.value.into_bytes()), has_secrets));
@@ -166,20 +159,20 @@ async fn encode(
 }
 
 /// An invalid name has no entry. Traefik reads one to test its connection.
-fn one(name: &str, caller: &Caller) -> Result<Scope, Problem> {
+fn one(name: &str, reader: &Reader<'_>) -> Result<Scope, Problem> {
     if name.is_empty() {
         return Err(Problem::invalid("the name of the key is missing: add it, or add recurse"));
     }
     let Ok((namespace, key)) = names::entry_of(name) else { return Ok(Scope::Nothing) };
-    caller.require(Role::Reader, Some(&namespace))?;
+    reader.require(&namespace)?;
     Ok(Scope::Entry(namespace, key))
 }
 
-pub(super) fn below(prefix: &str, caller: &Caller) -> Result<Scope, Problem> {
-    names::below(prefix, &caller.grants).ok_or_else(|| {
+pub(super) fn below(prefix: &str, reader: &Reader<'_>) -> Result<Scope, Problem> {
+    names::below(prefix, reader.grants()).ok_or_else(|| {
         Problem::new(
             Slug::Forbidden,
-            format!("requires reader on a part of {prefix:?}: the token has {}", caller.grants),
+            format!("requires reader on a part of {prefix:?}: the token has {}", reader.grants()),
         )
     })
 }

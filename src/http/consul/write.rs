@@ -8,12 +8,12 @@ use axum::response::Response;
 
 use super::read::{Named, below, named};
 use super::{FLAGS, name_in, names, number};
-use crate::api::{Detail, OnFollower, Scope, Submission};
+use crate::api::Caller;
+use crate::api::{Detail, OnFollower, Reader, Scope, Submission};
 use crate::base::Level;
 use crate::base::limits::TXN_OPS_MAX;
 use crate::http::HttpState;
 use crate::http::protocol::Visit;
-use crate::http::request::auth::Caller;
 use crate::http::request::body;
 use crate::http::request::write::{Secrecy, execute};
 use crate::http::response::answer::Context;
@@ -110,10 +110,13 @@ impl Writer {
         Ok(Writer { state, context: visit.context.clone(), caller: visit.caller().clone() })
     }
 
+    fn reader(&self) -> Reader<'_> {
+        self.state.reader(&self.caller, &self.context)
+    }
+
     async fn current(&self, namespace: &Namespace, key: &Key) -> Result<Current, Problem> {
-        let (scope, wanted) =
-            (Scope::Entry(namespace.clone(), key.clone()), self.state.linearizable(&self.caller).await?);
-        let mut tree = self.state.groups().tree(&Arc::new(scope), Detail::Names, &wanted).await?;
+        let scope = Arc::new(Scope::Entry(namespace.clone(), key.clone()));
+        let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
         let entry = tree.entries.as_mut().and_then(Vec::pop).map(|(_, entry)| entry);
         Ok(entry.map(|entry| (tree.indexes()(&entry), entry)).map(|(index, entry)| (entry, index)))
     }
@@ -126,11 +129,9 @@ impl Writer {
         value: &str,
         flags: u64,
     ) -> Result<bool, Problem> {
-        let groups = self.state.groups();
-        let Some(replica) = groups.local(groups.group_of(namespace)) else { return Ok(false) };
         let is_text =
             |old: &Entry| ValueType::from(old.content.value_type) == ValueType::String && !old.content.is_sealed;
-        let found = replica.read(namespace, key).await.ok().and_then(|found| found.value);
+        let found = self.reader().entry_at_hand(namespace, key).await;
         let Some(old) = found.filter(is_text) else { return Ok(false) };
         let Ok(content) = self.content(namespace, Some(&old), value.to_owned(), flags).await else { return Ok(false) };
         let set = TxnOp::Set { namespace: namespace.clone(), key: key.clone(), content };
@@ -185,8 +186,8 @@ impl Writer {
 
     /// Deletes what a read of the prefix lists. It is atomic if that fits into one transaction.
     async fn delete_tree(&self, prefix: &str) -> Result<(), Problem> {
-        let (groups, scope) = (self.state.groups(), Arc::new(below(prefix, &self.caller)?));
-        let mut tree = groups.tree(&scope, Detail::Names, &self.state.linearizable(&self.caller).await?).await?;
+        let (groups, scope) = (self.state.groups(), Arc::new(below(prefix, &self.reader())?));
+        let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
         let found = named(&self.state, &mut tree, prefix).await?;
         let is_own = |it: &&Named| it.heir == it.entry.namespace;
         let own = BTreeSet::from_iter(found.iter().filter(is_own).map(|it| (&it.heir, &it.entry.key)));

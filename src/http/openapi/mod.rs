@@ -21,11 +21,11 @@ use self::schemas::Schemas;
 use super::HttpState;
 use super::endpoint::{Access, Effect, Endpoint, Header, Parameter, answer, json, local};
 use super::request::admit::{Call, IN_PATH};
-use super::request::auth::role_in_files;
 use super::request::{conditional, session};
 use super::response::problem::Problem;
 use super::response::{answer, shape, stale};
 use super::routes::{GROUPS, Group, endpoints};
+use crate::api::Caller;
 
 #[cfg(test)]
 pub(crate) use self::problems::details as details_of_problems;
@@ -93,7 +93,7 @@ fn document() -> Value {
 fn describe(group: &Group, endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     let (role, security) = match endpoint.access.role() {
         None => ("none", json!([])),
-        Some(role) => (role_in_files(role), json!([{ "ApiKey": [] }, { "Bearer": [] }])),
+        Some(role) => (Caller::role_in_files(role), json!([{ "ApiKey": [] }, { "Bearer": [] }])),
     };
     let grant = endpoint.access.describe();
     let mut operation = json!({

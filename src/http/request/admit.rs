@@ -8,13 +8,14 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, header};
 use axum::response::{IntoResponse, Response};
 
-use super::auth::{self, Caller, Proof};
+use super::auth;
 use super::consistency::{self, Consistency};
 use super::query::Query;
 use super::relay::Relayed;
 use super::write::IDEMPOTENCY_KEY;
 use super::{accept, body, read, session};
-use crate::api::{Audience, Wanted};
+use crate::api::Caller;
+use crate::api::{Audience, Client, Credentials, Reader, Wanted};
 use crate::base::{GroupId, NodeId, SessionToken};
 use crate::host::{AnyVisitor, CertificateExpiry};
 use crate::http::HttpState;
@@ -22,6 +23,7 @@ use crate::http::endpoint::{Access, Effect, Endpoint, Parameter, in_path};
 use crate::http::openapi::forms;
 use crate::http::response::answer::{Context, Matched};
 use crate::http::response::problem::Problem;
+use crate::http::rest::secrets::REVEAL;
 use crate::http::rest::tickets;
 use crate::model::{InvalidName, Key, Namespace, Role};
 
@@ -41,6 +43,8 @@ pub struct Call {
     pub(crate) caller: Option<Arc<Caller>>,
     /// Who has sent a relayed read to its gateway.
     pub(crate) relayed: Option<Audience>,
+    /// Whether the replica of the state has the namespace in the path, and is new enough.
+    pub(super) is_routed: bool,
     /// The connection of the client, if there is one.
     pub(crate) visitor: Option<AnyVisitor>,
     /// Path parameters by name, decoded.
@@ -74,9 +78,18 @@ impl Call {
             body: Body::empty(),
             caller: self.caller.clone(),
             relayed: self.relayed.clone(),
+            is_routed: self.is_routed,
             visitor: self.visitor.clone(),
             params: self.params.clone(),
         }
+    }
+
+    /// Reads for the caller, as the request asks.
+    pub(crate) fn reader<'a>(&'a self, state: &'a HttpState) -> Reader<'a> {
+        let client = self.relayed.as_ref().map_or_else(|| Client::Own(self.caller(), state), Client::Relayed);
+        Reader::new(state.groups(), client, &self.context.disclosed)
+            .asked(&self.wanted, self.query.get(REVEAL.name) != Some("false"))
+            .routed_to(self.is_routed.then(|| state.api()))
     }
 
     pub(crate) fn namespace(&self) -> Result<Namespace, Problem> {
@@ -148,6 +161,7 @@ pub(crate) async fn serve(
     };
     // Validated even if the endpoint does not use it: malformed input is never ignored.
     query.hop()?;
+    query.is_true(REVEAL.name)?;
     let is_read = endpoint.effect == Effect::Read;
     let (mut asked, mut session) = (Consistency::default(), SessionToken::default());
     let query = Arc::new(query);
@@ -172,28 +186,36 @@ pub(crate) async fn serve(
     let visitor = parts.extensions.remove();
     let (method, headers) = (parts.method, Arc::new(parts.headers));
     let (Consistency { wanted, redirect }, params) = (asked, Arc::new(params));
-    let can_end = caller.clone().filter(|caller| is_read && !matches!(caller.proof, Proof::KeyInFile { .. }));
-    let (replica, relayed) = relayed.map_or((None, None), |Relayed(replica, audience)| (Some(replica), audience));
-    let call = Call { context, method, headers, query, wanted, media_type, body, caller, relayed, visitor, params };
+    let (replica, relayed) = relayed.map(|Relayed(replica, audience)| (replica, audience)).unzip();
+    if endpoint.discloses {
+        context.disclosed.mark();
+    }
+    let call = Call {
+        context,
+        method,
+        headers,
+        query,
+        wanted,
+        media_type,
+        body,
+        caller,
+        relayed,
+        is_routed: false,
+        visitor,
+        params,
+    };
     let outcome = match replica {
         Some(replica) => return read::on_replica(endpoint, state.on_replica(replica), call, redirect).await,
         None if is_read => read::serve(endpoint, state, call, redirect).await,
         None => (endpoint.handler)(state.clone(), call).await,
     };
-    let outcome =
-        if state.groups().splits() == 0 { outcome } else { Ok(session::add(state, session, outcome.into_response())) };
-    // The handler may have read a state in which the key is already revoked. The grants of a key never change, so if
-    // the key is still valid now, they covered the state that was read.
-    if let Some(caller) = can_end {
-        state.must_know(&caller)?;
-    }
-    outcome
+    if state.groups().splits() == 0 { outcome } else { Ok(session::add(state, session, outcome.into_response())) }
 }
 
 /// Authenticates a request, and counts it against the rate of its principal.
 pub(crate) async fn caller(state: &HttpState, parts: &Parts) -> Result<Arc<Caller>, Problem> {
     let caller = match certified(state, parts) {
-        Some(caller) => state.must_know(&caller).map(|()| caller)?,
+        Some(caller) => state.confirm(&caller).map(|()| caller)?,
         None => state.authenticate(&parts.headers).await?,
     };
     // Only authenticated requests count. Otherwise anybody could use up the rate of a principal.

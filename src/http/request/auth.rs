@@ -8,14 +8,14 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-use crate::api::{Freshness, ReadError};
+use crate::api::{Caller, Credentials, Ended, Freshness, Proof, ReadError};
 use crate::base::limits::limits;
-use crate::base::{WallTime, sha256};
+use crate::base::sha256;
 use crate::config::{self, ApiKey, certificate_digest};
 use crate::host::CertificateNames;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
-use crate::model::{ApiKeyName, ApiKeyState, Credential, Grant, Grants, Missing, Namespace, Role, SecretHash};
+use crate::model::{ApiKeyState, Grant, Grants, Missing, Namespace, Role, SecretHash};
 use crate::oidc::{self, Session, TokenError};
 use crate::wire::Slug;
 
@@ -99,37 +99,7 @@ impl KeyRing {
     }
 }
 
-/// Who sent a request, and what they may do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Caller {
-    /// The author of what the request changes.
-    pub principal: String,
-    /// Its roles.
-    pub grants: Arc<Grants>,
-    /// The same, with its rights to secrets.
-    pub rights: Arc<Grants>,
-    pub proof: Proof,
-    /// When the client certificate expires, if that is what the request came with.
-    pub until: Option<WallTime>,
-}
-
-/// What a request came with.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Proof {
-    /// An API key of the configuration file.
-    KeyInFile { name: String, sha256: SecretHash },
-    /// An API key of the cluster.
-    KeyInCluster { name: ApiKeyName, sha256: SecretHash },
-    /// A token of the identity provider.
-    Token(Session),
-}
-
 impl Caller {
-    fn new(principal: &str, rights: Arc<Grants>, proof: Proof) -> Caller {
-        let grants = if rights.secrets().next().is_some() { Arc::new(rights.roles()) } else { rights.clone() };
-        Caller { principal: principal.to_owned(), grants, rights, proof, until: None }
-    }
-
     fn of_file(ApiKey { name, principal, role, sha256, secrets }: &ApiKey) -> Caller {
         let role = match role {
             config::Role::Reader => Role::Reader,
@@ -149,19 +119,6 @@ impl Caller {
         Caller::new(&session.principal.clone(), session.grants.clone(), Proof::Token(session))
     }
 
-    pub fn has_key_in_cluster(&self) -> bool {
-        matches!(self.proof, Proof::KeyInCluster { .. })
-    }
-
-    /// What apply checks a write against. `None` if this node decides alone.
-    pub fn credential(&self) -> Option<Credential> {
-        match &self.proof {
-            Proof::KeyInFile { .. } => None,
-            Proof::KeyInCluster { name, sha256 } => Some(Credential::Key { name: name.clone(), secret: *sha256 }),
-            Proof::Token(_) => Some(Credential::Token(Grants::clone(&self.grants))),
-        }
-    }
-
     /// Fails if the key does not have the role on the prefix. `None` is everything.
     pub fn require(&self, role: Role, prefix: Option<&Namespace>) -> Result<(), Problem> {
         self.grants.require(role, prefix).map_err(|missing| self.forbidden(&missing))
@@ -169,32 +126,14 @@ impl Caller {
 
     /// Fails if the key has the role on no prefix.
     pub fn require_somewhere(&self, role: Role) -> Result<(), Problem> {
-        if self.grants.allow_somewhere(role) { Ok(()) } else { Err(self.lacks(role, role.as_str())) }
+        let refuse = || Problem::new(Slug::Forbidden, self.lacks(role, role.as_str()));
+        if self.grants.allow_somewhere(role) { Ok(()) } else { Err(refuse()) }
     }
 
     /// Refuses a request, whether or not what it names exists.
     pub fn forbidden(&self, Missing(grant): &Missing) -> Problem {
-        self.lacks(grant.role, &grant.to_string())
+        Problem::new(Slug::Forbidden, self.lacks(grant.role, &grant.to_string()))
     }
-
-    fn lacks(&self, role: Role, grant: &str) -> Problem {
-        let detail = match &self.proof {
-            // Configuration files have two roles.
-            Proof::KeyInFile { name, .. } => {
-                format!("requires role {}: the API key '{name}' has the role reader", role_in_files(role))
-            }
-            Proof::KeyInCluster { name, .. } => {
-                format!("requires {grant}: the API key '{name}' has {}", self.grants)
-            }
-            Proof::Token(_) => format!("requires {grant}: the token of {} has {}", self.principal, self.grants),
-        };
-        Problem::new(Slug::Forbidden, detail)
-    }
-}
-
-/// The role that a key from a configuration file needs.
-pub(crate) fn role_in_files(role: Role) -> &'static str {
-    if role == Role::Reader { "reader" } else { "admin" }
 }
 
 impl HttpState {
@@ -251,23 +190,36 @@ impl HttpState {
         let in_cluster = || self.api().api_key(sha256).map(|key| Arc::new(Caller::of_cluster(&key, sha256)));
         self.keys().find(sha256).or_else(in_cluster)
     }
+}
 
-    /// Fails if the key, the token or the certificate has ended since the request began. What was read may be newer than that end.
-    pub(crate) fn must_know(&self, caller: &Caller) -> Result<(), Problem> {
+impl Credentials for HttpState {
+    fn confirm(&self, caller: &Caller) -> Result<(), Ended> {
         if caller.until.is_some_and(|until| self.host().clock.wall() > until) {
-            return Err(challenged("the client certificate has expired: connect again with a new one"));
+            return Err(Ended::Certificate);
         }
-        match &caller.proof {
-            Proof::KeyInFile { sha256, .. } | Proof::KeyInCluster { sha256, .. } => {
-                let is_same = |now: Arc<Caller>| {
-                    (&now.principal, &now.grants, &now.proof) == (&caller.principal, &caller.grants, &caller.proof)
-                };
-                if self.find_key(sha256).is_some_and(is_same) { Ok(()) } else { Err(unknown_key()) }
-            }
-            Proof::Token(session) if self.identity_provider().is_some_and(|provider| provider.is_valid(session)) => {
-                Ok(())
-            }
-            Proof::Token(_) => Err(challenged("the token has expired, or its grants have changed: get a new one")),
+        let is_valid = match &caller.proof {
+            Proof::KeyInFile { sha256, .. } => self.keys().find(sha256).is_some_and(|now| {
+                (&now.principal, &now.rights, &now.proof) == (&caller.principal, &caller.rights, &caller.proof)
+            }),
+            Proof::KeyInCluster { name, sha256 } => self.api().api_key(sha256).is_some_and(|now| {
+                (&now.principal, &now.grants, &now.name) == (&caller.principal, &*caller.rights, name)
+            }),
+            Proof::Token(session) => self.identity_provider().is_some_and(|provider| provider.is_valid(session)),
+        };
+        match caller.proof {
+            _ if is_valid => Ok(()),
+            Proof::Token(_) => Err(Ended::Token),
+            _ => Err(Ended::Key),
+        }
+    }
+}
+
+impl From<Ended> for Problem {
+    fn from(ended: Ended) -> Problem {
+        match ended {
+            Ended::Key => unknown_key(),
+            Ended::Token => challenged("the token has expired, or its grants have changed: get a new one"),
+            Ended::Certificate => challenged("the client certificate has expired: connect again with a new one"),
         }
     }
 }

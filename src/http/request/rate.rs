@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::auth::Caller;
+use crate::api::Caller;
 use crate::base::Monotonic;
 use crate::base::limits::limits;
 use crate::http::response::problem::Problem;
@@ -60,7 +60,7 @@ impl Rates {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::request::auth::Proof;
+    use crate::api::Proof;
     use crate::model::{ApiKeyName, Grants, Role};
 
     fn caller(principal: &str, is_of_cluster: bool) -> Caller {

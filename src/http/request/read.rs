@@ -40,25 +40,29 @@ pub(crate) fn freshness<'a>(
 pub(crate) async fn serve(
     endpoint: &Endpoint,
     state: &HttpState,
-    call: Call,
+    mut call: Call,
     redirect: bool,
 ) -> Result<Response, Problem> {
-    let groups = state.groups();
-    groups.learn(&call.wanted.versions, call.wanted.timeout).await?;
-    // A watch follows splits by itself.
-    if endpoint.path == WATCH {
-        return route(endpoint, state, call, redirect).await;
+    let (groups, asked) = (state.groups(), &mut call);
+    let outcome = match groups.learn(&asked.wanted.versions, asked.wanted.timeout).await {
+        Err(error) => Err(error.into()),
+        // A watch follows splits by itself.
+        Ok(()) if endpoint.path == WATCH => route(endpoint, state, asked.again(), redirect).await,
+        Ok(()) => groups.between_splits(move || route(endpoint, state, asked.again(), redirect)).await,
+    };
+    // These tell something about the state without a read of the reader: a refusal, and members, groups or API keys.
+    if outcome.is_err() || !(is_routed(endpoint) || endpoint.spans_groups) {
+        call.reader(state).confirm_after_read()?;
     }
-    groups.between_splits(move || route(endpoint, state, call.again(), redirect)).await
+    outcome
 }
 
 async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
     let groups = state.groups();
-    let has_cluster_key = call.caller.as_ref().is_some_and(|caller| caller.has_key_in_cluster());
     if endpoint.spans_groups || call.query.get(AGAINST).is_some() {
         // The handler asks the quorum of each group.
         let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
-        let of_main = Freshness { linearizable: call.wanted.linearizable && has_cluster_key, ..of_main };
+        let of_main = Freshness { linearizable: call.reader(state).needs_newest_keys(), ..of_main };
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
         let (query, context) = (call.query.clone(), call.context.clone());
         let dated = dated_groups(endpoint, state, &call);
@@ -66,11 +70,14 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
         let outcome = stale::mark(outcome, age);
         return consistency::or_redirect(state, outcome, redirect, &query, &context);
     }
-    let group = if is_routed(endpoint) { groups.group_of(&call.namespace()?) } else { GroupId::MAIN };
+    if !is_routed(endpoint) {
+        return on_replica(endpoint, state.clone(), call, redirect).await;
+    }
+    let group = groups.group_of(&call.namespace()?);
     if group == GroupId::MAIN {
         return on_replica(endpoint, state.clone(), call, redirect).await;
     }
-    let of_main = call.wanted.of_main(group, has_cluster_key);
+    let of_main = call.reader(state).of_main(group);
     consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
     match groups.local(group) {
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
@@ -103,11 +110,12 @@ fn dated_groups(endpoint: &Endpoint, state: &HttpState, call: &Call) -> Vec<Grou
 pub(crate) async fn on_replica(
     endpoint: &Endpoint,
     state: HttpState,
-    call: Call,
+    mut call: Call,
     redirect: bool,
 ) -> Result<Response, Problem> {
     let freshness = freshness(endpoint, &call.headers, &call.query, &call.wanted, state.api().identity().group)?;
     consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
     let age = if freshness.linearizable { Age::default() } else { state.api().age() };
+    call.is_routed = is_routed(endpoint);
     stale::mark((endpoint.handler)(state, call).await, age)
 }

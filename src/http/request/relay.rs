@@ -14,11 +14,12 @@ use tower::Service;
 use super::admit::Call;
 use super::consistency::{X_CONFMAN_CONSISTENCY, X_CONFMAN_MIN_VERSION};
 use super::session::X_CONFMAN_SESSION;
-use crate::api::{ApiHandle, Audience, Keys, ReadError};
+use crate::api::{ApiHandle, Audience, ReadError};
 use crate::base::{GroupId, Level, RequestId};
-use crate::http::response::answer::{Context, complete, make_canonical};
+use crate::http::response::answer::{Context, complete, discloses, make_canonical};
 use crate::http::response::problem::Problem;
 use crate::http::{HttpState, RestApi};
+use crate::model::{Grants, Role};
 use crate::wire;
 
 /// The headers that the handlers of reads use.
@@ -33,7 +34,7 @@ const PASSED: [HeaderName; 6] = [
 
 /// An extension of a relayed request: the replica to read from. Clients cannot set extensions.
 #[derive(Clone)]
-pub(crate) struct Relayed(pub ApiHandle, pub Option<Audience>);
+pub(crate) struct Relayed(pub ApiHandle, pub Audience);
 
 /// Marks a response whose body is encrypted, because it contains secrets.
 const SEALED: HeaderName = HeaderName::from_static("x-confman-sealed");
@@ -75,16 +76,18 @@ impl Headers {
 pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Result<Response, Problem> {
     let (uri, request_id) = (call.context.uri.to_string(), call.context.request_id.clone());
     let request = RelayedRequest { uri, request_id, headers: Headers::of(&call.headers, |name| PASSED.contains(name)) };
-    let mut audience = call.audience()?;
-    if let Keys::Locked(master_key) = state.groups().vault().keys().await? {
-        audience.locked = Some(master_key);
-    }
+    let reader = call.reader(state);
+    let audience = reader.relayed_audience().await?;
     let request =
         if state.groups().level() >= Level::ENVIRONMENTS { encode(&(request, audience)) } else { encode(&request) };
-    let response = state.groups().relay(group, request, call.wanted.timeout).await?;
+    let response = state.groups().relay(group, request, call.wanted.timeout).await;
+    reader.confirm_after_read()?;
     let invalid = || Problem::internal("another node has sent an invalid response to a relayed read");
-    let RelayedResponse { status, headers, mut body } = postcard::from_bytes(&response).map_err(|_| invalid())?;
+    let RelayedResponse { status, headers, mut body } = postcard::from_bytes(&response?).map_err(|_| invalid())?;
     let mut headers = headers.parse();
+    if discloses(&headers) || headers.contains_key(SEALED) {
+        call.context.disclosed.mark();
+    }
     if headers.remove(SEALED).is_some() {
         body = state.groups().open_response(String::from_utf8(body.into()).map_err(|_| invalid())?).await?.into();
     }
@@ -104,8 +107,10 @@ pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
 /// Executes a relayed read. A `HEAD` arrives as a `GET`, and the other node omits the body.
 pub(crate) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes) -> Result<Bytes, ReadError> {
     let (RelayedRequest { uri, request_id, headers }, tail) = postcard::take_from_bytes(&request).map_err(failed)?;
-    let audience: Option<Audience> =
-        (!tail.is_empty()).then(|| postcard::from_bytes(tail)).transpose().map_err(failed)?;
+    let audience = match tail {
+        [] => Audience::new(String::new(), Arc::new(Grants::everywhere(Role::Reader)), true),
+        tail => postcard::from_bytes(tail).map_err(failed)?,
+    };
     let mut request = Request::get(uri).body(Body::empty()).map_err(failed)?;
     let context = Arc::new(Context::new(request_id, request.uri().clone(), None));
     make_canonical(request.uri_mut()).map_err(failed)?;
@@ -119,7 +124,7 @@ pub(crate) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes)
     let (mut parts, body) = response.into_parts();
     // Pages and files have limits of their own. One ends early if its history is removed in the meantime.
     let mut body = axum::body::to_bytes(body, usize::MAX).await.map_err(|_| ReadError::Overloaded)?;
-    if audience.is_some_and(|audience| audience.has_seen_secrets()) {
+    if audience.has_seen_secrets() {
         body = rest.state.groups().seal_response(String::from_utf8(body.into()).map_err(failed)?).await?.into();
         parts.headers.insert(SEALED, HeaderValue::from_static("1"));
     }

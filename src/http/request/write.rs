@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 
-use super::auth::{self, Caller};
+use super::auth;
 use super::query::{HOP, Query};
 use super::{conditional, session};
+use crate::api::Caller;
 use crate::api::{LeaderRequest, OnFollower, Submission, SubmitError, WriteError};
 use crate::base::GroupId;
 use crate::base::limits::limits;
@@ -85,7 +86,7 @@ pub(crate) async fn write(
     hop: usize,
     op: Op,
 ) -> Result<Applied, Problem> {
-    write_values(state, headers, context, caller, hop, (op, Secrecy::new())).await
+    write_values(state, headers, &context, caller, hop, (op, Secrecy::new())).await
 }
 
 /// See [`Submission::secrecy`].
@@ -95,7 +96,7 @@ pub(crate) type Secrecy = BTreeMap<(Namespace, Key), bool>;
 pub(crate) async fn write_values(
     state: &HttpState,
     headers: &HeaderMap,
-    context: Arc<Context>,
+    context: &Context,
     caller: Option<Arc<Caller>>,
     hop: usize,
     (op, secrecy): (Op, Secrecy),
@@ -105,9 +106,9 @@ pub(crate) async fn write_values(
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
     submission.secrecy = secrecy;
-    clearance(&context, &mut submission)?;
+    clearance(context, &mut submission)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
-    execute(state, &context, (&caller, headers, hop), submission, on_follower(state, headers)).await
+    execute(state, context, (&caller, headers, hop), submission, on_follower(state, headers)).await
 }
 
 /// Submits a write. The outcomes that refuse any kind of write become problems.

@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 
 use super::problem::Problem;
 use super::slow::{self, Answered, Progress};
+use crate::api::Disclosed;
 use crate::base::{RequestId, TraceContext};
 use crate::http::endpoint::{Header, Parameter, in_header};
 use crate::http::openapi::forms;
@@ -23,6 +24,8 @@ use crate::wire::{self, Slug};
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache");
+/// With `no-cache`, a private cache may still keep a response on its disk (RFC 9111, sections 5.2.2.4 and 5.2.2.5).
+const NO_STORE: HeaderValue = HeaderValue::from_static("no-store");
 /// The same in all responses, so that a 304 has that of the 200 (RFC 9110, section 15.4.5).
 const VARY: HeaderValue = HeaderValue::from_static(
     "Accept, Accept-Encoding, Authorization, X-API-Key, X-Confman-Consistency, X-Confman-Min-Version",
@@ -42,7 +45,7 @@ pub(crate) const REQUEST_ID: Parameter = in_header(
 pub(crate) const HEADERS: &[Header] = &[
     Header {
         name: "Cache-Control",
-        description: "Caches must ask the node before they reuse the response.",
+        description: "Caches must ask the node before they reuse the response. `no-store` if it may contain a secret.",
         example: "private, no-cache",
         required: true,
     },
@@ -67,6 +70,7 @@ pub(crate) struct Context {
     /// The URI as received, before its path was made canonical.
     pub uri: Uri,
     pub progress: Progress,
+    pub disclosed: Disclosed,
     /// The span of the request. If this node does not record it, the span of the client.
     pub trace: Option<TraceContext>,
     /// The route that the request matched, for the log and the metrics.
@@ -85,7 +89,8 @@ pub(crate) struct Matched {
 
 impl Context {
     pub fn new(request_id: RequestId, uri: Uri, trace: Option<TraceContext>) -> Context {
-        Context { request_id, uri, progress: Progress::default(), trace, matched: OnceLock::new() }
+        let (progress, disclosed) = Default::default();
+        Context { request_id, uri, progress, disclosed, trace, matched: OnceLock::new() }
     }
 
     /// Records the route.
@@ -172,11 +177,16 @@ pub(crate) fn complete(response: &mut Response, context: &Context, method: &Meth
         // The framework sets a length, which would be wrong for these responses (RFC 9110, section 8.6).
         headers.remove(header::CONTENT_LENGTH);
     }
-    headers.entry(header::CACHE_CONTROL).or_insert(CACHE_CONTROL);
+    headers.insert(header::CACHE_CONTROL, if context.disclosed.is_marked() { NO_STORE } else { CACHE_CONTROL });
     headers.insert(header::VARY, VARY);
     let id = HeaderValue::from_str(context.request_id.as_str()).expect("a request id is visible ASCII");
     headers.insert(X_REQUEST_ID, id);
     refusal
+}
+
+/// Whether the node that has completed these headers has marked their response.
+pub(crate) fn discloses(headers: &HeaderMap) -> bool {
+    headers.get(header::CACHE_CONTROL) == Some(&NO_STORE)
 }
 
 /// Changes the path to its canonical form, which is the one that the router matches.

@@ -16,6 +16,7 @@ use serde::Serialize;
 use tokio::sync::{OnceCell, SetOnce};
 
 use super::gzip::{self, Preference};
+use crate::api::Reader;
 use crate::base::Monotonic;
 use crate::base::limits::limits;
 use crate::host::Host;
@@ -83,6 +84,16 @@ pub(crate) struct Vacancy<'a> {
     slot: Arc<Slot>,
 }
 
+/// Names a response for all readers with the same rights.
+pub(crate) struct Key(Bytes);
+
+impl Key {
+    /// `form` is all else that the body depends on, besides the version of the entries.
+    pub fn new(reader: &Reader<'_>, form: &impl Serialize) -> Key {
+        Key(name(&(reader.rights(), form)))
+    }
+}
+
 impl Cache {
     pub fn new(host: &Host) -> Cache {
         let recompressed = Mutex::new(Spent { since: host.clock.now(), bytes: 0 });
@@ -94,7 +105,7 @@ impl Cache {
     }
 
     /// If another reader is encoding this response, waits for it.
-    pub async fn find(&self, key: Bytes, version: &[u8]) -> Result<Arc<Encoded>, Vacancy<'_>> {
+    pub async fn find(&self, Key(key): Key, version: &[u8]) -> Result<Arc<Encoded>, Vacancy<'_>> {
         let (slot, is_first) = self.slots().find(&key, version);
         if !is_first {
             let body = match slot.body.get() {
@@ -142,7 +153,7 @@ impl Cache {
     }
 }
 
-/// Encodes a key or a version.
+/// Encodes a version.
 pub(crate) fn name(parts: &impl Serialize) -> Bytes {
     postcard::to_extend(parts, Vec::with_capacity(128)).expect("plain data into memory always encodes").into()
 }
@@ -215,7 +226,7 @@ mod tests {
     use crate::host::fake;
 
     async fn is_kept(cache: &Cache, key: usize, version: &[u8], bytes: usize) -> bool {
-        cache.find(name(&key), version).await.map_err(|vacancy| vacancy.fill(vec![0; bytes], 0)).is_ok()
+        cache.find(Key(name(&key)), version).await.map_err(|vacancy| vacancy.fill(vec![0; bytes], 0)).is_ok()
     }
 
     #[tokio::test(start_paused = true)]
@@ -230,13 +241,13 @@ mod tests {
     async fn readers_wait_for_the_first_one_but_not_for_long() {
         let cache = Cache::new(&fake::host().host);
         for (key, is_filled) in [(1, true), (2, false)] {
-            let first = cache.find(name(&key), b"").await.err().unwrap();
-            let mut second = pin!(cache.find(name(&key), b""));
+            let first = cache.find(Key(name(&key)), b"").await.err().unwrap();
+            let mut second = pin!(cache.find(Key(name(&key)), b""));
             assert!(poll!(&mut second).is_pending());
             Some(first).filter(|_| is_filled).map(|first| first.fill(vec![1], 0));
             assert_eq!(poll!(second).map(|found| found.is_ok()), is_filled.into());
         }
-        let _stuck = cache.find(name(&3), b"").await;
+        let _stuck = cache.find(Key(name(&3)), b"").await;
         assert!(!is_kept(&cache, 3, b"", 1).await);
         assert!(is_kept(&cache, 3, b"", 1).await);
     }
@@ -244,7 +255,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_body_is_compressed_once_for_each_end_within_a_budget() {
         let (cache, bytes) = (Cache::new(&fake::host().host), RECOMPRESSED_BYTES_MAX.get() / 2);
-        let body = cache.find(name(&0), b"").await.err().unwrap().fill(vec![0; bytes], 1);
+        let body = cache.find(Key(name(&0)), b"").await.err().unwrap().fill(vec![0; bytes], 1);
         for end in [[0], [1], [2]] {
             let first = cache.compressed(&body, &end, Preference::Gzip).await.unwrap();
             assert!(gzip::decompress(&first) == Some(body.plain(&end)));

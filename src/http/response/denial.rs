@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::problem::Problem;
-use crate::http::request::auth::Caller;
+use crate::api::Caller;
 use crate::model::{CHANGE_BYTES_MAX, Denial, Missing, Violation};
 use crate::wire::{self, Slug};
 

@@ -6,11 +6,10 @@ use axum::response::Response;
 use futures_util::{StreamExt, stream};
 
 use super::shape;
-use crate::api::{ListAnswer, ReadError, UnreadEntries};
+use crate::api::{ListAnswer, ReadError, Reader, UnreadEntries};
 use crate::base::LogId;
 use crate::base::limits::RESPONSE_PART_BYTES;
 use crate::host::PartBytes;
-use crate::http::HttpState;
 use crate::http::rest::file::content_type;
 
 /// A part of a body, and the entries after it.
@@ -22,7 +21,7 @@ pub(crate) struct Part {
 /// A response that begins with `first`. Each further part is read when the client has taken the previous one, and
 /// encoded by `encode`. If that read fails, the connection is closed before the end of the body.
 pub(crate) fn response(
-    state: &HttpState,
+    reader: &Reader<'_>,
     version: Option<LogId>,
     media_type: &'static str,
     first: Part,
@@ -34,11 +33,11 @@ pub(crate) fn response(
         return response.map(|_| Body::from(first.bytes));
     }
     response.extensions_mut().insert(PartBytes(first.bytes.len().max(RESPONSE_PART_BYTES.get())));
-    let rest = stream::try_unfold((state.api().clone(), first.unread, encode), |(api, unread, encode)| async move {
+    let rest = stream::try_unfold((reader.parts(), first.unread, encode), |(parts, unread, encode)| async move {
         let Some(unread) = unread else { return Ok::<_, ReadError>(None) };
-        let part = api.next_part(unread, encode.clone()).await.flatten();
+        let part = parts.next(unread, encode.clone()).await.flatten();
         let part = part.inspect_err(|error| tracing::info!(%error, "cannot send the rest of a response"))?;
-        Ok(Some((part.bytes, (api, part.unread, encode))))
+        Ok(Some((part.bytes, (parts, part.unread, encode))))
     });
     response.map(|_| Body::from_stream(stream::iter([Ok(first.bytes)]).chain(rest)))
 }

@@ -7,9 +7,10 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
 use super::shape;
-use crate::api::{ReadError, WriteError};
+use crate::api::{ReadError, Refusal, WriteError};
 use crate::base::{LogId, with_short_quotes};
 use crate::http::endpoint::Header;
+use crate::http::rest::secrets;
 use crate::wire::Slug;
 
 pub(crate) const LOCATION: Header = Header {
@@ -155,6 +156,17 @@ impl From<WriteError> for Problem {
                 "nothing was written: this node is stopping. Send the request to another node",
             )
             .retry_later(),
+        }
+    }
+}
+
+impl From<Refusal> for Problem {
+    fn from(refusal: Refusal) -> Problem {
+        match refusal {
+            Refusal::Forbidden(detail) => Problem::new(Slug::Forbidden, detail),
+            Refusal::Ended(ended) => ended.into(),
+            Refusal::Hidden(key, why) => secrets::hidden(key.as_str(), why),
+            Refusal::Failed(error) => error.into(),
         }
     }
 }

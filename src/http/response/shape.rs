@@ -161,17 +161,6 @@ pub(crate) fn entry(
     json_bytes(status, version_seen, json)
 }
 
-pub(crate) fn namespace(namespace: model::NamespaceState) -> wire::Namespace {
-    wire::Namespace {
-        path: namespace.path.to_string(),
-        description: namespace.description,
-        owner: namespace.owner,
-        created_at: namespace.created_at.to_string(),
-        revision: namespace.revision.to_string(),
-        parents: namespace.parents.iter().map(model::Namespace::to_string).collect(),
-    }
-}
-
 pub(crate) fn pagination(limit: usize, next_cursor: Option<String>) -> wire::Pagination {
     wire::Pagination { limit, has_more: next_cursor.is_some(), next_cursor }
 }

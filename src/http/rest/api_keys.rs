@@ -41,6 +41,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         body: &[json::<wire::NewApiKey>()],
         answers: &[answer(201, "The key, with its secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
         problems: &[Slug::ApiKeyExists, Slug::UpgradeInProgress],
+        discloses: true,
         ..administers("POST", KEYS, MANAGES, |s, c| Box::pin(create(s, c)))
     },
     Endpoint {
@@ -67,6 +68,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         body: &[json::<RotateApiKeyRequest>()],
         answers: &[answer(200, "The key, with its new secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
         problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        discloses: true,
         ..administers("POST", "/api/v1/keys/{name}/rotate", MANAGES, |s, c| Box::pin(rotate(s, c)))
     },
 ];

@@ -104,8 +104,8 @@ pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 }
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
-    let (page, grants) = (call.query.page()?, call.caller().grants.clone());
-    let (revisions, value, until) = state.groups().events(namespace, grants, page, &call.wanted).await?;
+    let page = call.query.page()?;
+    let (revisions, value, until) = call.reader(&state).events(namespace, page).await?;
     let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
     let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.

@@ -8,7 +8,7 @@ use axum::response::Response;
 use futures_util::stream;
 use schemars::Schema;
 
-use crate::api::{Backup, ReadError};
+use crate::api::{Backup, ReadError, Refusal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, Media, answer, reads};
 use crate::http::request::admit::Call;
@@ -45,8 +45,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let backup = state.api().backup(&call.wanted).await.map_err(|error| match error {
-        ReadError::Overloaded => Problem::new(
+    let backup = call.reader(&state).backup().await.map_err(|refusal| match refusal {
+        Refusal::Failed(ReadError::Overloaded) => Problem::new(
             Slug::Overloaded,
             "this node is already writing the maximum number of backups: try again later, or use another node",
         )

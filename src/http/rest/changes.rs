@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::resources::{self, Served};
 use super::txn;
-use crate::api::{Found, ResourceQuery};
+use crate::api::{Found, ResourceFilter};
 use crate::base::WallTime;
 use crate::config::{format_duration, parse_duration};
 use crate::http::HttpState;
@@ -169,9 +169,8 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
             || Problem::invalid(format!("state is one of {}", ChangeState::ALL.map(ChangeState::as_str).join(", ")));
         ChangeState::ALL.into_iter().find(|state| state.as_str() == text).ok_or_else(unknown)
     };
-    let (only, all) = (call.query.get("state").map(parse).transpose()?, ResourceQuery::all::<ChangeRequest>);
-    let query = ResourceQuery { namespace, state: only, ..all(call.caller().grants.clone(), 0) };
-    resources::page::<ChangeRequest>(state, call, query).await
+    let only = ResourceFilter { namespace, state: call.query.get("state").map(parse).transpose()? };
+    resources::page::<ChangeRequest>(state, call, only).await
 }
 
 async fn draft(state: &HttpState, call: &mut Call) -> Result<(Draft, Secrecy), Problem> {
@@ -244,7 +243,7 @@ async fn send(state: &HttpState, call: Call, review: Review, secrecy: Secrecy) -
         _ => Vec::new(),
     };
     let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
-    let applied = write_values(state, &call.headers, call.context, call.caller, hop, (review.into(), secrecy)).await?;
+    let applied = write_values(state, &call.headers, &call.context, call.caller, hop, (review.into(), secrecy)).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::Reviewed { change, created } => {

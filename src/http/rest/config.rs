@@ -6,7 +6,7 @@ use axum::response::Response;
 
 use super::secrets::{self, REVEAL};
 use super::{file, past};
-use crate::api::Moment;
+use crate::api::{Moment, ReadOptions, Reader};
 use crate::base::LogId;
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::http::HttpState;
@@ -93,30 +93,19 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let is_raw = is_raw(&call)?;
     let (namespace, key) = (call.namespace()?, call.key()?);
     let at = past::moment(&call.query, "at", state.api().identity().group)?;
-    let audience = call.query.get(REVEAL.name).map(|_| call.audience()).transpose()?;
-    let is_effective = call.query.is_true(EFFECTIVE.name)?;
-    let answer = match at {
-        _ if is_effective => state.api().read_effective(&namespace, &key, at).await?,
-        None => state.api().read(&namespace, &key).await?,
-        Some(at) => state.api().read_at(&namespace, &key, at).await?,
-    };
+    let (reader, is_effective) = (call.reader(&state), call.query.is_true(EFFECTIVE.name)?);
+    let answer = reader.entry(&namespace, &key, ReadOptions { at, is_effective }).await?;
     let Some(entry) = answer.value else {
         let absent = if at.is_some() { past::absent(answer.applied) } else { absent(answer.applied) };
-        return Err(if is_effective { absent } else { or_inherited(&state, (&namespace, &key), at, absent).await });
+        return Err(if is_effective { absent } else { or_inherited(&reader, (&namespace, &key), at, absent).await });
     };
-    let mut plain = None;
-    if entry.content.is_sealed {
-        let audience = audience.map_or_else(|| call.audience(), Ok)?;
-        let disclosure = Box::pin(state.groups().disclosure_of(&audience, &entry)).await?;
-        plain = disclosure.plain(&entry).map_err(|why| secrets::hidden(key.as_str(), why).version(answer.applied))?;
-        if is_raw && plain.is_none() {
-            let detail = "the entry is a secret, and its value alone cannot be shown with reveal=false";
-            return Err(Problem::invalid(detail).version(answer.applied));
-        }
+    let plain = reader.plain(&entry).await.map_err(|refusal| Problem::from(refusal).version(answer.applied))?;
+    if is_raw && entry.content.is_sealed && plain.is_none() {
+        let detail = "the entry is a secret, and its value alone cannot be shown with reveal=false";
+        return Err(Problem::invalid(detail).version(answer.applied));
     }
     let etag = if is_raw { shape::raw_etag(entry.revision) } else { shape::etag(entry.revision) };
     let etag = if entry.namespace == namespace { etag } else { shape::varied(etag, entry.namespace.as_str()) };
-    let is_revealed = plain.is_some();
     conditional::read(&call.headers, etag, answer.applied, || {
         if !is_raw {
             return shape::entry(StatusCode::OK, answer.applied, &entry, (&namespace, plain.as_deref()));
@@ -126,17 +115,17 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         response.headers_mut().insert(header::CONTENT_TYPE, file::content_type(VALUE));
         response
     })
-    .map(|response| secrets::private(response, is_revealed))
 }
 
 /// Says so if the namespace inherits an entry that it does not have itself.
 async fn or_inherited(
-    state: &HttpState,
+    reader: &Reader<'_>,
     (namespace, key): (&Namespace, &Key),
     at: Option<Moment>,
     mut absent: Problem,
 ) -> Problem {
-    let inherited = state.api().read_effective(namespace, key, at).await.ok().and_then(|found| found.value);
+    let inherited =
+        reader.entry(namespace, key, ReadOptions { at, is_effective: true }).await.ok().and_then(|found| found.value);
     let Some(from) = inherited.map(|entry| entry.namespace).filter(|from| from != namespace) else { return absent };
     absent.detail =
         format!("the namespace does not have this entry itself, but inherits it from {from}: add ?effective=true");
@@ -155,27 +144,28 @@ fn is_raw(call: &Call) -> Result<bool, Problem> {
     Ok(format == VALUE)
 }
 
-pub(crate) async fn put(state: HttpState, call: Call) -> Result<Response, Problem> {
+pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
     let checked = |new: NewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
+    let body = std::mem::take(&mut call.body);
     let (secret, content) = if body::is_text(&call.headers)? {
-        let value = body::plain(&call.headers, call.body).await?;
+        let value = body::plain(&call.headers, body).await?;
         checked(NewValue { value, ..NewValue::default() })?
     } else {
         let example = r#"{"value":"...","type":"string"}"#;
-        let new: NewValue = body::json(state.host(), &call.headers, call.body, example).await?;
+        let new: NewValue = body::json(state.host(), &call.headers, body, example).await?;
         state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
     };
     let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
-    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&state, &secrecy, &call.wanted)).await;
+    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&call.reader(&state), &secrecy)).await;
     let sent = content.value.clone();
     let op = Op::Set { namespace, key, content };
-    let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (op, secrecy)).await?;
+    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (op, secrecy)).await?;
     let Outcome::Set { entry, created } = applied.outcome else {
         return Err(Problem::internal("a set had an outcome of another operation"));
     };
     // The client has just sent the value, so it needs no right to see it.
-    let plain = entry.content.is_sealed.then_some(sent);
+    let plain = entry.content.is_sealed.then_some(sent).inspect(|_| call.context.disclosed.mark());
     Ok(secrets::warned(was_set(applied.revision, (entry, plain), created), was_plain))
 }
 
@@ -184,7 +174,7 @@ pub(super) fn was_set(revision: LogId, (entry, plain): (model::Entry, Option<Str
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
     let mut response = shape::entry(status, Some(revision), &entry, (&entry.namespace, plain.as_deref()));
     response.headers_mut().insert(header::ETAG, shape::etag(entry.revision));
-    secrets::private(response, plain.is_some())
+    response
 }
 
 pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {

@@ -6,21 +6,20 @@ use axum::response::Response;
 use serde::Serialize;
 
 use super::file::content_type;
-use crate::api::{ReadAnswer, Selection};
+use crate::api::{ReadAnswer, Reader, Selection};
 use crate::base::LogId;
 use crate::http::HttpState;
 use crate::http::request::conditional;
 use crate::http::response::cache::{self, Encoded, Vacancy};
 use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
-use crate::model::Grants;
 
 /// A request for a list or a file.
 pub(crate) struct Asked<'a> {
     pub state: &'a HttpState,
     pub headers: &'a HeaderMap,
     pub of: Selection<'a>,
-    pub rights: &'a Grants,
+    pub reader: &'a Reader<'a>,
     pub media_type: &'static str,
     /// Makes the ETag from the last change.
     pub etag: &'a (dyn Fn(Option<LogId>) -> HeaderValue + Sync),
@@ -34,11 +33,8 @@ pub(crate) struct Place<'a>(Vacancy<'a>, Option<LogId>);
 impl<'a> Asked<'a> {
     /// Responds if the client or the cache has the current body. `form` is all else that the body depends on.
     pub async fn known(&self, form: impl Serialize + Send) -> Result<Result<Response, Place<'a>>, Problem> {
-        let (api, Selection { namespace, prefix, content, is_effective }) = (self.state.api(), self.of);
-        let ReadAnswer { applied, value: changed } = match is_effective {
-            true => api.last_effective_change(namespace).await?,
-            false => api.last_change(namespace).await?,
-        };
+        let Selection { namespace, prefix, content, is_effective } = self.of;
+        let ReadAnswer { applied, value: changed } = self.reader.last_change(self.of).await?;
         let etag = (self.etag)(changed);
         if conditional::is_known(self.headers, &etag)? {
             // A cache applies a 304 with a strong ETag only to a body with a strong one (RFC 9111, section 4.3.4).
@@ -46,8 +42,9 @@ impl<'a> Asked<'a> {
             let etag = weak.filter(|weak| conditional::is_known_as(self.headers, weak)).unwrap_or(etag);
             return conditional::read(self.headers, etag, applied, || unreachable!("the client has this ETag")).map(Ok);
         }
-        let entries = (api.identity().group, namespace, prefix, content.value_type, &content.labels, is_effective);
-        let key = cache::name(&(self.media_type, self.rights, entries, form));
+        let group = self.state.api().identity().group;
+        let entries = (group, namespace, prefix, content.value_type, &content.labels, is_effective);
+        let key = cache::Key::new(self.reader, &(self.media_type, entries, form));
         match self.state.cache().find(key, &cache::name(&changed)).await {
             Ok(body) => self.respond(&body, &(self.end)(applied), etag, applied).await.map(Ok),
             Err(vacancy) => Ok(Err(Place(vacancy, changed))),

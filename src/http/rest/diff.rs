@@ -6,8 +6,8 @@ use axum::response::Response;
 use super::config::EFFECTIVE;
 use super::past::moment;
 use super::patch;
-use super::secrets::{self, REVEAL};
-use crate::api::{DiffAnswer, Difference, Disclosure, Hidden, Moment, ReadError};
+use super::secrets::REVEAL;
+use crate::api::{DiffAnswer, Difference, Disclosure, Hidden, Moment, ReadError, ReadOptions};
 use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
@@ -82,24 +82,21 @@ async fn diff(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (groups, base) = (state.groups(), against.clone().unwrap_or_else(|| namespace.clone()));
     let from = moment(&call.query, "from", groups.group_of(&base))?;
     let to = moment(&call.query, "to", groups.group_of(&namespace))?;
-    let disclosure = groups.disclosure(call.audience()?).await?;
-    let (may_have_secrets, names, limit) =
-        (disclosure.rights().is_some(), (base.clone(), namespace.clone()), page.limit);
+    let reader = call.reader(&state);
+    let (disclosure, names, limit) = (reader.disclosure().await?, (base.clone(), namespace.clone()), page.limit);
     let page_of = move |answer| list(answer, (&names.0, &names.1), limit, &disclosure);
-    let response = if against.is_some() {
-        call.caller().require(Role::Reader, Some(&base))?;
-        let answer = groups.compare([(&base, from), (&namespace, to)], is_effective, page, &call.wanted).await?;
+    if against.is_some() {
+        let answer = reader.compare([(&base, from), (&namespace, to)], is_effective, page).await?;
         let (shown, bytes) = ([answer.from, answer.to], answer.differences.iter().map(Difference::bytes).sum());
         let list = state.host().compute(bytes, move || page_of(answer)).await?;
-        session::showing(shape::json_bytes(StatusCode::OK, Some(shown[1]), list), shown.into_iter().collect())
+        Ok(session::showing(shape::json_bytes(StatusCode::OK, Some(shown[1]), list), shown.into_iter().collect()))
     } else {
         let from = from.ok_or_else(|| {
             Problem::invalid("from is missing: say since when, by a revision or a time. Without to it is up to now")
         })?;
-        let answer = state.api().diff_of((&namespace, is_effective), (from, to), page, page_of).await?;
-        shape::json_bytes(StatusCode::OK, answer.applied, answer.value?)
-    };
-    Ok(secrets::private(response, may_have_secrets))
+        let answer = reader.diff(&namespace, (from, ReadOptions { at: to, is_effective }), page, page_of).await?;
+        Ok(shape::json_bytes(StatusCode::OK, answer.applied, answer.value?))
+    }
 }
 
 fn list(

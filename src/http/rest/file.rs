@@ -6,7 +6,7 @@ use schemars::json_schema;
 
 use super::current::Asked;
 use super::secrets;
-use crate::api::{Disclosure, ListAnswer, Moment, ReadError, Selection};
+use crate::api::{Disclosure, ListAnswer, Moment, ReadError, Reader, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
 use crate::http::HttpState;
 use crate::http::endpoint::{JSON, Media};
@@ -15,7 +15,7 @@ use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Content, Entry, Grants};
+use crate::model::{Content, Entry};
 use crate::wire::{EntryList, EntryView, FileFormat, FileWriter, Slug};
 
 /// The JSON response of a list: a page, or a file if the request has `format=json`.
@@ -53,11 +53,11 @@ pub(crate) async fn whole(
     headers: &HeaderMap,
     (of, at): (Selection<'_>, Option<Moment>),
     format: FileFormat,
-    (rights, disclosure): (&Grants, Disclosure),
+    (reader, disclosure): (&Reader<'_>, Disclosure),
 ) -> Result<Response, Problem> {
     let etag = |changed| shape::for_rights(shape::file_etag(changed, format.as_str()), disclosure.rights());
     let media_type = format.media_type();
-    let asked = Asked { state, headers, of, rights, media_type, etag: &etag, end: &|_| Vec::new() };
+    let asked = Asked { state, headers, of, reader, media_type, etag: &etag, end: &|_| Vec::new() };
     let place = match at {
         Some(_) => None,
         None => match asked.known(format.as_str()).await? {
@@ -67,7 +67,7 @@ pub(crate) async fn whole(
     };
     let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None, has_secrets: false };
     let (checking, sending) = (disclosure.clone(), disclosure.clone());
-    let answer = state.api().fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
+    let answer = reader.fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
     let (changed, file) = answer.value;
     let file = file.map_err(|refusal| refusal.version(answer.applied))?;
     let place = place.filter(|place| place.is_for(changed) && !file.has_secrets && file.first.is_none());
@@ -77,7 +77,7 @@ pub(crate) async fn whole(
     }
     conditional::read(headers, etag(changed), answer.applied, || {
         let encode = move |answer| later_part(answer, format, &sending);
-        let mut response = parts::response(state, answer.applied, media_type, first, encode);
+        let mut response = parts::response(reader, answer.applied, media_type, first, encode);
         response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
         response
     })

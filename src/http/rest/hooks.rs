@@ -40,6 +40,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<ResourceList<wire::Hook>>()])],
         problems: &[Slug::InvalidCursor],
+        // The URL of a hook may be a credential.
+        discloses: true,
         ..reads("/api/v1/hooks", MANAGES, |s, c| Box::pin(resources::list::<Hook>(s, c)))
     },
     Endpoint {
@@ -48,6 +50,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "With its position, its lag and the last responses of its receiver.",
         answers: &[answer(200, "The hook.", &[json::<wire::Hook>()])],
         problems: &[Slug::NotFound],
+        discloses: true,
         ..reads(HOOK, MANAGES, |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -61,6 +64,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(201, "The hook, with its secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
         ],
         problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::UpgradeInProgress],
+        discloses: true,
         ..administers("PUT", HOOK, MANAGES, |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -164,7 +168,6 @@ async fn test(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the message is always the same").await?;
     call.wanted.linearizable = true;
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
-    state.must_know(call.caller())?;
     let (receivers, hook) = (state.groups().receivers(), record.body());
     let (attempt, _) = hooks::send(state.host(), receivers, &hook, version.unwrap_or_default(), Vec::new()).await;
     Ok(shape::json(StatusCode::OK, None, &response(attempt)))

@@ -4,10 +4,10 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::api_keys;
+use crate::api::Proof;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
-use crate::http::request::auth::Proof;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;

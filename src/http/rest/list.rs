@@ -8,7 +8,7 @@ use axum::response::Response;
 
 use super::config::EFFECTIVE;
 use super::current::Asked;
-use super::secrets::{self, REVEAL};
+use super::secrets::REVEAL;
 use super::{file, past};
 use crate::api::{Disclosure, Hidden, ListAnswer, ListRequest, ReadError, Selection};
 use crate::base::LogId;
@@ -89,23 +89,21 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
         is_effective: call.query.is_true(EFFECTIVE.name)?,
     };
     let at = past::moment(&call.query, "at", state.api().identity().group)?;
-    let audience = call.audience()?;
-    let (rights, disclosure) = (&*audience.rights.clone(), state.groups().disclosure(audience).await?);
-    let may_have_secrets = disclosure.rights().is_some();
+    let reader = &call.reader(&state);
+    let disclosure = reader.disclosure().await?;
     if let Some(format) = file::format(&call)? {
-        let file = file::whole(&state, &call.headers, (of, at), format, (rights, disclosure)).await?;
-        return Ok(secrets::private(file, may_have_secrets));
+        return file::whole(&state, &call.headers, (of, at), format, (reader, disclosure)).await;
     }
     accept::choose(&call.headers, &[JSON])?;
     let (page, fields) = (call.query.page()?, call.query.get("fields"));
     let (shown, limit) = (fields.map(members).transpose()?, page.limit);
     let etag = |changed| shape::for_rights(shape::list_etag(changed), disclosure.rights());
     let end = &|revision| end_of_page(revision, limit, None, &BTreeSet::new());
-    let asked = Asked { state: &state, headers: &call.headers, of, rights, media_type: JSON, etag: &etag, end };
+    let asked = Asked { state: &state, headers: &call.headers, of, reader, media_type: JSON, etag: &etag, end };
     let place = match at.is_none() && page.cursor.is_none() {
         false => None,
         true => match asked.known(("list", &shown, limit)).await? {
-            Ok(response) => return Ok(secrets::private(response, may_have_secrets)),
+            Ok(response) => return Ok(response),
             Err(place) => Some(place),
         },
     };
@@ -119,15 +117,14 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
             (answer.changed, can_be_kept, encoder.encode(answer, true))
         }
     };
-    let answer = state.api().list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
+    let answer = reader.list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
     let (changed, can_be_kept, first) = (answer.value.0, answer.value.1, answer.value.2?);
     if let Some(place) = place.filter(|place| can_be_kept && place.is_for(changed)) {
-        return Ok(secrets::private(asked.keep(place, first.bytes, answer.applied).await?, may_have_secrets));
+        return asked.keep(place, first.bytes, answer.applied).await;
     }
     conditional::read(&call.headers, etag(changed), answer.applied, || {
-        parts::response(&state, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
+        parts::response(reader, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
     })
-    .map(|response| secrets::private(response, may_have_secrets))
 }
 
 /// Writes an [`EntryList`](crate::wire::EntryList) in parts.

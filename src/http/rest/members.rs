@@ -3,7 +3,9 @@
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 
-use crate::api::{ChangeRequest, Changed, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError};
+use crate::api::{
+    ChangeRequest, Changed, Credentials, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
+};
 use crate::base::NodeId;
 use crate::config::{is_base_url, is_peer_address};
 use crate::http::HttpState;
@@ -195,7 +197,7 @@ async fn change(state: &HttpState, call: Call, change: MemberChange) -> Result<C
         // up, so that it knows whether the key was revoked.
         let freshness = Freshness { linearizable: true, ..Freshness::default() };
         state.api().fresh(&freshness).await.map_err(|_| no_leader("nothing was changed"))?;
-        state.must_know(call.caller())?;
+        state.confirm(call.caller())?;
     }
     let request = LeaderRequest {
         operation: ChangeRequest { change, force },

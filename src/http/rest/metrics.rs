@@ -31,10 +31,11 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     ..local("GET", METRICS, Access::ReaderUnlessOpened, |s, c| Box::pin(get(s, c)))
 }];
 
-pub(crate) async fn get(state: HttpState, _: Call) -> Result<Response, Problem> {
+pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     state.api().measure_quotas().await;
-    let metrics = state.metrics().clone();
-    Ok(respond(state.host().offload(Work::Compute, move || metrics.text()).await))
+    let reader = call.caller.is_some().then(|| call.reader(&state));
+    let (metrics, hooks) = (state.metrics().clone(), state.groups().hook_metrics(reader.as_ref()).await);
+    Ok(respond(state.host().offload(Work::Compute, move || metrics.text() + &hooks.text()).await))
 }
 
 pub(crate) fn respond(text: String) -> Response {

@@ -4,13 +4,13 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 
 use super::resources;
+use crate::api::{Caller, Reader};
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads, writes};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
-use crate::http::request::auth::Caller;
 use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::{OVERRIDE, write};
 use crate::http::request::{body, conditional, session};
@@ -83,11 +83,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (page, grants) = (call.query.page()?, call.caller().grants.clone());
-    let prefix = call.query.get("prefix").unwrap_or_default();
-    let (revisions, found, next_cursor) = state.groups().namespaces(prefix, grants, page, &call.wanted).await?;
-    let (items, pagination) =
-        (found.into_iter().map(shape::namespace).collect(), shape::pagination(page.limit, next_cursor));
+    let (page, prefix) = (call.query.page()?, call.query.get("prefix").unwrap_or_default());
+    let (revisions, items, next_cursor) = call.reader(&state).namespaces(prefix, page).await?;
+    let pagination = shape::pagination(page.limit, next_cursor);
     let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
     let (changed, shown) = (state.groups().namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));
     let version = changed.value.and(page.cursor).and(changed.applied).or(shown);
@@ -100,10 +98,11 @@ pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
 }
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let answer = state.api().namespace(&call.namespace()?).await?;
+    let path = call.namespace()?;
+    let answer = call.reader(&state).namespace(&path).await?;
     let namespace = answer.value.ok_or_else(|| absent(answer.applied))?;
     conditional::read(&call.headers, shape::etag(namespace.revision), answer.applied, || {
-        shape::json(StatusCode::OK, answer.applied, &shape::namespace(namespace))
+        shape::json(StatusCode::OK, answer.applied, &Namespace::from(namespace))
     })
 }
 
@@ -125,7 +124,8 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
             return Err(Problem::invalid(format!("invalid body: missing field `{missing}`. Send one like {example}")));
         }
         (description, owner, Some(parents)) => {
-            let parents = Some(checked_parents(&state, call.caller(), &namespace, parents).await?);
+            let parents =
+                Some(checked_parents(&state, (call.caller(), &call.reader(&state)), &namespace, parents).await?);
             Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
         }
     };
@@ -140,7 +140,7 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
     };
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
     let etag = shape::etag(namespace.revision);
-    let mut response = shape::json(status, Some(applied.revision), &shape::namespace(namespace));
+    let mut response = shape::json(status, Some(applied.revision), &Namespace::from(namespace));
     response.headers_mut().insert(header::ETAG, etag);
     Ok(response)
 }
@@ -148,7 +148,7 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
 /// Parses the parents of a namespace, and checks what it would inherit against its schemas. Apply checks the rest.
 async fn checked_parents(
     state: &HttpState,
-    caller: &Caller,
+    (caller, reader): (&Caller, &Reader<'_>),
     namespace: &model::Namespace,
     names: Vec<String>,
 ) -> Result<Vec<model::Namespace>, Problem> {
@@ -168,7 +168,7 @@ async fn checked_parents(
     }
     resources::require_level(state).await?;
     if caller.grants.allow(Role::Admin, namespace) {
-        let violations = state.groups().violations_of_parents((namespace, &parents), &caller.rights).await?;
+        let violations = reader.violations_of_parents(namespace, &parents).await?;
         if !violations.is_empty() {
             return Err(denial::violations(violations, "Correct these entries of the new ancestors first"));
         }

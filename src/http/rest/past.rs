@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::config;
-use super::secrets::{self, REVEAL};
+use super::secrets::REVEAL;
 use crate::api::{Hidden, HistoryAnswer, Moment, ReadError};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
@@ -91,8 +91,8 @@ pub(crate) fn moment(query: &Query, name: &str, group: GroupId) -> Result<Option
 pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Problem> {
     let page = call.query.page()?;
     let (namespace, key) = (call.namespace()?, call.key()?);
-    let (limit, disclosure) = (page.limit, state.groups().disclosure(call.audience()?).await?);
-    let may_have_secrets = disclosure.rights().is_some();
+    let reader = call.reader(&state);
+    let (limit, disclosure) = (page.limit, reader.disclosure().await?);
     let item = move |state: KeyState| {
         let plain = if let KeyState::Live(entry) = &state { Hidden::withheld(disclosure.plain(entry))? } else { None };
         let item = HistoryItem::from(state);
@@ -105,13 +105,12 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
             pagination: shape::pagination(limit, answer.next_cursor),
         }))
     };
-    let answer = state.api().history(&namespace, &key, page, page_of).await?;
+    let answer = reader.history(&namespace, &key, page, page_of).await?;
     let never_set = || {
         Problem::new(Slug::NotFound, "this key was never set, or was deleted so long ago that no history is kept: GET the namespace to see its keys")
             .version(answer.applied)
     };
-    let page = shape::json_bytes(StatusCode::OK, answer.applied, answer.value.ok_or_else(never_set)??);
-    Ok(secrets::private(page, may_have_secrets))
+    Ok(shape::json_bytes(StatusCode::OK, answer.applied, answer.value.ok_or_else(never_set)??))
 }
 
 pub(crate) fn absent(version: Option<LogId>) -> Problem {
@@ -122,18 +121,18 @@ pub(crate) fn absent(version: Option<LogId>) -> Problem {
     .version(version)
 }
 
-pub(crate) async fn rollback(state: HttpState, call: Call) -> Result<Response, Problem> {
+pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
-    let audience = call.audience()?;
-    let request: RollbackRequest = body::json(state.host(), &call.headers, call.body, r#"{"revision":"5:42"}"#).await?;
+    let body = std::mem::take(&mut call.body);
+    let request: RollbackRequest = body::json(state.host(), &call.headers, body, r#"{"revision":"5:42"}"#).await?;
     let revision: LogId = request.revision.parse().map_err(|_| {
         Problem::invalid("revision is one of the key's history, like 5:42: GET the history to see them")
     })?;
     let op = Op::Rollback { namespace, key, revision };
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    let applied = write(&state, &call.headers, call.context.clone(), call.caller.clone(), hop, op).await?;
     match applied.outcome {
         Outcome::Set { entry, created } => {
-            let plain = state.groups().disclosure(audience).await.ok().and_then(|it| it.plain(&entry).ok()?);
+            let plain = call.reader(&state).plain(&entry).await.ok().flatten();
             Ok(config::was_set(applied.revision, (entry, plain), created))
         }
         Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),

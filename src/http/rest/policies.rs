@@ -17,7 +17,7 @@ use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
-use crate::model::{Grants, Key, Namespace, Policy, Role, Violation};
+use crate::model::{Grants, Key, Policy, Role};
 use crate::schema::Schemas;
 use crate::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
 
@@ -119,7 +119,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         };
         let mut new = policy.schemas.clone();
         new.retain(|pattern, schema| before.schemas.get(pattern) != Some(schema));
-        let (violations, _) = violations(&state, (&prefix, &new), &call.caller().rights.clone()).await?;
+        let (violations, _) = call.reader(&state).violations(&prefix, &new).await?;
         if !violations.is_empty() {
             return Err(denial::violations(
                 violations,
@@ -148,23 +148,8 @@ fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyReque
 
 async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Policy>(&state, &mut call).await?;
-    let (prefix, rights) = (call.namespace()?, call.caller().rights.clone());
-    let (found, has_more) = violations(&state, (&prefix, &record.body::<Policy>().schemas), &rights).await?;
+    let prefix = call.namespace()?;
+    let (found, has_more) = call.reader(&state).violations(&prefix, &record.body::<Policy>().schemas).await?;
     let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more };
     Ok(shape::json(StatusCode::OK, version, &check))
-}
-
-/// The current values that the schemas refuse, stored or inherited, and whether there may be more.
-async fn violations(
-    state: &HttpState,
-    policy: (&Namespace, &BTreeMap<String, String>),
-    rights: &Grants,
-) -> Result<(Vec<Violation>, bool), Problem> {
-    let (mut found, has_more) = state.groups().violations(policy.0, policy.1).await?;
-    if has_more || policy.1.is_empty() {
-        return Ok((found, has_more));
-    }
-    let (inherited, has_more) = state.groups().inherited_violations(policy, rights).await?;
-    found.extend(inherited);
-    Ok((found, has_more))
 }

@@ -54,7 +54,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (revisions, quotas) = state.groups().quotas(call.caller().grants.clone(), &call.wanted).await?;
+    let (revisions, quotas) = call.reader(&state).quotas().await?;
     let version = revisions.get(GroupId::MAIN);
     let list = QuotaList {
         items: quotas.into_iter().map(of_wire).collect(),
@@ -64,7 +64,8 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let found = state.api().quota(&call.namespace()?).await?;
+    let namespace = call.namespace()?;
+    let found = call.reader(&state).quota(&namespace).await?;
     let quota = found.value.ok_or_else(|| absent(found.applied))?;
     Ok(shape::json(StatusCode::OK, found.applied, &of_wire(quota)))
 }

@@ -4,9 +4,9 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Serialize;
 
-use crate::api::{Found, ResourceQuery, WriteError};
+use crate::api::{Found, ResourceFilter, WriteError};
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::base::{GroupId, LogId, VersionVector};
+use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::request::admit::Call;
 use crate::http::request::session;
@@ -28,8 +28,8 @@ pub(crate) trait Served: Resource {
 
 /// A resource that the request may read, and the version in which it was found.
 pub(crate) async fn find<R: Served>(state: &HttpState, call: &mut Call) -> Result<(Option<LogId>, Found), Problem> {
-    let query = ResourceQuery::one::<R>(call.caller().grants.clone(), &R::name(call)?);
-    let (versions, mut page) = state.groups().resources(&query, &call.wanted).await?;
+    let name = R::name(call)?;
+    let (versions, mut page) = call.reader(state).resource::<R>(&name).await?;
     let version = versions.iter().next();
     Ok((version, page.found.pop().ok_or_else(|| absent::<R>(version))?))
 }
@@ -48,20 +48,18 @@ pub(crate) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<R
 }
 
 pub(crate) async fn list<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let query = ResourceQuery::all::<R>(call.caller().grants.clone(), 0);
-    page::<R>(state, call, query).await
+    page::<R>(state, call, ResourceFilter::default()).await
 }
 
 /// A page of a list. Its cursor is the last name, in hexadecimal.
-pub(crate) async fn page<R: Served>(state: HttpState, call: Call, query: ResourceQuery) -> Result<Response, Problem> {
+pub(crate) async fn page<R: Served>(state: HttpState, call: Call, only: ResourceFilter) -> Result<Response, Problem> {
     let asked = call.query.page()?;
     let name = |cursor| {
         String::from_utf8(hex::decode(cursor).ok()?).ok().filter(|it| Namespace::parse(&it.replace('@', "-")).is_ok())
     };
     let invalid = || Problem::new(Slug::InvalidCursor, "the cursor belongs to another query: start again without it");
     let after = asked.cursor.map(|cursor| name(cursor).ok_or_else(invalid)).transpose()?;
-    let query = ResourceQuery { after, limit: asked.limit, ..query };
-    let (versions, page): (VersionVector, _) = state.groups().resources(&query, &call.wanted).await?;
+    let (versions, page) = call.reader(&state).resources::<R>(only, after, asked.limit).await?;
     let list = ResourceList {
         items: page.found.into_iter().filter_map(|found| R::show(&state, &call.caller().grants, found)).collect(),
         revision: (!versions.is_empty()).then(|| versions.to_string()),

@@ -49,8 +49,7 @@ async fn search(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (page, max) = (call.query.page()?, TEXT_CHARS_MAX.get());
     let text = call.query.get("q").filter(|text| (1..=max).contains(&text.chars().count()));
     let text = text.ok_or_else(|| Problem::invalid(format!("q is the text to find, of 1 to {max} characters")))?;
-    let found = state.groups().search_entries(text, call.caller().grants.clone(), page, &call.wanted);
-    let (revisions, matches, next_cursor) = found.await?;
+    let (revisions, matches, next_cursor) = call.reader(&state).search(text, page).await?;
     let item = |Match { namespace, key, excerpt, is_secret }| SearchItem {
         namespace: namespace.to_string(),
         place: if excerpt.is_some() { "value" } else { "key" }.to_owned(),

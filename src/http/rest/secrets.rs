@@ -1,12 +1,10 @@
 //! Secrets: who sees them, and the keys that encrypt them.
 
-use std::sync::Arc;
-
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, StatusCode};
 use axum::response::Response;
 
 use super::resources;
-use crate::api::{Audience, Hidden, KeyStatus, Wanted};
+use crate::api::{Hidden, KeyStatus, ReadOptions, Reader};
 use crate::base::LogId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
@@ -16,10 +14,10 @@ use crate::http::request::body;
 use crate::http::request::write::{Secrecy, refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Grants, Keyring, Outcome, ResourceOp, Role};
+use crate::model::{Keyring, Outcome, ResourceOp, Role};
 use crate::wire::{self, Slug};
 
-pub(super) const REVEAL: Parameter = in_query(
+pub(crate) const REVEAL: Parameter = in_query(
     "reveal",
     forms::flag,
     "With `false`, secrets are shown without their `value`, which needs no right to them.",
@@ -52,19 +50,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     },
 ];
 
-impl Call {
-    /// Who reads, and whether it wants the values of secrets.
-    pub(crate) fn audience(&self) -> Result<Audience, Problem> {
-        let reveal = self.query.get(REVEAL.name).is_none() || self.query.is_true(REVEAL.name)?;
-        Ok(match (&self.relayed, &self.caller) {
-            (Some(audience), _) => audience.clone(),
-            (None, Some(caller)) => Audience::new(caller.principal.clone(), caller.rights.clone(), reveal),
-            // From a gateway of version 0.2.0.
-            (None, None) => Audience::new(String::new(), Arc::new(Grants::everywhere(Role::Reader)), reveal),
-        })
-    }
-}
-
 /// Refuses a response that would be incomplete without this secret.
 pub(crate) fn hidden(key: &str, hidden: Hidden) -> Problem {
     match hidden {
@@ -88,18 +73,10 @@ pub(crate) fn locked(master_key: &str) -> Problem {
     Problem::new(Slug::SecretUnavailable, detail).retry_later()
 }
 
-/// Keeps a response out of all caches, if it may contain secrets.
-pub(crate) fn private(mut response: Response, may_have_secrets: bool) -> Response {
-    if may_have_secrets {
-        response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    }
-    response
-}
-
 /// Whether one of the entries that a write makes secrets is plain now. False if this node cannot tell.
-pub(super) async fn any_is_plain(state: &HttpState, secrecy: &Secrecy, wanted: &Wanted) -> bool {
+pub(super) async fn any_is_plain(reader: &Reader<'_>, secrecy: &Secrecy) -> bool {
     for ((namespace, key), _) in secrecy.iter().filter(|(_, is_secret)| **is_secret) {
-        let Ok(found) = state.groups().entry((namespace, key), (None, false), wanted).await else { break };
+        let Ok(found) = reader.entry(namespace, key, ReadOptions::default()).await else { break };
         if found.value.is_some_and(|entry| !entry.content.is_sealed) {
             return true;
         }

@@ -7,11 +7,12 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
 
+use crate::api::{Caller, Credentials, Proof};
 use crate::base::WallTime;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
-use crate::http::request::auth::{self, Caller, Proof};
+use crate::http::request::auth;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
@@ -24,6 +25,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     description: "For browsers, whose `EventSource` cannot send a key: pass it as `ticket` in the query of one `GET \
                   /api/v1/watch` that begins within 30 seconds. It has the rights of the key that created it.",
     answers: &[answer(200, "The ticket.", &[json::<WatchTicket>()])],
+    discloses: true,
     ..local("POST", "/api/v1/watch/ticket", Access::Somewhere(Role::Reader), |s, c| Box::pin(post(s, c)))
 }];
 
@@ -71,7 +73,7 @@ pub(crate) async fn take(state: &HttpState, ticket: &str) -> Result<Arc<Caller>,
         None => None,
     };
     if let Some(caller) = &key {
-        state.must_know(caller)?;
+        state.confirm(caller)?;
     }
     key.ok_or_else(|| {
         auth::challenged(

@@ -51,16 +51,16 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 
 const EXAMPLE: &str = r#"{"compare":[{"namespace":"a","key":"k","revision":"5:42"}],"ops":[{"set":{"namespace":"a","key":"k","value":"..."}},{"delete":{"namespace":"a","key":"old"}}]}"#;
 
-pub(crate) async fn post(state: HttpState, call: Call) -> Result<Response, Problem> {
+pub(crate) async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
-    let asked: TxnRequest = body::json(state.host(), &call.headers, call.body, EXAMPLE).await?;
+    let asked: TxnRequest = body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
     let (txn, secrecy) = checked(&state, &call.query, asked).await?;
     // The response needs only the names, not the values.
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();
     let compares = txn.compare().to_vec();
-    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&state, &secrecy, &call.wanted)).await;
-    let applied = write_values(&state, &call.headers, call.context, call.caller, hop, (Op::Txn(txn), secrecy)).await?;
+    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&call.reader(&state), &secrecy)).await;
+    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (Op::Txn(txn), secrecy)).await?;
     match applied.outcome {
         Outcome::Txn { results } => {
             let results = names.into_iter().zip(results).map(|(name, result)| result_of(name, result)).collect();

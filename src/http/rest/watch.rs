@@ -14,7 +14,8 @@ use futures_util::stream;
 use schemars::json_schema;
 
 use super::config::EFFECTIVE;
-use super::secrets::{self, REVEAL};
+use super::secrets::REVEAL;
+use crate::api::Caller;
 use crate::api::{Feed, Filter, Message, ReadAnswer, ReadError};
 use crate::base::VersionVector;
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
@@ -24,13 +25,12 @@ use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, Media, Parameter, answer, in_header, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
-use crate::http::request::auth::Caller;
 use crate::http::request::query::Query;
 use crate::http::request::{consistency, session};
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
-use crate::model::{Namespace, Role};
+use crate::model::Namespace;
 use crate::wire::{self, Slug};
 
 /// The media type of a stream (HTML standard, section 9.2).
@@ -145,15 +145,10 @@ impl Asked {
 }
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let mut asked = Asked::parse(&call.headers, &call.query)?;
-    if let Some(namespace) = &asked.filter.namespace {
-        call.caller().require(Role::Reader, Some(namespace))?;
-    }
-    asked.filter.grants = Some(call.caller().grants.clone());
+    let (asked, reader) = (Asked::parse(&call.headers, &call.query)?, call.reader(&state));
+    asked.filter.namespace.iter().try_for_each(|namespace| reader.require(namespace))?;
     stay(call.visitor.as_ref())?;
-    let audience = call.audience()?;
-    let watch =
-        state.groups().feed(asked.from, (asked.filter, asked.is_effective), audience.clone(), &call.wanted).await?;
+    let watch = reader.feed(asked.from, (asked.filter, asked.is_effective)).await?;
     if call.media_type == EVENT_STREAM {
         let age = watch.value.age();
         return stale::mark(Ok(stream_of(state, call, watch)), age);
@@ -163,9 +158,8 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let page = page(&state, watch, wait).await;
     // The long poll may have taken minutes. Since then, this node may have become unable to serve, or the key may have
     // been revoked.
-    state.api().may_watch()?;
-    state.must_know(call.caller())?;
-    Ok(secrets::private(page?, audience.has_seen_secrets()))
+    reader.may_go_on()?;
+    page
 }
 
 /// Announces a long wait to the connection. Fails if too many wait already.
@@ -311,7 +305,6 @@ impl Telling {
     }
 
     fn may_go_on(&self) -> Result<(), Problem> {
-        self.state.api().may_watch()?;
-        self.state.must_know(&self.caller)
+        Ok(self.state.reader(&self.caller, &self.context).may_go_on()?)
     }
 }

@@ -17,10 +17,9 @@ use base64::engine::general_purpose::STANDARD;
 
 use self::address::{Address, Format};
 use self::sources::Environment;
-use super::protocol::{Protocol, Route, Visit};
+use super::protocol::{Protocol, Route, Visit, reveal};
 use super::response::problem::Problem;
 use super::response::shape;
-use super::rest::secrets;
 use super::{HttpState, swagger};
 use crate::base::limits::limits;
 use crate::model::ValueType;
@@ -74,23 +73,21 @@ async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
         Some("false") => false,
         Some(_) => return Err(Problem::invalid("resolvePlaceholders is true or false")),
     };
-    let (caller, format) = (visit.caller().clone(), address.format);
-    let mut environment = sources::read(&state, &caller, &address).await?;
-    let (mut has_secrets, mut may_expand, mut bytes) = (false, false, 0);
+    let (reader, format) = (state.reader(visit.caller(), &visit.context), address.format);
+    let mut environment = sources::read(state.groups(), &reader, &address).await?;
+    let (mut may_expand, mut bytes) = (false, 0);
     for entry in environment.sources.iter_mut().flat_map(|source| source.entries.values_mut()) {
-        has_secrets |= entry.content.is_sealed;
-        state.reveal(&caller, entry).await?;
+        reveal(&reader, entry).await?;
         may_expand |= matches!(entry.content.value_type, ValueType::Json | ValueType::Yaml);
         bytes += entry.key.as_str().len() + entry.content.value.len() + ITEM_BYTES.get();
     }
     // Flattening, aliases and placeholders can make a small input large.
     let bytes = if may_expand || format.is_some() { usize::MAX } else { bytes };
     let body = state.host().compute(bytes, move || render(&address, &environment, resolves)).await?;
-    let response = match format {
+    Ok(match format {
         None | Some(Format::Json) => shape::json_bytes(StatusCode::OK, None, body.into_bytes()),
         Some(Format::Yaml | Format::Properties) => swagger::file("text/plain; charset=utf-8", body.into()),
-    };
-    Ok(secrets::private(response, has_secrets))
+    })
 }
 
 fn render(address: &Address, environment: &Environment, resolves: bool) -> Result<String, Problem> {

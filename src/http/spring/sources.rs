@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 
 use super::Budget;
 use super::address::{Address, Label, Named, unknown_label};
-use crate::api::{EntryQuery, Groups, Moment, ReadError, Wanted};
+use crate::api::{EntryQuery, Groups, Moment, ReadError, Reader, Refusal};
 use crate::base::{GroupId, LogId, VersionVector};
-use crate::http::HttpState;
-use crate::http::request::auth::Caller;
 use crate::http::response::problem::Problem;
-use crate::model::{Entry, Key, Namespace, Role};
+use crate::model::{Entry, Key, Namespace};
 
 pub(super) struct Environment {
     /// Strongest first.
@@ -26,32 +24,32 @@ pub(super) struct Source {
 
 type Revisions = BTreeMap<GroupId, LogId>;
 
-/// Checks the grants. Secrets are still encrypted.
-pub(super) async fn read(state: &HttpState, caller: &Caller, address: &Address) -> Result<Environment, Problem> {
+/// Secrets are still encrypted.
+pub(super) async fn read(groups: &Groups, reader: &Reader<'_>, address: &Address) -> Result<Environment, Problem> {
     let mut readable = Vec::new();
     for named in &address.namespaces {
-        match caller.require(Role::Reader, Some(&named.namespace)) {
+        match reader.require(&named.namespace) {
             Ok(()) => readable.push(named),
             Err(_) if named.is_optional => {}
-            Err(problem) => return Err(problem),
+            Err(refusal) => return Err(refusal.into()),
         }
     }
-    let (groups, wanted) = (state.groups(), state.linearizable(caller).await?);
-    groups.between_splits(|| read_labels(groups, &readable, &address.labels, &wanted)).await
+    let newest = reader.linearizable().await?;
+    groups.between_splits(|| read_labels(groups, [&newest, reader], &readable, &address.labels)).await
 }
 
 async fn read_labels(
     groups: &Groups,
+    [newest, reader]: [&Reader<'_>; 2],
     named: &[&Named],
     labels: &[Label],
-    wanted: &Wanted,
 ) -> Result<Environment, Problem> {
-    let current = current(groups, named, wanted).await?;
+    let current = current(groups, newest, named).await?;
     let (mut budget, mut sources, mut version) = (Budget::full(), Vec::new(), None);
     for label in labels {
         let (revisions, registry) = (revisions(label, &current)?, groups.registry());
         let tokens = VersionVector::from_iter(revisions.iter().map(|(group, at)| registry.to_token(*group, *at)));
-        let mut found = read_label(groups, named, (label, &revisions), &mut budget).await?;
+        let mut found = read_label(groups, reader, named, (label, &revisions), &mut budget).await?;
         // Spring's client keeps one source for each name.
         if version.is_some() {
             found.iter_mut().for_each(|source| source.name.push_str(&format!(" at {tokens}")));
@@ -63,13 +61,13 @@ async fn read_labels(
 }
 
 /// The revision that each group has reached.
-async fn current(groups: &Groups, named: &[&Named], wanted: &Wanted) -> Result<Revisions, ReadError> {
+async fn current(groups: &Groups, reader: &Reader<'_>, named: &[&Named]) -> Result<Revisions, Refusal> {
     let mut revisions = Revisions::new();
     for Named { namespace, .. } in named {
         let group = groups.group_of(namespace);
         if revisions.keys().all(|known| *known != group) {
             let query = EntryQuery { limit: 1, ..EntryQuery::all(namespace.clone()) };
-            revisions.insert(group, groups.entries(&query, wanted).await?.revision);
+            revisions.insert(group, reader.entries(&query).await?.revision);
         }
     }
     Ok(revisions)
@@ -89,21 +87,20 @@ fn revisions(label: &Label, current: &Revisions) -> Result<Revisions, Problem> {
 /// caller may have no grant on them.
 async fn read_label(
     groups: &Groups,
+    reader: &Reader<'_>,
     named: &[&Named],
     (label, revisions): (&Label, &Revisions),
     budget: &mut Budget,
 ) -> Result<Vec<Source>, Problem> {
-    let failed = |error: ReadError| match error {
-        ReadError::UnknownVersion(_) | ReadError::Compacted { .. } | ReadError::OtherGroup { .. }
-            if *label != Label::Current =>
-        {
-            unknown_label(&Problem::from(error).detail)
-        }
-        error => error.into(),
-    };
+    let failed =
+        |error: Refusal| match error {
+            Refusal::Failed(
+                ReadError::UnknownVersion(_) | ReadError::Compacted { .. } | ReadError::OtherGroup { .. },
+            ) if *label != Label::Current => unknown_label(&Problem::from(error).detail),
+            error => error.into(),
+        };
     let source = |name: String, namespace: Namespace| Source { name, namespace, entries: BTreeMap::new() };
     let mut sources = Vec::from_iter(named.iter().map(|named| source(named.name.clone(), named.namespace.clone())));
-    let wanted = Wanted::default();
     for Named { namespace, .. } in named {
         // After a split, the caller starts again.
         let group = groups.group_of(namespace);
@@ -111,9 +108,9 @@ async fn read_label(
         let mut query =
             EntryQuery { at: Some(Moment::Revision(at)), is_effective: true, ..EntryQuery::all(namespace.clone()) };
         loop {
-            let page = groups.entries(&query, &wanted).await.map_err(failed)?;
+            let page = reader.entries(&query).await.map_err(failed)?;
             if page.entries.iter().any(|entry| position(&sources, &entry.namespace).is_none()) {
-                for ancestor in groups.lineage(namespace, at).await.map_err(failed)? {
+                for ancestor in reader.lineage(namespace, at).await.map_err(failed)? {
                     if position(&sources, &ancestor).is_none() {
                         sources.push(source(ancestor.to_string(), ancestor));
                     }

@@ -19,7 +19,7 @@ use crate::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
 use crate::secrets::{MasterKey, MasterKeys};
 
 /// Creates a key with these grants, and returns its header.
-fn key(rest: &Rest, name: &str, of: &str) -> String {
+pub(super) fn key(rest: &Rest, name: &str, of: &str) -> String {
     let secret = format!("cfm_{name}");
     let new = NewApiKey {
         name: ApiKeyName::parse(name).expect("a name"),

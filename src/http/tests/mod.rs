@@ -16,6 +16,7 @@ mod nodes;
 mod parts;
 mod past;
 mod quotas;
+mod reader;
 mod roles;
 mod tokens;
 mod txn;

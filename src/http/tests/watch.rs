@@ -51,6 +51,7 @@ fn events(of: &Value) -> String {
 pub(super) struct Reading<'a> {
     rest: &'a Rest,
     body: Body,
+    pub caching: String,
 }
 
 impl Rest {
@@ -65,7 +66,7 @@ impl Rest {
         assert_eq!(response.status(), 200);
         let header = |name: &str| response.headers()[name].to_str().expect("ASCII").to_owned();
         assert_eq!([header("content-type"), header("x-accel-buffering")], ["text/event-stream", "no"]);
-        Reading { rest: self, body: response.into_body() }
+        Reading { rest: self, caching: header("cache-control"), body: response.into_body() }
     }
 }
 

@@ -70,7 +70,8 @@ fn only_the_right_shows_a_secret_and_no_file_has_it() {
         for path in
             since.iter().map(String::as_str).chain(["config/e%2Fapp?limit=9", "diff/e%2Fapp?against=e/app/none"])
         {
-            assert!(own.ask(&format!("GET {path}")).expect(200).body.contains(MARK), "{path}");
+            let shown = own.ask(&format!("GET {path}")).expect(200);
+            assert_eq!((shown.body.contains(MARK), shown.header("cache-control")), (true, "no-store"), "{path}");
             assert_eq!(nobody.get(path)["withheld"], json!(["password"]), "{path}");
             let masked = own.get(&format!("{path}&reveal=false")).to_string();
             assert!(masked.contains(r#""secret":true"#) && !masked.contains(MARK), "{masked}");

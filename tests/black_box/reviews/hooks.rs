@@ -93,8 +93,9 @@ fn read_request(socket: &TcpStream) -> Option<(String, Value)> {
 fn a_hook_gets_all_events_in_order_despite_a_failing_receiver_and_a_killed_leader() {
     let receiver = Receiver::start();
     let mut cluster = Cluster::start(3, &receiver.allowed());
-    let created = User::admin(&cluster).send("PUT hooks/ci", receiver.hook()).expect(201).json();
-    assert!(text(&created["secret"]).starts_with("whsec_"));
+    let created = User::admin(&cluster).send("PUT hooks/ci", receiver.hook()).expect(201);
+    assert!(text(&created.json()["secret"]).starts_with("whsec_"));
+    assert_eq!(created.header("cache-control"), "no-store");
     cluster.set("app", "first", "1");
     receiver.wait_event("first");
 
@@ -106,7 +107,9 @@ fn a_hook_gets_all_events_in_order_despite_a_failing_receiver_and_a_killed_leade
     wait_for("a failure", || receiver.messages().such_that(|all| all.iter().any(|it| it.status == 500)));
     let leader = cluster.wait_ready();
     wait_for("the metric of the failures", || {
-        let is_failing = |line: &str| line.starts_with("confman_hook_failures{hook=\"ci\"} ") && !line.ends_with(" 0");
+        // The key of the scrape may not see the hook.
+        let is_failing =
+            |line: &str| line.starts_with("confman_hook_failures{hook=\"_OTHER\"} ") && !line.ends_with(" 0");
         crate::metrics::scrape(&cluster, leader).such_that(|text| text.lines().any(is_failing))
     });
     cluster.node(leader).kill();

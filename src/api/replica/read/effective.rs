@@ -6,7 +6,7 @@ use super::past::Moment;
 use crate::api::{ApiHandle, Difference, ReadAnswer, ReadError};
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic};
-use crate::keys::{Lineage, StateView};
+use crate::keys::{Lineage, ListPage, Selection, StateView};
 use crate::model::{Entry, Key, Namespace};
 
 limits! {
@@ -42,6 +42,21 @@ pub(in crate::api) fn lineage(
         let oldest = view.registry().groups.values().map(|group| group.birth).max().unwrap_or_default();
         ReadError::Compacted { oldest, current: view.applied().unwrap_or_default() }
     })
+}
+
+/// The entries of a selection that follow a key, up to a number and a size. An effective one also has its lineage.
+pub(in crate::api) fn page(
+    view: &StateView,
+    of: Selection<'_>,
+    at: Option<LogIndex>,
+    after: Option<&Key>,
+    (limit, bytes_max): (usize, usize),
+) -> Result<(ListPage, Option<Lineage>), ReadError> {
+    if !of.is_effective {
+        return Ok((view.list(of, after, limit, bytes_max, at)?, None));
+    }
+    let lineage = lineage(view, of.namespace, at)?;
+    Ok((view.effective_list(&lineage, of, after, limit, bytes_max)?, Some(lineage)))
 }
 
 impl InheritedQuery {

@@ -2,7 +2,7 @@
 //! slow client needs memory for one part, and keeps no view of the store open.
 
 use super::cursor::{Cursor, Position, Query};
-use super::effective::lineage;
+use super::effective;
 use super::past::{Moment, kept};
 use super::{PageRequest, ReadAnswer, ReadError, list_changed};
 use crate::api::replica::actor::ApiHandle;
@@ -93,12 +93,8 @@ impl UnreadEntries {
         let (items, bytes) = self.page.as_ref().map_or((PAGE_ITEMS_MAX, usize::MAX), |page| (page.items, page.bytes));
         let at = self.at.map(|at| at.index);
         let part_bytes = RESPONSE_PART_BYTES.get();
-        let lineage = self.is_effective.then(|| lineage(view, &self.namespace, at)).transpose()?;
-        let (after, limit) = (self.after.as_ref(), items.min(self.fitting));
-        let found = match &lineage {
-            Some(lineage) => view.effective_list(lineage, of, after, limit, bytes.min(part_bytes))?,
-            None => view.list(of, after, limit, bytes.min(part_bytes), at)?,
-        };
+        let limits = (items.min(self.fitting), bytes.min(part_bytes));
+        let (found, lineage) = effective::page(view, of, at, self.after.as_ref(), limits)?;
         let fitting = found.next_bytes.map_or(PAGE_ITEMS_MAX, |next| (part_bytes / next).max(1));
         let (items, bytes) = (items - found.entries.len(), bytes.saturating_sub(found.bytes));
         let revision = self.at.or(view.applied());

@@ -1,0 +1,214 @@
+//! The reads that work on any node. They ask another one for a group of which this node has no replica.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{Reader, Refusal};
+use crate::api::{
+    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, Feed, Filter, Match, Moment, PageRequest,
+    ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
+};
+use crate::base::{LogId, Monotonic, VersionVector, WallTime};
+use crate::model::{ChangeState, Entry, Key, Namespace, QuotaState, Resource, Role, Violation};
+use crate::wire;
+
+/// Which state of a namespace to read. By default, the current entries that it stores.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct ReadOptions {
+    pub at: Option<Moment>,
+    /// Whether it includes what the namespace inherits. Such an entry has the namespace that stores it.
+    pub is_effective: bool,
+}
+
+/// Selects resources. See [`ResourceQuery`].
+#[derive(Debug, Default)]
+pub(crate) struct ResourceFilter {
+    pub namespace: Option<Namespace>,
+    pub state: Option<ChangeState>,
+}
+
+impl Reader<'_> {
+    /// One entry.
+    pub async fn entry(
+        &self,
+        namespace: &Namespace,
+        key: &Key,
+        ReadOptions { at, is_effective }: ReadOptions,
+    ) -> Result<ReadAnswer<Option<Entry>>, Refusal> {
+        self.require(namespace)?;
+        let found = match (self.replica, at) {
+            (None, _) => Box::pin(self.groups.entry((namespace, key), (at, is_effective), &self.wanted)).await,
+            (Some(replica), _) if is_effective => replica.read_effective(namespace, key, at).await,
+            (Some(replica), None) => replica.read(namespace, key).await,
+            (Some(replica), Some(at)) => replica.read_at(namespace, key, at).await,
+        };
+        self.confirmed(found)
+    }
+
+    /// An entry as this node has it, however old. `None` also if that takes another node, or fails.
+    pub async fn entry_at_hand(&self, namespace: &Namespace, key: &Key) -> Option<Entry> {
+        let replica = self.groups.local(self.groups.group_of(namespace))?;
+        let reader = self.clone().routed_to(Some(&replica));
+        reader.entry(namespace, key, ReadOptions::default()).await.ok()?.value
+    }
+
+    /// A page of the own or effective entries of a namespace.
+    pub async fn entries(&self, query: &EntryQuery) -> Result<EntryPage, Refusal> {
+        self.require(&query.namespace)?;
+        self.confirmed(self.groups.entries(query, &self.wanted).await)
+    }
+
+    /// A namespace and its ancestors at a revision, in the order in which their entries win.
+    pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, Refusal> {
+        self.require(namespace)?;
+        self.confirmed(self.groups.lineage(namespace, at).await)
+    }
+
+    /// The effective entries of many namespaces, with their index.
+    pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail) -> Result<Tree, Refusal> {
+        self.require_scope(scope)?;
+        self.confirmed(self.groups.tree(scope, detail, &self.wanted).await)
+    }
+
+    /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if
+    /// `is_stalled` returns true.
+    pub async fn tree_after(
+        &self,
+        seen: Arc<Tree>,
+        scope: &Arc<Scope>,
+        deadline: Monotonic,
+        is_stalled: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Arc<Tree>, Refusal> {
+        self.require_scope(scope)?;
+        let may_go_on = || !is_stalled() && self.may_go_on().is_ok();
+        let tree = self.groups.tree_after(seen, scope, (deadline, self.wanted.linearizable), &may_go_on).await;
+        self.confirm()?;
+        Ok(tree?)
+    }
+
+    fn require_scope(&self, scope: &Scope) -> Result<(), Refusal> {
+        match scope {
+            Scope::Nothing => Ok(()),
+            Scope::Entry(namespace, _) => self.require(namespace),
+            Scope::Prefixes { grants, keys, .. } => {
+                assert_eq!(grants, self.grants(), "a scope has the grants of its reader");
+                keys.iter().try_for_each(|(namespace, _)| self.require(namespace))
+            }
+        }
+    }
+
+    /// A watch of one namespace, or of all that the client may read. Before it sends a change, a protocol asks
+    /// [`Reader::may_go_on`].
+    pub async fn feed(
+        &self,
+        from: VersionVector,
+        (filter, is_effective): (Filter, bool),
+    ) -> Result<ReadAnswer<Feed>, Refusal> {
+        filter.namespace.iter().try_for_each(|namespace| self.require(namespace))?;
+        // The first secret may be written long after the headers were sent.
+        if self.reveal && self.rights().allow_somewhere(Role::Secrets) {
+            self.disclosed.mark();
+        }
+        let filter = Filter { grants: Some(self.grants().clone()), ..filter };
+        self.confirmed(self.groups.feed(from, (filter, is_effective), self.audience(), &self.wanted).await)
+    }
+
+    /// A page of the differences between two namespaces, each at a moment or now.
+    pub async fn compare(
+        &self,
+        sides: [(&Namespace, Option<Moment>); 2],
+        is_effective: bool,
+        page: PageRequest<'_>,
+    ) -> Result<DiffAnswer, Refusal> {
+        sides.iter().try_for_each(|(namespace, _)| self.require(namespace))?;
+        self.confirmed(self.groups.compare(sides, is_effective, page, &self.wanted).await)
+    }
+
+    /// The revisions that were read, a page of the entries with this text, and the next cursor.
+    pub async fn search(
+        &self,
+        text: &str,
+        page: PageRequest<'_>,
+    ) -> Result<(VersionVector, Vec<Match>, Option<String>), Refusal> {
+        self.confirmed(self.groups.search_entries(text, self.grants().clone(), page, &self.wanted).await)
+    }
+
+    /// The revisions that all pages show, a page of the namespaces that begin with `prefix`, and the next cursor.
+    pub async fn namespaces(
+        &self,
+        prefix: &str,
+        page: PageRequest<'_>,
+    ) -> Result<(VersionVector, Vec<wire::Namespace>, Option<String>), Refusal> {
+        let found = self.groups.namespaces(prefix, self.grants().clone(), page, &self.wanted).await;
+        self.confirmed(
+            found.map(|(revisions, page, next)| (revisions, page.into_iter().map(Into::into).collect(), next)),
+        )
+    }
+
+    pub async fn quotas(&self) -> Result<(VersionVector, Vec<QuotaState>), Refusal> {
+        self.confirmed(self.groups.quotas(self.grants().clone(), &self.wanted).await)
+    }
+
+    /// A page of the audit log, and after a split the log time up to which it is complete.
+    pub async fn events(
+        &self,
+        namespace: Option<Namespace>,
+        page: PageRequest<'_>,
+    ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
+        namespace.iter().try_for_each(|namespace| self.require(namespace))?;
+        self.confirmed(self.groups.events(namespace, self.grants().clone(), page, &self.wanted).await)
+    }
+
+    /// A page with the resource of this name, or an empty one.
+    pub async fn resource<R: Resource>(&self, name: &str) -> Result<(VersionVector, ResourcePage), Refusal> {
+        let query = ResourceQuery::one::<R>(self.grants().clone(), name);
+        self.confirmed(self.groups.resources(&query, &self.wanted).await)
+    }
+
+    /// A page of the resources after a name.
+    pub async fn resources<R: Resource>(
+        &self,
+        ResourceFilter { namespace, state }: ResourceFilter,
+        after: Option<String>,
+        limit: usize,
+    ) -> Result<(VersionVector, ResourcePage), Refusal> {
+        let query = ResourceQuery { namespace, state, after, ..ResourceQuery::all::<R>(self.grants().clone(), limit) };
+        self.confirmed(self.groups.resources(&query, &self.wanted).await)
+    }
+
+    /// The current values below a prefix that these schemas refuse, stored or inherited, and whether there may be more.
+    pub async fn violations(
+        &self,
+        prefix: &Namespace,
+        schemas: &BTreeMap<String, String>,
+    ) -> Result<(Vec<Violation>, bool), Refusal> {
+        self.require(prefix)?;
+        let read = async {
+            let (mut found, has_more) = self.groups.violations(prefix, schemas).await?;
+            if has_more || schemas.is_empty() {
+                return Ok((found, has_more));
+            }
+            let (inherited, has_more) = self.groups.inherited_violations((prefix, schemas), self.rights()).await?;
+            found.extend(inherited);
+            Ok((found, has_more))
+        };
+        self.confirmed(read.await)
+    }
+
+    /// The same for what a namespace would inherit from new parents.
+    pub async fn violations_of_parents(
+        &self,
+        namespace: &Namespace,
+        parents: &[Namespace],
+    ) -> Result<Vec<Violation>, Refusal> {
+        self.require(namespace)?;
+        self.confirmed(self.groups.violations_of_parents((namespace, parents), self.rights()).await)
+    }
+
+    /// A backup has the secrets of hooks, and the key of cursors.
+    pub async fn backup(&self) -> Result<Backup, Refusal> {
+        self.require_role(Role::Admin, None)?;
+        self.disclosed.mark();
+        self.confirmed(self.groups.main.backup(&self.wanted).await)
+    }
+}

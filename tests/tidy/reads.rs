@@ -1,0 +1,86 @@
+//! Protocols get entries only from a `Reader`, which checks grants and revocation, and marks what it discloses.
+//!
+//! `http/` also has the handles `Groups` and `ApiHandle`, whose methods check nothing. It may call only those in
+//! [`WITHOUT_ENTRIES`], so a new method is refused until somebody has decided about it.
+
+use std::collections::BTreeSet;
+
+use super::{Finding, Line, Source, after_each, is_word, once_each};
+
+/// The methods of the handles that return no entry, and no part of one.
+const WITHOUT_ENTRIES: &str = "
+    age api_key api_keys between_splits catch_up change_members cluster cluster_and_health describe fresh give_ticket
+    group_of groups groups_of has_resources heads hook_lag hook_metrics identity is_initialized is_stalled key_status
+    leader_elsewhere learn level listed_groups local measure_quotas members namespaces_changed preview publish_key_set
+    ready receivers registry restored rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade
+    verify_audit verify_audits wait_until warnings with_age";
+
+/// A replica executes the relayed request with a reader of its own.
+const OF_RELAY: (&str, &[&str]) = ("src/http/request/relay.rs", &["relay", "open_response", "seal_response"]);
+
+/// The names by which `http/` knows the handles: as variables, as fields, and as methods.
+const HANDLES: &[&str] = &["api", "groups", "replica"];
+
+pub fn check(sources: &[Source]) -> Vec<Finding> {
+    let mut refused = methods_of_handles(sources);
+    refused.retain(|method| !WITHOUT_ENTRIES.split_whitespace().any(|allowed| allowed == *method));
+    let mut findings = Vec::new();
+    for source in sources.iter().filter(|source| source.module() == Some("http")) {
+        // A chain of calls continues on the lines that begin with a dot.
+        let begins = |line: &Line| !line.in_tests && !line.code.trim().starts_with('.');
+        for (at, line) in source.lines.iter().enumerate().filter(|(_, line)| begins(line)) {
+            let chain = source.lines[at + 1..].iter().map(|next| next.code.trim()).take_while(|it| it.starts_with('.'));
+            let code = chain.fold(line.code.clone(), |code, next| code + next);
+            let mut called = Vec::new();
+            for rest in HANDLES.iter().flat_map(|handle| after_each(&code, handle)) {
+                called.extend(rest.trim_start_matches("()").trim_start_matches(".clone()").strip_prefix('.'));
+            }
+            called.extend(["Groups::", "ApiHandle::"].into_iter().flat_map(|path| after_each(&code, path)));
+            for method in called.into_iter().map(first_word).filter(|method| refused.contains(method)) {
+                if source.path != OF_RELAY.0 || !OF_RELAY.1.contains(&method) {
+                    let what = format!(
+                        "`{method}` checks no grants: read with a `Reader`. If it returns no entries, add it to \
+                         WITHOUT_ENTRIES (tests/tidy/reads.rs)"
+                    );
+                    findings.push(source.finding(at, what));
+                }
+            }
+            if renames_handle(&code) {
+                let what = format!("call the handle {}, so that its reads can be found", HANDLES.join(" or "));
+                findings.push(source.finding(at, what));
+            }
+        }
+    }
+    once_each(findings)
+}
+
+/// Whether a line like `let all = state.groups();` gives a handle another name.
+fn renames_handle(code: &str) -> bool {
+    let Some((names, value)) = code.trim().strip_prefix("let ").and_then(|rest| rest.split_once(" = ")) else {
+        return false;
+    };
+    let is_taken =
+        |call| after_each(&value.replace(".clone()", ""), call).iter().any(|rest| rest.starts_with([';', ',']));
+    let is_call = value.trim_start_matches('(').split('(').next().is_some_and(|first| !first.starts_with("state."));
+    let is_named = names.split(|c| !is_word(c)).any(|name| HANDLES.contains(&name));
+    [".api()", ".groups()"].into_iter().any(is_taken) && !is_call && !is_named
+}
+
+fn methods_of_handles(sources: &[Source]) -> BTreeSet<&str> {
+    let mut methods = BTreeSet::new();
+    for source in sources.iter().filter(|source| source.module() == Some("api")) {
+        let mut is_of_handle = false;
+        for code in source.lines.iter().map(|line| line.code.as_str()) {
+            if code.starts_with("impl") {
+                is_of_handle = matches!(code, "impl Groups {" | "impl ApiHandle {");
+            } else if is_of_handle && code.starts_with("    pub") {
+                methods.extend(after_each(code, "fn ").into_iter().map(first_word));
+            }
+        }
+    }
+    methods
+}
+
+fn first_word(text: &str) -> &str {
+    text.split(|c| !is_word(c)).next().unwrap_or_default()
+}
