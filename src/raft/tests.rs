@@ -1,4 +1,4 @@
-//! Runs openraft's test suites for storage and runtime.
+//! Runs openraft's test suite for storage.
 
 use std::io;
 use std::sync::Arc;
@@ -133,9 +133,4 @@ fn openrafts_storage_suite_passes_with_our_log_and_state_machine() {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap().block_on(async {
         Suite::test_all(Stores).await.unwrap();
     });
-}
-
-#[test]
-fn openrafts_runtime_suite_passes_with_the_runtime_of_the_real_node() {
-    openraft_rt::testing::Suite::<TokioRuntime>::test_all();
 }

@@ -129,9 +129,11 @@ fn whole_files_hold_up_no_list() {
 
 mod alone {
     use super::*;
+    use crate::support::machine::Alone;
 
     #[test]
     fn slow_syncs_of_the_store_cost_no_leadership() {
+        let _machine = Alone::take();
         let mut cluster = Cluster::prepare_for_failover(3, "");
         let Some(_folder) = run_with_slow_syncs(&mut cluster) else { return };
         cluster.converge();
@@ -166,6 +168,7 @@ mod alone {
 
     #[test]
     fn large_transactions_cost_neither_the_leadership_nor_small_writes() {
+        let _machine = Alone::take();
         let cluster = Cluster::start_for_failover(3, "");
         let (url, term) = (cluster.url(cluster.wait_ready()), highest_term(&cluster));
         let value = "v".repeat(1_000_000);

@@ -20,6 +20,7 @@ use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::oidc::Provider;
 use crate::support::browser::read_request;
 use crate::support::dev::Dev;
+use crate::support::machine::Share;
 use crate::support::network::Network;
 use crate::support::node::signal;
 use crate::support::{ADMIN, Cluster, binary, skip, wait_up_to};
@@ -288,11 +289,17 @@ struct Folder {
     /// The process id of the shell, while it runs.
     shell: Option<u32>,
     folder: TempDir,
+    _machine: Share,
 }
 
 impl Folder {
     fn new() -> Folder {
-        let folder = Folder { dev: None, shell: None, folder: tempfile::tempdir().expect("a temporary folder") };
+        let folder = Folder {
+            dev: None,
+            shell: None,
+            folder: tempfile::tempdir().expect("a temporary folder"),
+            _machine: Share::take(),
+        };
         let stand_ins = folder.path().join("bin");
         for made in [&stand_ins, &folder.path().join("repository")] {
             fs::create_dir(made).expect("a folder");

@@ -401,10 +401,12 @@ fn a_connection_that_breaks_in_the_midst_harms_nobody() {
 /// Tests with the election timeouts of the product, which assert that there is no election.
 mod alone {
     use super::*;
+    use crate::support::machine::Alone;
 
     #[test]
     fn ten_thousand_idle_connections_keep_nobody_out() {
         const IDLE: usize = 10_000;
+        let _machine = Alone::take();
         let files = open_files_of_this_process(IDLE as u64 + 1_000);
         if files < IDLE as u64 + 500 {
             return skip(&format!("10,000 idle connections: this system gives a process {files} files"));

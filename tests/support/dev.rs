@@ -7,23 +7,25 @@ use std::process::{Child, ChildStdout, Command, ExitStatus, Stdio};
 
 use serde_json::Value;
 
+use super::machine::Share;
 use super::node::{signal, wait_end};
 use super::{binary, with_long_election_timeouts, with_long_request_timeouts};
 
 pub struct Dev {
     pub process: Child,
     out: BufReader<ChildStdout>,
+    _machine: Share,
 }
 
 impl Dev {
     /// `confman dev` has only 127.0.0.1. It reserves its ports while it runs, and so a test that starts it twice needs a
     /// first `port` of its own.
     pub fn spawn(data: &Path, port: u16, more: &[&str]) -> Dev {
-        let mut command = Command::new(binary());
+        let (machine, mut command) = (Share::take(), Command::new(binary()));
         command.args(["dev", "--port", &port.to_string(), "--data"]).arg(data).args(more);
         let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("the binary starts");
         let out = BufReader::new(process.stdout.take().expect("its output"));
-        Dev { process, out }
+        Dev { process, out, _machine: machine }
     }
 
     /// Like [`Dev::spawn`], for a new cluster of three nodes with long timeouts. A first run writes the

@@ -12,6 +12,7 @@ pub mod gate;
 pub mod http;
 pub mod kept;
 pub mod load;
+pub mod machine;
 pub mod network;
 pub mod node;
 pub mod raw;

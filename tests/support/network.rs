@@ -5,6 +5,8 @@ use std::net::UdpSocket;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU16, Ordering};
 
+use super::machine::Share;
+
 /// Below the ports that the system assigns, and away from those of a node that listens on all addresses.
 const FIRST_PORT: u16 = 21_000;
 /// All numbers have three digits, so that no address is the beginning of another one.
@@ -14,10 +16,12 @@ const NUMBERS: std::ops::Range<u32> = 100..255;
 pub struct Network {
     prefix: String,
     next_port: AtomicU16,
+    _machine: Share,
 }
 
 impl Network {
     pub fn claim() -> Network {
+        let machine = Share::take();
         // The system grants a UDP port to one socket, and frees it when the process ends.
         static CLAIMS: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
         let (count, mut claims) = (NUMBERS.len() as u32, CLAIMS.lock().expect("no holder of this lock panics"));
@@ -30,7 +34,7 @@ impl Network {
                 Err(error) if error.kind() == ErrorKind::AddrInUse => continue,
                 Err(error) => panic!("these tests need all of 127.0.0.0/8, as on Linux: {prefix}1: {error}"),
             }
-            return Network { prefix, next_port: AtomicU16::new(FIRST_PORT) };
+            return Network { prefix, next_port: AtomicU16::new(FIRST_PORT), _machine: machine };
         }
         panic!("all loopback networks are in use");
     }
