@@ -5,7 +5,7 @@
 //!
 //! | folder | contents |
 //! |---|---|
-//! | `connection/` | the options of all client commands; which cluster a command goes to; its errors, rephrased |
+//! | `connection/` | the options of all client commands; which cluster a command goes to; errors of the client |
 //! | `terminal/` | arguments, input, output, a progress bar, signals |
 
 mod access;
@@ -221,6 +221,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
+            let failure = failure.for_command_line(&command, &matches);
             // If stderr is closed, the exit code still reports the failure.
             output::remark(&failure.to_string());
             ExitCode::from(failure.exit_code)
@@ -272,7 +273,7 @@ impl Failure {
         Failure { what: what.into(), advice: None, exit_code: UNAVAILABLE }
     }
 
-    /// Adds a line that says what to do next.
+    /// Adds a line that says what to do next. A sentence with an option that the command lacks is not printed.
     fn advise(self, advice: impl Into<String>) -> Failure {
         Failure { advice: Some(advice.into()), ..self }
     }

@@ -1,5 +1,6 @@
 use std::fmt;
 
+use super::problem::cause;
 use crate::wire::{Problem, Slug};
 
 /// Why an operation failed. Each error says whether a write may have been executed.
@@ -91,7 +92,7 @@ impl fmt::Display for Refusal {
         match &self.problem {
             Some(problem) => {
                 let slug = problem.slug().map_or(problem.type_uri.as_str(), |slug| slug.as_str());
-                write!(f, "{} {slug}: {}", self.status, problem.detail)
+                write!(f, "{} {slug}: {}", self.status, cause(problem))
             }
             None => write!(f, "{}, not from a Confman node: check the address", self.status),
         }

@@ -79,6 +79,7 @@ mod operations;
 mod pages;
 mod path;
 mod pool;
+pub(crate) mod problem;
 mod quotas;
 mod read;
 mod reviews;

@@ -18,6 +18,7 @@ use crate::cli::connection::{ConnectionOptions, Endpoints};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, output};
 use crate::client::Staleness;
+use crate::client::problem::cause;
 use crate::inspect::{Report, SnapshotReport};
 use crate::real::{self, ClientTls};
 
@@ -207,8 +208,8 @@ async fn refusal(url: &str, response: Response<Incoming>) -> Failure {
     let body = Limited::new(response.into_body(), REFUSAL_BYTES_MAX).collect();
     let body = tokio::time::timeout(IDLE_TIMEOUT, body).await.ok().and_then(Result::ok);
     let body = body.map(|body| body.to_bytes()).unwrap_or_default();
-    let problem: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
-    let detail = problem["detail"].as_str().unwrap_or("not a Confman node, or an older version");
+    let problem = serde_json::from_slice(&body).ok();
+    let detail = problem.as_ref().map_or("not a Confman node, or an older version", cause);
     let exit_code = if status == 503 { UNAVAILABLE } else { REFUSED };
     Failure { exit_code, ..Failure::failed(format!("{url} responded with {status}: {detail}")) }
 }

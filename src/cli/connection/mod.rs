@@ -1,6 +1,6 @@
 //! The options that client commands share: the cluster, the API key, the timeout, consistency and the output format.
 
-mod problem_text;
+mod failure;
 pub(super) mod target;
 
 use std::io::ErrorKind;
@@ -15,12 +15,10 @@ use serde::{Deserialize, Serialize};
 use self::target::{ClusterChoice, Target};
 use crate::cli::access::profile::Profile;
 use crate::cli::nodes::dev;
-use crate::cli::review::policy;
 use crate::cli::{Failure, input, output};
-use crate::client::{Client, ClientConfig, Consistency, Error};
+use crate::client::{Client, ClientConfig, Consistency};
 use crate::config::parse_duration;
 use crate::real::{self, ClientTls, TlsOptions};
-use crate::wire::{Slug, Violation};
 
 /// Environment variables for the options of client commands. An empty variable counts as unset.
 pub(super) const VARIABLES: &[&str] =
@@ -432,59 +430,5 @@ fn read_key(file: &Path) -> Result<String, Failure> {
     match text.trim() {
         "" => Err(Failure::invalid(format!("the key file {} is empty", file.display()))),
         key => Ok(key.to_owned()),
-    }
-}
-
-impl Failure {
-    /// Like `Failure::from`, but a 404 has exit code 1.
-    pub(super) fn of_resource(error: Error) -> Failure {
-        let is_missing = error.slug() == Some(Slug::NotFound);
-        let failure = Failure::from(error);
-        if is_missing { Failure::not_found(failure.what) } else { failure }
-    }
-}
-
-/// The values that a schema has refused.
-fn violations(error: &Error) -> Option<Vec<Violation>> {
-    let Error::Refused(refusal) = error else { return None };
-    serde_json::from_value(refusal.problem.as_ref()?.members.get("violations")?.clone()).ok()
-}
-
-impl From<Error> for Failure {
-    fn from(error: Error) -> Failure {
-        let mut what = problem_text::for_command_line(&error.to_string());
-        what.extend(violations(&error).iter().flatten().map(|it| format!("\n{}", policy::violation_line(it))));
-        let failure = match &error {
-            Error::Invalid(_) => Failure::invalid(what),
-            Error::Refused(_) if error.oldest().is_some() => Failure { exit_code: 6, ..Failure::failed(what) },
-            // 400: the request itself is invalid.
-            Error::Refused(refusal) if refusal.status == 400 => Failure::invalid(what),
-            Error::Refused(_) => Failure::refused(what),
-            Error::Unavailable { .. } => Failure::unavailable(what),
-            Error::OutcomeUnknown { .. } | Error::Unexpected { may_have_happened: true, .. } => {
-                Failure { exit_code: 5, ..Failure::failed(what) }
-            }
-            Error::Unexpected { .. } => Failure::unavailable(what),
-        };
-        match &error {
-            Error::Refused(refusal) if refusal.status == 401 => {
-                failure.advise("Set the key with `confman login`, --key-file, CONFMAN_KEY or CONFMAN_KEY_FILE")
-            }
-            _ if error.slug() == Some(Slug::ChangeRequired) => {
-                failure.advise("Add --propose REASON to create a draft for review")
-            }
-            Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
-                failure.advise("Name the file with the authority of the cluster with --ca or CONFMAN_CA")
-            }
-            Error::Unavailable { why } if why.contains("certificate") => failure.advise("Nothing was changed"),
-            Error::Unavailable { .. } => failure.advise(
-                "Nothing was changed. Check that the nodes are running, and that --address or CONFMAN_ADDRESS has \
-                 their http.listen addresses",
-            ),
-            _ if error.may_have_happened() => {
-                failure.advise("The write may have been applied: read the current state before you write again")
-            }
-            _ => failure,
-        }
     }
 }

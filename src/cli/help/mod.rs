@@ -1,5 +1,6 @@
-//! The headings of `confman --help`, and `confman completions`.
+//! What the program says about its commands: the headings of `confman --help`, completions, and advice.
 
+mod advice;
 pub(super) mod completions;
 
 use std::fmt::Write;

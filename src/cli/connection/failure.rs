@@ -1,0 +1,86 @@
+//! The errors of the client as failures of commands: their exit codes, and advice.
+//!
+//! The advice follows from the slug and the members of a problem. It may name options that only some commands have, each
+//! in a sentence of its own: see `help/advice.rs`.
+
+use crate::cli::Failure;
+use crate::cli::review::policy;
+use crate::client::{Error, Refusal};
+use crate::real;
+use crate::wire::{Problem, Slug, Violation};
+
+impl Failure {
+    /// Like `Failure::from`, but a 404 has exit code 1.
+    pub(in crate::cli) fn of_resource(error: Error) -> Failure {
+        let is_missing = error.slug() == Some(Slug::NotFound);
+        let failure = Failure::from(error);
+        if is_missing { Failure::not_found(failure.what) } else { failure }
+    }
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        let mut what = error.to_string();
+        what.extend(violations(&error).iter().flatten().map(|it| format!("\n{}", policy::violation_line(it))));
+        let failure = match &error {
+            Error::Invalid(_) => Failure::invalid(what),
+            Error::Refused(_) if error.oldest().is_some() => Failure { exit_code: 6, ..Failure::failed(what) },
+            // 400: the request itself is invalid.
+            Error::Refused(refusal) if refusal.status == 400 => Failure::invalid(what),
+            Error::Refused(_) => Failure::refused(what),
+            Error::Unavailable { .. } => Failure::unavailable(what),
+            Error::OutcomeUnknown { .. } | Error::Unexpected { may_have_happened: true, .. } => {
+                Failure { exit_code: 5, ..Failure::failed(what) }
+            }
+            Error::Unexpected { .. } => Failure::unavailable(what),
+        };
+        Failure { advice: advice(&error), ..failure }
+    }
+}
+
+/// The values that a schema has refused.
+fn violations(error: &Error) -> Option<Vec<Violation>> {
+    let Error::Refused(refusal) = error else { return None };
+    serde_json::from_value(refusal.problem.as_ref()?.members.get("violations")?.clone()).ok()
+}
+
+fn advice(error: &Error) -> Option<String> {
+    let advice = match error {
+        Error::Refused(refusal) if refusal.status == 401 => {
+            "Set the key with `confman login`, --key-file, CONFMAN_KEY or CONFMAN_KEY_FILE"
+        }
+        Error::Refused(Refusal { problem: Some(problem), .. }) => return advice_for(problem),
+        // These two texts are of this process, not of a node.
+        Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
+            "Name the file with the authority of the cluster with --ca or CONFMAN_CA"
+        }
+        Error::Unavailable { why } if why.contains("certificate") => "Nothing was changed",
+        Error::Unavailable { .. } => {
+            "Nothing was changed. Check that the nodes are running, and that --address or CONFMAN_ADDRESS has their \
+             http.listen addresses. Then try again"
+        }
+        _ if error.may_have_happened() => {
+            "The write may have been applied: read the current state before you write again"
+        }
+        _ => return None,
+    };
+    Some(advice.to_owned())
+}
+
+fn advice_for(problem: &Problem) -> Option<String> {
+    let member = |name: &str| problem.members.get(name)?.as_str();
+    match problem.slug()? {
+        Slug::ChangeRequired => Some(format!(
+            "Add --propose REASON to create a draft for review. In an emergency, an admin of {} can add --override \
+             REASON. See `confman change --help`",
+            member("policy").unwrap_or("the policy")
+        )),
+        Slug::IdempotencyMismatch => Some("Give --idempotency-key another value".to_owned()),
+        Slug::MembershipConflict | Slug::SchemaViolation | Slug::SecretConflict => {
+            // Nodes up to version 0.3.0 have it only in their text.
+            let of_old_node = || Some(problem.detail.rsplit_once(". force=true ")?.1);
+            member("ifForced").or_else(of_old_node).map(|effect| format!("--force {effect}"))
+        }
+        _ => None,
+    }
+}
