@@ -52,8 +52,6 @@ use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
 
-#[cfg(test)]
-pub(crate) use openapi::details_of_problems;
 pub use request::auth::KeyRing;
 pub use starting::{Entrance, Progress};
 

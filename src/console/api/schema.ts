@@ -888,6 +888,8 @@ export interface components {
         Principal: string;
         /** @description An error (RFC 9457). */
         Problem: {
+            /** @description `detail` without its advice about headers, parameters and paths. Absent if it has none. */
+            cause?: string;
             /** @description Of invalid-value: the column where the value does not parse, from 1. */
             column?: number;
             /** @description Of precondition-failed: the current revision, null if there is none. Of compacted: the newest revision. */
@@ -902,6 +904,8 @@ export interface components {
             from?: string;
             /** @description Of different-groups: their numbers. */
             groups?: number[];
+            /** @description What the same request does with `force=true`. Absent if that changes nothing. */
+            ifForced?: string;
             /** @description The path of the request. Empty if the request was too malformed to tell. */
             instance?: string;
             /** @description Of invalid-value: the keys that the format cannot represent. Of change-stale: those that have changed. */
@@ -935,6 +939,8 @@ export interface components {
              * @enum {string}
              */
             type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable";
+            /** @description Of invalid-request: the query parameter that the path does not accept. */
+            unknownParameter?: string;
             /** @description Of version-unknown: the version that is not in the history of this cluster. */
             version?: string;
             /** @description Of schema-violation: what is refused. */

@@ -27,9 +27,6 @@ use super::response::{answer, shape, stale};
 use super::routes::{GROUPS, Group, endpoints};
 use crate::api::Caller;
 
-#[cfg(test)]
-pub(crate) use self::problems::details as details_of_problems;
-
 pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "getOpenApi",
     summary: "Get this document",

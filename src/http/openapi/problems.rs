@@ -163,12 +163,6 @@ fn meaning(status: u16, slug: Slug) -> &'static str {
     if status == TOO_SLOW { "The request did not arrive in time." } else { slug.meaning() }
 }
 
-/// The details of all examples.
-#[cfg(test)]
-pub(crate) fn details() -> Vec<&'static str> {
-    Slug::ALL.iter().map(|slug| detail(slug.status(), *slug)).collect()
-}
-
 /// An example of `detail`, which tells the client what to do.
 fn detail(status: u16, slug: Slug) -> &'static str {
     match slug {
@@ -238,8 +232,8 @@ fn detail(status: u16, slug: Slug) -> &'static str {
         }
         Slug::Compacted => "the requested history is no longer kept: use a later revision",
         Slug::NoLeader => {
-            "nothing was written: the cluster has no leader. Try again after the time in Retry-After. If this \
-             persists, no majority of the nodes is running and connected: see GET /api/v1/cluster"
+            "nothing was written: the cluster has no leader. If this persists, no majority of the nodes is running \
+             and connected. Try again after the time in Retry-After, and see GET /api/v1/cluster"
         }
         Slug::NotLeader => {
             "nothing was written: send the request to the leader at http://10.0.0.1:7400, or follow the Location"

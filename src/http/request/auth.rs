@@ -248,15 +248,14 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
 
 fn missing_key() -> Problem {
     let challenge = HeaderValue::from_static("Bearer realm=\"confman\"");
-    Problem::new(Slug::Unauthorized, "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'")
+    Problem::new(Slug::Unauthorized, "missing API key")
+        .rest_advice(": send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'")
         .header(header::WWW_AUTHENTICATE, challenge)
 }
 
 fn unknown_key() -> Problem {
-    challenged(
-        "invalid API key: it is unknown, was revoked, or has expired. Send a valid one as 'X-API-Key: ...' or \
-         'Authorization: Bearer ...', not both",
-    )
+    challenged("invalid API key: it is unknown, was revoked, or has expired")
+        .rest_advice(". Send a valid one as 'X-API-Key: ...' or 'Authorization: Bearer ...', not both")
 }
 
 fn refused_token(error: TokenError) -> Problem {
@@ -272,9 +271,10 @@ fn refused_token(error: TokenError) -> Problem {
 }
 
 fn cannot_ask() -> Problem {
-    let detail = "this node does not know the API key, and cannot ask the other nodes now: try again after the time in \
-                  Retry-After, or use another node";
-    Problem::new(Slug::Overloaded, detail).retry_later()
+    let detail = "this node does not know the API key, and cannot ask the other nodes now";
+    Problem::new(Slug::Overloaded, detail)
+        .rest_advice(": try again after the time in Retry-After, or use another node")
+        .retry_later()
 }
 
 /// Refuses a credential that was given and is not good.

@@ -110,7 +110,8 @@ fn one<'a>(
 /// Parses a version, or those of several groups.
 pub(crate) fn version(text: &str) -> Result<VersionVector, Problem> {
     text.parse().map_err(|_| {
-        Problem::invalid(format!("invalid version {text:?}: send an X-Confman-Version or a revision unchanged"))
+        Problem::invalid(format!("invalid version {text:?}"))
+            .rest_advice(": send an X-Confman-Version or a revision unchanged")
     })
 }
 

@@ -48,7 +48,8 @@ impl Query {
                 // `hop` is internal, so the error does not list it.
                 let known: Vec<&str> = known.iter().copied().filter(|known| *known != HOP.name).collect();
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
-                return Err(Problem::invalid(format!("unknown query parameter {name:?}: this path accepts {known}")));
+                let detail = format!("unknown query parameter {name:?}: this path accepts {known}");
+                return Err(Problem::invalid(detail).member("unknownParameter", name));
             }
             let values = query.entry(name.clone()).or_default();
             if !values.is_empty() && name != REPEATED {

@@ -48,9 +48,11 @@ impl Rates {
             let max = self.per_second_max;
             let detail = format!(
                 "{principal} has sent more than {max} requests to this node within a second, all its API keys \
-                 together: try again after the time in Retry-After"
+                 together"
             );
-            return Err(Problem::new(Slug::RateLimited, detail).retry_later());
+            return Err(Problem::new(Slug::RateLimited, detail)
+                .rest_advice(": try again after the time in Retry-After")
+                .retry_later());
         }
         paid_until.insert(payer, next);
         Ok(())

@@ -208,9 +208,10 @@ pub(crate) fn or_redirect(error: WriteError, context: &Context, hop: usize) -> P
             Slug::NoLeader,
             format!(
                 "nothing was written: {hop} redirects brought the request here, and this node does not lead either. \
-                 The leadership is changing: try again after the time in Retry-After"
+                 The leadership is changing"
             ),
         )
+        .rest_advice(": try again after the time in Retry-After")
         .retry_later(),
         WriteError::NotLeader { leader_url } => {
             let location = location(&leader_url, context, hop + 1);

@@ -11,14 +11,15 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
     let refuse = |slug, why: String| Problem::new(slug, format!("nothing was written: {why}"));
     match denial {
         Denial::Forbidden(grant) => caller.forbidden(&Missing(grant)),
-        Denial::ChangeRequired { prefix, .. } => refuse(
-            Slug::ChangeRequired,
-            format!(
-                "the policy of {prefix} requires approvals. Propose a change with POST /api/v1/changes. In an emergency, \
-                 an admin of {prefix} can add ?override=REASON"
-            ),
-        )
-        .member("policy", prefix.to_string()),
+        Denial::ChangeRequired { prefix, .. } => {
+            let advice = format!(
+                ". Propose a change with POST /api/v1/changes. In an emergency, an admin of {prefix} can add \
+                 ?override=REASON"
+            );
+            refuse(Slug::ChangeRequired, format!("the policy of {prefix} requires approvals"))
+                .rest_advice(&advice)
+                .member("policy", prefix.to_string())
+        }
         Denial::Violations(found) => violations(found, "Correct the values"),
         Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
         Denial::TooLarge => refuse(

@@ -69,8 +69,24 @@ impl Problem {
         self
     }
 
+    /// Appends advice that names a header, a parameter or a path. The member `cause` keeps the text before it, for
+    /// clients that give advice in their own terms.
+    pub(crate) fn rest_advice(mut self, advice: &str) -> Problem {
+        self.members.insert("cause".to_owned(), self.detail.as_str().into());
+        self.detail.push_str(advice);
+        self
+    }
+
+    /// Says what the same request does with `force=true`.
+    pub(crate) fn if_forced(self, effect: &str) -> Problem {
+        self.rest_advice(&format!("{FORCE}{effect}")).member("ifForced", effect)
+    }
+
     /// Assigns the problem to an operation of a transaction.
-    pub(crate) fn of_op(self, n: usize) -> Problem {
+    pub(crate) fn of_op(mut self, n: usize) -> Problem {
+        if let Some(Value::String(cause)) = self.members.get_mut("cause") {
+            *cause = format!("op {n}: {cause}");
+        }
         Problem { detail: format!("op {n}: {}", self.detail), ..self }.member("op", n)
     }
 
@@ -98,6 +114,7 @@ impl Problem {
     }
 }
 
+const FORCE: &str = ". force=true ";
 const INTERNAL: &str = "internal error: see the log of the node for this request id, or try another node";
 
 impl IntoResponse for Problem {
@@ -118,8 +135,9 @@ impl From<WriteError> for Problem {
         match error {
             WriteError::NotLeader { leader_url } => Problem::new(
                 Slug::NotLeader,
-                format!("nothing was written: send the request to the leader at {leader_url}, or follow the Location"),
+                format!("nothing was written: send the request to the leader at {leader_url}"),
             )
+            .rest_advice(", or follow the Location")
             .member("leader", leader_url),
             WriteError::NoLeader => no_leader("nothing was written"),
             WriteError::OutcomeUnknown => Problem::new(
@@ -127,11 +145,11 @@ impl From<WriteError> for Problem {
                 "the outcome of the write is unknown, and it may still be applied: read the entry before you write \
                  again",
             ),
-            WriteError::Overloaded => Problem::new(
-                Slug::Overloaded,
-                "nothing was written: too many requests are waiting. Try again after the time in Retry-After",
-            )
-            .retry_later(),
+            WriteError::Overloaded => {
+                Problem::new(Slug::Overloaded, "nothing was written: too many requests are waiting")
+                    .rest_advice(". Try again after the time in Retry-After")
+                    .retry_later()
+            }
             WriteError::StorageFull { free_bytes } => Problem::new(
                 Slug::StorageFull,
                 format!(
@@ -146,11 +164,15 @@ impl From<WriteError> for Problem {
                  tokens of an identity provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
                  need the new version on all nodes. See `confman status` for what the upgrade waits for",
             ),
-            WriteError::Conflict(why) => Problem::new(Slug::MembershipConflict, why),
-            WriteError::NoSuchMember(node) => Problem::new(
-                Slug::NotFound,
-                format!("node {node} is not a member of the cluster: see GET /api/v1/cluster/members"),
-            ),
+            // The frame from the leader has only a text.
+            WriteError::Conflict(why) => match why.rsplit_once(FORCE) {
+                Some((cause, effect)) => Problem::new(Slug::MembershipConflict, cause).if_forced(effect),
+                None => Problem::new(Slug::MembershipConflict, why),
+            },
+            WriteError::NoSuchMember(node) => {
+                Problem::new(Slug::NotFound, format!("node {node} is not a member of the cluster"))
+                    .rest_advice(": see GET /api/v1/cluster/members")
+            }
             WriteError::Stopping => Problem::new(
                 Slug::Overloaded,
                 "nothing was written: this node is stopping. Send the request to another node",
@@ -177,12 +199,11 @@ impl From<ReadError> for Problem {
             ReadError::NotCaughtUp { leader_known: false } => {
                 no_leader("this node has just started and is still catching up")
             }
-            ReadError::NotCaughtUp { leader_known: true } => Problem::new(
-                Slug::VersionNotReached,
-                "this node has just started and is still catching up: try again after the time in Retry-After, or use \
-                 another node",
-            )
-            .retry_later(),
+            ReadError::NotCaughtUp { leader_known: true } => {
+                Problem::new(Slug::VersionNotReached, "this node has just started and is still catching up")
+                    .rest_advice(": try again after the time in Retry-After, or use another node")
+                    .retry_later()
+            }
             ReadError::NotAMember => Problem::new(
                 Slug::NotAMember,
                 "this node is not a member of the cluster, and its data is stale: use another node",
@@ -198,17 +219,15 @@ impl From<ReadError> for Problem {
                 ..Problem::new(
                     Slug::Internal,
                     "the state of this node is damaged, and it refuses to serve it: use another node. For the repair \
-                     see its log and GET /api/v1/cluster",
+                     see its log",
                 )
+                .rest_advice(" and GET /api/v1/cluster")
             },
-            ReadError::VersionNotReached(version) => Problem::new(
-                Slug::VersionNotReached,
-                format!(
-                    "this node has not applied version {version} yet: try again after the time in Retry-After, use \
-                     another node, or add onStale=redirect"
-                ),
-            )
-            .retry_later(),
+            ReadError::VersionNotReached(version) => {
+                Problem::new(Slug::VersionNotReached, format!("this node has not applied version {version} yet"))
+                    .rest_advice(": try again after the time in Retry-After, use another node, or add onStale=redirect")
+                    .retry_later()
+            }
             ReadError::UnknownVersion(version) => Problem::new(
                 Slug::VersionUnknown,
                 format!(
@@ -218,12 +237,11 @@ impl From<ReadError> for Problem {
             )
             .member("version", version.to_string()),
             ReadError::Compacted { oldest, current } => compacted(oldest, current),
-            ReadError::NoCursorKey => Problem::new(
-                Slug::VersionNotReached,
-                "the cluster has just been formed and cannot create cursors yet: try again after the time in \
-                 Retry-After",
-            )
-            .retry_later(),
+            ReadError::NoCursorKey => {
+                Problem::new(Slug::VersionNotReached, "the cluster has just been formed and cannot create cursors yet")
+                    .rest_advice(": try again after the time in Retry-After")
+                    .retry_later()
+            }
             ReadError::CursorExpired { current } => {
                 Problem::new(Slug::CursorExpired, "the cursor has expired: start again without it")
                     .version(Some(current))
@@ -240,11 +258,9 @@ impl From<ReadError> for Problem {
             ReadError::Stopping => {
                 Problem::new(Slug::Overloaded, "this node is stopping: use another node").retry_later()
             }
-            ReadError::Overloaded => Problem::new(
-                Slug::Overloaded,
-                "too many reads are waiting: try again after the time in Retry-After, or with a lower limit",
-            )
-            .retry_later(),
+            ReadError::Overloaded => Problem::new(Slug::Overloaded, "too many reads are waiting")
+                .rest_advice(": try again after the time in Retry-After, or with a lower limit")
+                .retry_later(),
             ReadError::StorageFull { free_bytes } => Problem::new(
                 Slug::StorageFull,
                 format!(
@@ -253,12 +269,11 @@ impl From<ReadError> for Problem {
                 ),
             )
             .member("freeBytes", free_bytes),
-            ReadError::StoreClosed => Problem::new(
-                Slug::Overloaded,
-                "this node is reopening its store, probably because its disk was full: try again after the time in \
-                 Retry-After, or use another node",
-            )
-            .retry_later(),
+            ReadError::StoreClosed => {
+                Problem::new(Slug::Overloaded, "this node is reopening its store, probably because its disk was full")
+                    .rest_advice(": try again after the time in Retry-After, or use another node")
+                    .retry_later()
+            }
             ReadError::OtherGroup { revision, group } => Problem::new(
                 Slug::DifferentGroups,
                 format!(
@@ -274,11 +289,9 @@ impl From<ReadError> for Problem {
             ),
             ReadError::GroupUnavailable(group) => Problem::new(
                 Slug::NoLeader,
-                format!(
-                    "nothing was read: group {group} has no leader, or does not respond. Try again after the time in \
-                     Retry-After. If this persists, see GET /api/v1/groups"
-                ),
+                format!("nothing was read: group {group} has no leader, or does not respond"),
             )
+            .rest_advice(". Try again after the time in Retry-After. If this persists, see GET /api/v1/groups")
             .retry_later(),
             ReadError::Failed(reason) => Problem::internal(&reason),
         }
@@ -302,9 +315,9 @@ pub(crate) fn no_leader(what: &str) -> Problem {
     Problem::new(
         Slug::NoLeader,
         format!(
-            "{what}: the cluster has no leader. Try again after the time in Retry-After. If this persists, no \
-             majority of the nodes is running and connected: see GET /api/v1/cluster"
+            "{what}: the cluster has no leader. If this persists, no majority of the nodes is running and connected"
         ),
     )
+    .rest_advice(". Try again after the time in Retry-After, and see GET /api/v1/cluster")
     .retry_later()
 }

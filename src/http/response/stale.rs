@@ -38,7 +38,6 @@ pub(crate) fn mark(outcome: Result<Response, Problem>, age: Age) -> Result<Respo
 
 /// For requests that rely on new data.
 pub(crate) fn stalled() -> Problem {
-    let detail = "this node gets no changes from a leader, so its data may be stale: use another node. If this persists, \
-                  see GET /api/v1/cluster";
-    Problem::new(Slug::NoLeader, detail).retry_later()
+    let detail = "this node gets no changes from a leader, so its data may be stale: use another node";
+    Problem::new(Slug::NoLeader, detail).rest_advice(". If this persists, see GET /api/v1/cluster").retry_later()
 }

@@ -188,8 +188,8 @@ fn manages(call: &Call, key: &ApiKeyState) -> bool {
 
 /// The same for a key that the request may not manage.
 fn absent(version: Option<LogId>) -> Problem {
-    let detail = "no API key with this name that you may manage: GET /api/v1/keys lists those that you may";
-    Problem::new(Slug::NotFound, detail).version(version)
+    let detail = "no API key with this name that you may manage";
+    Problem::new(Slug::NotFound, detail).rest_advice(": GET /api/v1/keys lists those that you may").version(version)
 }
 
 /// A new secret of 256 random bits. Nobody can guess it, so a plain hash is enough to store it.

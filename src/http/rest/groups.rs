@@ -218,7 +218,7 @@ async fn find(state: &HttpState, grants: &Grants, group: GroupId) -> Result<wire
 }
 
 fn absent(group: GroupId) -> Problem {
-    Problem::new(Slug::NotFound, format!("there is no group {group}: see GET /api/v1/groups"))
+    Problem::new(Slug::NotFound, format!("there is no group {group}")).rest_advice(": see GET /api/v1/groups")
 }
 
 fn conflict(detail: impl Into<String>) -> Problem {

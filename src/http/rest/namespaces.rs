@@ -185,9 +185,10 @@ pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Pro
         Outcome::Absent => Err(absent(Some(applied.revision))),
         Outcome::NamespaceNotEmpty => {
             let list = format!("/api/v1/config/{}", namespace.as_str().replace('/', "%2F"));
-            let detail =
-                format!("the namespace is not empty, nothing was deleted: delete its entries first (GET {list})");
-            Err(Problem::new(Slug::NamespaceNotEmpty, detail).version(Some(applied.revision)))
+            let detail = "the namespace is not empty, nothing was deleted: delete its entries first";
+            Err(Problem::new(Slug::NamespaceNotEmpty, detail)
+                .rest_advice(&format!(" (GET {list})"))
+                .version(Some(applied.revision)))
         }
         _ => Err(Problem::internal("the delete of a namespace had an outcome of another operation")),
     }
@@ -202,10 +203,7 @@ fn must_fit(what: &str, text: &str, bytes_max: usize) -> Result<(), Problem> {
 }
 
 fn absent(version: Option<LogId>) -> Problem {
-    Problem::new(
-        Slug::NotFound,
-        "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists \
-         all namespaces",
-    )
-    .version(version)
+    Problem::new(Slug::NotFound, "the namespace does not exist")
+        .rest_advice(": create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces")
+        .version(version)
 }

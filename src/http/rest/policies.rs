@@ -121,10 +121,9 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         new.retain(|pattern, schema| before.schemas.get(pattern) != Some(schema));
         let (violations, _) = call.reader(&state).violations(&prefix, &new).await?;
         if !violations.is_empty() {
-            return Err(denial::violations(
-                violations,
-                "Correct these entries first. force=true makes the change anyway",
-            ));
+            return Err(
+                denial::violations(violations, "Correct these entries first").if_forced("makes the change anyway")
+            );
         }
     }
     let grants = call.caller().grants.clone();

@@ -95,7 +95,8 @@ async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
 }
 
 fn absent(version: Option<LogId>) -> Problem {
-    Problem::new(Slug::NotFound, "this namespace has no quota of its own: GET /api/v1/quotas lists them")
+    Problem::new(Slug::NotFound, "this namespace has no quota of its own")
+        .rest_advice(": GET /api/v1/quotas lists them")
         .version(version)
 }
 

@@ -54,11 +54,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 pub(crate) fn hidden(key: &str, hidden: Hidden) -> Problem {
     match hidden {
         Hidden::Forbidden(namespace) => {
-            let detail = format!(
-                "{key} is a secret: reading it requires the right `secrets` on {namespace}. With ?reveal=false, an \
-                 entry or a list is shown without such values"
-            );
-            Problem::new(Slug::Forbidden, detail).member("withheld", vec![key])
+            let detail = format!("{key} is a secret: reading it requires the right `secrets` on {namespace}");
+            Problem::new(Slug::Forbidden, detail)
+                .rest_advice(". With ?reveal=false, an entry or a list is shown without such values")
+                .member("withheld", vec![key])
         }
         Hidden::Locked(master_key) => locked(&master_key),
         Hidden::Failed(error) => error.into(),
@@ -109,20 +108,20 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     if !is_forced && before.is_some_and(|before| before.master_key == keyring.master_key) {
         let detail = format!(
             "nothing was changed: the newest master key of this node is {}, which the cluster uses already. Add a new one \
-             to the file of each node, and send SIGHUP. force=true only adds a data key",
+             to the file of each node, and send SIGHUP",
             keyring.master_key
         );
-        return Err(Problem::new(Slug::SecretConflict, detail));
+        return Err(Problem::new(Slug::SecretConflict, detail).if_forced("only adds a data key"));
     }
     let lacking = members.iter().filter(|(_, keys)| !keys.iter().flatten().any(|id| *id == keyring.master_key));
     let lacking = Vec::from_iter(lacking.map(|(node, _)| format!("node {node}"))).join(", ");
     if !lacking.is_empty() && !is_forced {
         let detail = format!(
             "nothing was changed: the master key {} is not known to be on {lacking}. Add it to the file of each node, \
-             and send SIGHUP. force=true makes the change anyway",
+             and send SIGHUP",
             keyring.master_key
         );
-        return Err(Problem::new(Slug::SecretConflict, detail));
+        return Err(Problem::new(Slug::SecretConflict, detail).if_forced("makes the change anyway"));
     }
     let op = ResourceOp::set(Keyring::NAME, None, &keyring);
     let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;

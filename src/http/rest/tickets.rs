@@ -77,8 +77,8 @@ pub(crate) async fn take(state: &HttpState, ticket: &str) -> Result<Arc<Caller>,
     }
     key.ok_or_else(|| {
         auth::challenged(
-            "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer. POST \
-             /api/v1/watch/ticket gives a new one",
+            "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer",
         )
+        .rest_advice(". POST /api/v1/watch/ticket gives a new one")
     })
 }

@@ -122,6 +122,7 @@ impl Rest {
         if let Some(what) = contradiction(line, &Sent { headers, json: sent.as_deref() }, &came) {
             panic!("the OpenAPI document says otherwise of {line}: {what}");
         }
+        seen.assert_cause_is_free_of_rest();
         seen
     }
 
@@ -165,6 +166,19 @@ impl Seen {
         let problem = self.header("content-type") == Some("application/problem+json") && !self.body.is_empty();
         let slug = |body: Value| body["type"].as_str()?.strip_prefix("https://confman/errors/").map(str::to_owned);
         if problem { slug(self.json()) } else { None }
+    }
+
+    /// Commands print the cause of a problem, or its detail if it has none.
+    fn assert_cause_is_free_of_rest(&self) {
+        // The client never shows the text of this one.
+        if self.slug().is_none_or(|slug| slug == "outcome-unknown") {
+            return;
+        }
+        let problem = self.json();
+        let cause = problem.get("cause").unwrap_or(&problem["detail"]).as_str().expect("a text");
+        for word in ["Retry-After", "force=true", "?override", "?reveal", "GET /api/", "POST /api/", "X-API-Key"] {
+            assert!(!cause.contains(word), "add such advice with `Problem::rest_advice`: {cause}");
+        }
     }
 
     /// The status, and the slug and the detail of a problem.

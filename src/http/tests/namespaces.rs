@@ -23,6 +23,7 @@ fn a_namespace_is_set_read_and_deleted() {
         x-confman-version: 5:0
         content-type: application/problem+json
         {
+          "cause": "the namespace does not exist",
           "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
           "instance": "/api/v1/namespaces/teams%2Fpayments",
           "status": 404,
@@ -81,6 +82,7 @@ fn the_first_entry_makes_a_namespace_and_the_last_one_lets_it_go() {
         x-confman-version: 5:2
         content-type: application/problem+json
         {
+          "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
           "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/a)",
           "instance": "/api/v1/namespaces/a",
           "status": 409,

@@ -18,7 +18,8 @@ fn readiness_needs_a_leader_and_a_recovered_node() {
         retry-after: 1
         content-type: application/problem+json
         {
-          "detail": "this node is running, but cannot accept or forward writes: the cluster has no leader. Try again after the time in Retry-After. If this persists, no majority of the nodes is running and connected: see GET /api/v1/cluster",
+          "cause": "this node is running, but cannot accept or forward writes: the cluster has no leader. If this persists, no majority of the nodes is running and connected",
+          "detail": "this node is running, but cannot accept or forward writes: the cluster has no leader. If this persists, no majority of the nodes is running and connected. Try again after the time in Retry-After, and see GET /api/v1/cluster",
           "instance": "/health/ready",
           "status": 503,
           "title": "No leader",

@@ -223,6 +223,7 @@ fn what_a_key_lacks_is_named() {
         www-authenticate: Bearer realm="confman"
         content-type: application/problem+json
         {
+          "cause": "missing API key",
           "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
           "instance": "/api/v1/config/a/k",
           "status": 401,

@@ -21,6 +21,7 @@ fn a_follower_redirects_with_path_query_and_a_count() {
         location: http://n1:7400/api/v1/config/teams/pay/-/db/url?hop=1
         content-type: application/problem+json
         {
+          "cause": "nothing was written: send the request to the leader at http://n1:7400",
           "detail": "nothing was written: send the request to the leader at http://n1:7400, or follow the Location",
           "instance": "/api/v1/config/teams/pay/-/db/url",
           "leader": "http://n1:7400",
@@ -36,6 +37,7 @@ fn a_follower_redirects_with_path_query_and_a_count() {
         retry-after: 1
         content-type: application/problem+json
         {
+          "cause": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing",
           "detail": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing: try again after the time in Retry-After",
           "instance": "/api/v1/config/a/k",
           "status": 503,
@@ -99,6 +101,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         retry-after: 1
         content-type: application/problem+json
         {
+          "cause": "nothing was written: too many requests are waiting",
           "detail": "nothing was written: too many requests are waiting. Try again after the time in Retry-After",
           "instance": "/api/v1/config/a/k",
           "status": 503,
@@ -136,7 +139,8 @@ fn errors_say_whether_the_write_may_have_happened() {
         retry-after: 1
         content-type: application/problem+json
         {
-          "detail": "nothing was written: the cluster has no leader. Try again after the time in Retry-After. If this persists, no majority of the nodes is running and connected: see GET /api/v1/cluster",
+          "cause": "nothing was written: the cluster has no leader. If this persists, no majority of the nodes is running and connected",
+          "detail": "nothing was written: the cluster has no leader. If this persists, no majority of the nodes is running and connected. Try again after the time in Retry-After, and see GET /api/v1/cluster",
           "instance": "/api/v1/config/a/k",
           "status": 503,
           "title": "No leader",

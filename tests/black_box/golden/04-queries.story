@@ -10,7 +10,8 @@
 <   "status": 400,
 <   "detail": "unknown query parameter \"colour\": this path accepts at, effective, reveal, format, consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "colour"
 < }
 
 > leader reader GET /api/v1/cluster?pretty
@@ -23,7 +24,8 @@
 <   "status": 400,
 <   "detail": "unknown query parameter \"pretty\": this path accepts none",
 <   "instance": "/api/v1/cluster",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "pretty"
 < }
 
 > leader reader GET /health?pretty
@@ -36,7 +38,8 @@
 <   "status": 400,
 <   "detail": "unknown query parameter \"pretty\": this path accepts none",
 <   "instance": "/health",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "pretty"
 < }
 
 > leader reader GET /api/v1/config/a?limit=0

@@ -347,7 +347,8 @@ Without a key, with one that nobody knows, and with two.
 <   "status": 401,
 <   "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
 <   "instance": "/api/v1/config/lists",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "missing API key"
 < }
 
 > leader stranger GET /api/v1/config/lists
@@ -361,7 +362,8 @@ Without a key, with one that nobody knows, and with two.
 <   "status": 401,
 <   "detail": "invalid API key: it is unknown, was revoked, or has expired. Send a valid one as 'X-API-Key: ...' or 'Authorization: Bearer ...', not both",
 <   "instance": "/api/v1/config/lists",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "invalid API key: it is unknown, was revoked, or has expired"
 < }
 
 > leader reader GET /api/v1/config/lists
@@ -376,5 +378,6 @@ Without a key, with one that nobody knows, and with two.
 <   "status": 401,
 <   "detail": "invalid API key: it is unknown, was revoked, or has expired. Send a valid one as 'X-API-Key: ...' or 'Authorization: Bearer ...', not both",
 <   "instance": "/api/v1/config/lists",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "invalid API key: it is unknown, was revoked, or has expired"
 < }

@@ -11,7 +11,8 @@
 <   "status": 404,
 <   "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
 <   "instance": "/api/v1/namespaces/spaces%2Fpay",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace does not exist"
 < }
 
 > leader admin PUT /api/v1/namespaces/spaces%2Fpay
@@ -205,7 +206,8 @@ One with entries is not deleted.
 <   "status": 409,
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/spaces)",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
 < }
 
 > leader admin DELETE /api/v1/config/spaces/k
@@ -227,7 +229,8 @@ One with entries is not deleted.
 <   "status": 404,
 <   "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace does not exist"
 < }
 
 Bodies that do not fit.

@@ -368,7 +368,8 @@ The whole chain.
 <   "status": 400,
 <   "detail": "unknown query parameter \"limit\": this path accepts consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/audit/verify",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "limit"
 < }
 
 The audit of a namespace of that name.

@@ -135,6 +135,7 @@
 
 > leader admin GET /api/v1/backup
 < 200 OK
+< cache-control: no-store
 < content-disposition: attachment; filename="confman-<r1>.backup"
 < content-type: application/octet-stream
 < transfer-encoding: chunked
@@ -144,6 +145,7 @@
 
 > leader admin HEAD /api/v1/backup
 < 200 OK
+< cache-control: no-store
 < (without content-length)
 < content-disposition: attachment; filename="confman-<r1>.backup"
 < content-type: application/octet-stream
@@ -186,7 +188,8 @@
 <   "status": 400,
 <   "detail": "unknown query parameter \"at\": this path accepts consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/backup",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "at"
 < }
 
 The cluster is new, so there is no upgrade to finish.

@@ -80,11 +80,11 @@ The metrics of a node are for those who have a key.
 < confman_link_round_trip_seconds gauge
 < confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge
-< confman_hook_failures gauge
 < confman_quota_used_ratio gauge
 < confman_alarms gauge
 < http_server_request_duration_seconds histogram
 < confman_requests_refused_total counter
+< confman_hook_failures gauge
 
 > follower reader HEAD /metrics
 < 200 OK
@@ -101,5 +101,6 @@ The metrics of a node are for those who have a key.
 <   "status": 401,
 <   "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
 <   "instance": "/metrics",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "missing API key"
 < }

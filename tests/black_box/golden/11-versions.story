@@ -245,7 +245,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "invalid version \"five\": send an X-Confman-Version or a revision unchanged",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "invalid version \"five\""
 < }
 
 > leader reader GET /api/v1/config/versions/k?timeout=soon
@@ -298,5 +299,6 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "unknown query parameter \"minVersion\": this path accepts none",
 <   "instance": "/api/v1/cluster",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownParameter": "minVersion"
 < }

@@ -15,6 +15,7 @@
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -114,6 +115,7 @@ A browser cannot follow to another origin.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -132,6 +134,7 @@ A browser cannot follow to another origin.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/namespaces/routed",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -148,6 +151,7 @@ Redirects are counted.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -162,7 +166,8 @@ Redirects are counted.
 <   "status": 503,
 <   "detail": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing: try again after the time in Retry-After",
 <   "instance": "/api/v1/config/routed/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing"
 < }
 
 Who may not write is told so here.

@@ -186,6 +186,7 @@ Through a follower it is decided in the same place.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -394,7 +395,8 @@ While it has entries, that is what is told.
 <   "status": 409,
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/conditions)",
 <   "instance": "/api/v1/namespaces/conditions",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
 < }
 
 Lists have an ETag too, weak as the page names the revision of the whole state.

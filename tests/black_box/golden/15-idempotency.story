@@ -346,7 +346,8 @@ Namespaces.
 <   "status": 409,
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/once)",
 <   "instance": "/api/v1/namespaces/once",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
 < }
 
 > leader admin DELETE /api/v1/config/once/k
@@ -365,7 +366,8 @@ Namespaces.
 <   "status": 409,
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/once)",
 <   "instance": "/api/v1/namespaces/once",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
 < }
 
 > leader admin DELETE /api/v1/namespaces/once

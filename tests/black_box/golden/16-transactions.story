@@ -257,6 +257,7 @@ A follower sends it to the leader.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 

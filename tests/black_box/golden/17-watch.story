@@ -195,6 +195,7 @@ From now on, there is nothing yet.
 
 > leader reader POST /api/v1/watch/ticket
 < 200 OK
+< cache-control: no-store
 < content-type: application/json
 <
 < {
@@ -212,5 +213,6 @@ From now on, there is nothing yet.
 <   "status": 401,
 <   "detail": "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer. POST /api/v1/watch/ticket gives a new one",
 <   "instance": "/api/v1/watch",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer"
 < }

@@ -62,7 +62,8 @@
 <   "status": 404,
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/7",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "node 7 is not a member of the cluster"
 < }
 
 > leader reader GET /api/v1/cluster/members/two
@@ -204,6 +205,7 @@ A follower says who leads.
 <   "detail": "nothing was written: send the request to the leader at http://<node 1>, or follow the Location",
 <   "instance": "/api/v1/cluster/members",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: send the request to the leader at http://<node 1>",
 <   "leader": "http://<node 1>"
 < }
 
@@ -295,7 +297,8 @@ Then it gets a vote. There is no way back but to remove it.
 <   "status": 404,
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/7",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "node 7 is not a member of the cluster"
 < }
 
 Another one leads, and hands it back.
@@ -334,7 +337,8 @@ Another one leads, and hands it back.
 <   "status": 404,
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/leader",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "node 7 is not a member of the cluster"
 < }
 
 A node takes the place of another only where it runs.
@@ -369,7 +373,8 @@ Removed is removed.
 <   "status": 404,
 <   "detail": "node 4 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/4",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "node 4 is not a member of the cluster"
 < }
 
 > leader admin DELETE /api/v1/cluster/members/4?force=perhaps

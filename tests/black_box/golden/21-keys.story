@@ -5,6 +5,7 @@
 >
 > {"name":"payments-ci","principal":"ci@example.org","grants":[{"role":"writer","prefix":"teams/payments"},{"role":"reader"}],"expiresAt":"2100-01-02T03:04:05Z"}
 < 201 Created
+< cache-control: no-store
 < content-type: application/json
 < x-confman-version: <r1>
 <
@@ -34,6 +35,7 @@
 >
 > {"name":"payments-ci","grants":[{"role":"reader"}]}
 < 409 Conflict
+< cache-control: no-store
 < content-type: application/problem+json
 < x-confman-version: <r2>
 <
@@ -132,6 +134,7 @@
 >
 > {"keepOld":"24h"}
 < 200 OK
+< cache-control: no-store
 < content-type: application/json
 < x-confman-version: <r3>
 <
@@ -217,7 +220,8 @@
 <   "status": 404,
 <   "detail": "no API key with this name that you may manage: GET /api/v1/keys lists those that you may",
 <   "instance": "/api/v1/keys/payments-ci",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "no API key with this name that you may manage"
 < }
 
 > leader admin HEAD /api/v1/keys

@@ -116,7 +116,8 @@
 <   "status": 404,
 <   "detail": "this namespace has no quota of its own: GET /api/v1/quotas lists them",
 <   "instance": "/api/v1/quotas/shops/payments/-",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "this namespace has no quota of its own"
 < }
 
 > leader reader PUT /api/v1/quotas/shops
@@ -150,5 +151,6 @@
 <   "status": 404,
 <   "detail": "this namespace has no quota of its own: GET /api/v1/quotas lists them",
 <   "instance": "/api/v1/quotas/shops",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "this namespace has no quota of its own"
 < }

@@ -62,7 +62,8 @@
 <   "status": 404,
 <   "detail": "there is no group 1: see GET /api/v1/groups",
 <   "instance": "/api/v1/groups/1",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "cause": "there is no group 1"
 < }
 
 # A dry run changes nothing.

@@ -111,6 +111,7 @@ A direct write needs an override, which skips no schema.
 <   "detail": "nothing was written: the policy of prod requires approvals. Propose a change with POST /api/v1/changes. In an emergency, an admin of prod can add ?override=REASON",
 <   "instance": "/api/v1/config/prod/db.port",
 <   "requestId": "<request id>",
+<   "cause": "nothing was written: the policy of prod requires approvals",
 <   "policy": "prod"
 < }
 
@@ -704,6 +705,7 @@ Without `hooks.allow`, hooks are off.
 >
 > {"url":"https://ci.example.org/confman"}
 < 422 Unprocessable Entity
+< cache-control: no-store
 < content-type: application/problem+json
 <
 < {
@@ -717,6 +719,7 @@ Without `hooks.allow`, hooks are off.
 
 > leader admin GET /api/v1/hooks
 < 200 OK
+< cache-control: no-store
 < content-type: application/json
 < x-confman-version: <r17>
 <
@@ -731,11 +734,13 @@ Without `hooks.allow`, hooks are off.
 
 > leader admin HEAD /api/v1/hooks
 < 200 OK
+< cache-control: no-store
 < content-type: application/json
 < x-confman-version: <r17>
 
 > leader admin GET /api/v1/hooks/ci
 < 404 Not Found
+< cache-control: no-store
 < content-type: application/problem+json
 < x-confman-version: <r17>
 <
@@ -750,6 +755,7 @@ Without `hooks.allow`, hooks are off.
 
 > leader admin HEAD /api/v1/hooks/ci
 < 404 Not Found
+< cache-control: no-store
 < content-type: application/problem+json
 < x-confman-version: <r17>
 

@@ -125,6 +125,7 @@
 <   "detail": "password is a secret: reading it requires the right `secrets` on live. With ?reveal=false, an entry or a list is shown without such values",
 <   "instance": "/api/v1/config/live/password",
 <   "requestId": "<request id>",
+<   "cause": "password is a secret: reading it requires the right `secrets` on live",
 <   "withheld": [
 <     "password"
 <   ]
