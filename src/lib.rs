@@ -20,6 +20,7 @@
 //! | [`wire`] | public JSON shapes |
 //! | `formats` | reads and writes files of entries |
 //! | [`schema`] | checks values against JSON Schemas, within a budget |
+//! | `plan` | from what is and what is wanted to steps, warnings and transactions |
 //! | [`secrets`] | the encryption of secrets |
 //! | [`hooks`] | the messages of webhooks |
 //! | [`oidc`] | tokens of an identity provider |
@@ -68,6 +69,8 @@ pub mod node;
 pub mod oidc;
 #[cfg(feature = "node")]
 pub mod peer;
+#[doc(hidden)]
+pub mod plan;
 #[cfg(feature = "node")]
 pub mod raft;
 #[cfg(feature = "client")]

@@ -23,15 +23,11 @@ use std::process::Command;
 /// `lib.rs` is not checked.
 const IMPORTS: &[(&str, &[&str])] = &[
     ("main", &["cli", "real", "http", "node", "config"]),
-    // `schema` and `model`: `apply --check` validates files for a key that may not ask for a dry run.
     (
         "cli",
-        &[
-            "client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets", "schema", "model",
-            "formats",
-        ],
+        &["client", "config", "wire", "real", "node", "inspect", "http", "host", "secrets", "model", "formats", "plan"],
     ),
-    ("client", &["wire", "host"]),
+    ("client", &["plan", "wire", "host"]),
     ("inspect", &["node", "raft", "apply", "audit", "log", "keys", "model", "host"]),
     (
         "node",
@@ -40,7 +36,10 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "metrics", "oidc", "hooks", "secrets",
         ],
     ),
-    ("http", &["api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets"]),
+    (
+        "http",
+        &["api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets", "plan", "formats"],
+    ),
     ("hooks", &["api", "wire", "model", "host"]),
     ("oidc", &["model", "host", "config"]),
     (
@@ -50,6 +49,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
             "secrets", "oidc",
         ],
     ),
+    ("plan", &["formats", "schema", "wire", "model"]),
     ("formats", &["wire", "model"]),
     ("schema", &["wire", "model"]),
     ("secrets", &["model", "host"]),

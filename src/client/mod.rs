@@ -63,6 +63,7 @@
 //! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
 //! | `feed/start.rs` | the choice between the nodes and that file |
 //! | `live.rs` | those entries as a value of the caller's type |
+//! | `plans/` | makes, rehearses and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
 
 mod api_keys;
@@ -78,6 +79,8 @@ mod members;
 mod operations;
 mod pages;
 mod path;
+#[doc(hidden)]
+pub mod plans;
 mod pool;
 pub(crate) mod problem;
 mod quotas;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::{Destination, Item, Lines, Parsed, Unreadable};
-use crate::wire::{Entry, Labels, NewValue, TxnOp, ValueType};
+use crate::wire::{Entry, Labels, NewValue, ValueType};
 
 const EXAMPLE: &str = r#"Each line must be like {"namespace":"payments","key":"db.url","type":"string","value":"..."}"#;
 
@@ -33,18 +33,10 @@ impl From<Entry> for Line {
 }
 
 impl Line {
-    /// Whether an import would not change the entry.
-    pub fn matches(&self, entry: &Entry) -> bool {
-        // An entry without labels has `None`, a line that removes them an empty map.
-        let has_labels = self.labels.as_ref().is_none_or(|it| *it == entry.labels.clone().unwrap_or_default());
-        let is_comparable = !entry.masked && self.secret.is_none_or(|secret| secret == entry.secret);
-        is_comparable && entry.value_type == self.value_type && entry.value == self.value && has_labels
-    }
-
-    /// The operation that imports the line.
-    pub fn into_op(self) -> TxnOp {
+    /// The namespace, the key, and what an import sets the entry to.
+    pub fn into_parts(self) -> (String, String, NewValue) {
         let Line { namespace, key, value_type, value, labels, secret } = self;
-        TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret })
+        (namespace, key, NewValue { value, value_type, labels, secret })
     }
 }
 

@@ -50,7 +50,7 @@ use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::{CheckValue, Labels, ValueType, check_names};
 
 /// No key is longer.
-const KEY_BYTES_MAX: usize = 512;
+pub(crate) const KEY_BYTES_MAX: usize = 512;
 
 /// Where the entries of a file are imported to.
 #[derive(Clone, Copy)]

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeSet;
 
-/// Maximum number of problems that are listed.
-const PROBLEMS_SHOWN: usize = 50;
-
 /// Why nothing of a file can be read.
 #[derive(Debug)]
 pub(crate) struct Unreadable {
@@ -74,12 +71,8 @@ impl Problems {
         self.all.iter().map(|(line, why)| (*line, why.as_str()))
     }
 
+    #[cfg(test)]
     pub fn text(&self) -> String {
-        let mut lines: Vec<String> =
-            self.iter().take(PROBLEMS_SHOWN).map(|(line, why)| format!("line {line}: {why}")).collect();
-        if let more @ 1.. = self.all.len().saturating_sub(PROBLEMS_SHOWN) {
-            lines.push(format!("and {more} more"));
-        }
-        lines.join("\n")
+        Vec::from_iter(self.iter().map(|(line, why)| format!("line {line}: {why}"))).join("\n")
     }
 }

@@ -98,6 +98,7 @@ struct Inner {
     request_ids: Mutex<Rng>,
     secrets: Mutex<Rng>,
     new_key_waits: Semaphore,
+    plans: Semaphore,
 }
 
 impl HttpState {
@@ -135,6 +136,7 @@ impl HttpState {
                 requests,
                 request_ids,
                 secrets,
+                plans: Semaphore::new(rest::plans::PLANS_MAX.get()),
                 new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX.get()),
             }),
             None,
@@ -190,6 +192,10 @@ impl HttpState {
 
     fn on_replica(&self, replica: ApiHandle) -> HttpState {
         HttpState(self.0.clone(), Some(replica))
+    }
+
+    fn plans(&self) -> &Semaphore {
+        &self.0.plans
     }
 
     fn rates(&self) -> &Rates {

@@ -20,7 +20,7 @@ use super::response::problem::Problem;
 use super::rest::config::ENTRY;
 use super::rest::{
     api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, identity, list, members, metrics,
-    namespaces, past, policies, quotas, search, secrets, tickets, txn, watch,
+    namespaces, past, plans, policies, quotas, search, secrets, tickets, txn, watch,
 };
 use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
@@ -42,7 +42,7 @@ pub(super) static GROUPS: &[Group] = &[
     group(
         "Entries",
         "Configuration: values by namespace and key.",
-        &[config::ENDPOINTS, list::ENDPOINTS, txn::ENDPOINTS, search::ENDPOINTS],
+        &[config::ENDPOINTS, list::ENDPOINTS, txn::ENDPOINTS, plans::ENDPOINTS, search::ENDPOINTS],
     ),
     group(
         "History",

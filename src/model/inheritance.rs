@@ -82,8 +82,16 @@ impl HeirPolicies {
 /// These namespaces and their ancestors, each once, in the order in which their entries win.
 pub fn lineage<E>(
     first: &[Namespace],
-    mut parents_of: impl FnMut(&Namespace) -> Result<Vec<Namespace>, E>,
+    parents_of: impl FnMut(&Namespace) -> Result<Vec<Namespace>, E>,
 ) -> Result<Vec<Namespace>, E> {
+    depth_first(first, parents_of)
+}
+
+/// [`lineage`] of names of any type.
+pub(crate) fn depth_first<T: Clone + Ord, E>(
+    first: &[T],
+    mut parents_of: impl FnMut(&T) -> Result<Vec<T>, E>,
+) -> Result<Vec<T>, E> {
     let (mut all, mut seen, mut next) = (Vec::new(), BTreeSet::new(), Vec::from_iter(first.iter().rev().cloned()));
     while let Some(namespace) = next.pop() {
         if seen.insert(namespace.clone()) {

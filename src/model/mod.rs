@@ -48,6 +48,7 @@ pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub(crate) use grants::tests as grants_tests;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
 pub use hook::{Attempt, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl};
+pub(crate) use inheritance::depth_first;
 pub use inheritance::{HeirPolicies, Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage, lineage_in};
 pub use keyring::Keyring;
 pub use name::{InvalidName, Key, Namespace};

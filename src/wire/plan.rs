@@ -54,7 +54,7 @@ pub struct PlanFile {
     pub spring_profiles: Vec<String>,
     /// Delete the entries with the prefix that the file does not have, except secrets.
     pub prune: bool,
-    /// Patterns of the keys that become secrets. `*` stands for any text, and case is ignored.
+    /// Patterns of the keys that become secrets. `*` stands for any text.
     pub secret_keys: Vec<String>,
 }
 

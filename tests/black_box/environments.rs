@@ -4,6 +4,7 @@ mod commands;
 mod consul;
 mod folder;
 mod inheritance;
+mod plans;
 mod secrets;
 
 use std::io::Write;

@@ -38,8 +38,8 @@ pub(in crate::cli) struct Export {
 
 const EXPORT_EXAMPLES: &str = "\
 Prints one line of JSON for each entry at one revision: namespace, key, type, value and labels, sorted by
-namespace and key. `confman import` reads these lines. Inherited entries, the settings of namespaces, versions
-and the history are not exported: use `confman backup` for those.
+namespace and key. `confman import` reads these lines. Inherited entries, the settings of namespaces, policies,
+quotas, versions and the history are not exported. A note names what there is of them.
 
 The formats env, dotenv, properties, yaml and json are for programs; ini, consul, etcd, azure and kubernetes are for
 other configuration stores. `confman import` reads all of them. Notes on standard error name the keys, types and
@@ -87,9 +87,11 @@ impl Export {
 
 fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
     let text = arguments.connection.run(async |client| {
-        let entries = without_secrets(read_all(&arguments.client(client), namespace, "", at).await?);
+        let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
         let text = write(format, namespace, &entries)
             .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
+        losses::note_settings(&client, &[client.namespace(namespace).await?].into_iter().flatten().collect::<Vec<_>>())
+            .await;
         losses::notes(format, namespace, &text, &entries).iter().for_each(|note| output::note(note));
         Ok(text)
     })?;
@@ -107,10 +109,12 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
     connection.run(async |client| {
         let (client, mut at) = (arguments.client(client), at.clone());
         let mut names: BTreeSet<String> = namespaces.iter().cloned().collect();
+        let mut exported = Vec::new();
         if names.is_empty() {
             let mut pages = client.namespaces("");
             while let Some(page) = pages.next_page().await? {
-                names.extend(page.items.into_iter().map(|namespace| namespace.path));
+                names.extend(page.items.iter().map(|namespace| namespace.path.clone()));
+                exported.extend(page.items);
                 at = at.or(page.revision);
             }
         }
@@ -143,10 +147,14 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
                 progress.iter_mut().for_each(|progress| progress.advance(count));
             }
             // With `--at`, a namespace without entries that has been deleted since is also reported as missing.
-            if is_empty && !namespaces.is_empty() && client.namespace(&name).await?.is_none() {
-                missing.push(name);
+            if !namespaces.is_empty() {
+                let found = client.namespace(&name).await?;
+                missing.extend((is_empty && found.is_none()).then_some(name));
+                exported.extend(found);
             }
         }
+        drop(progress);
+        losses::note_settings(&client, &exported).await;
         if missing.is_empty() {
             return Ok(());
         }

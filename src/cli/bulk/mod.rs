@@ -5,7 +5,8 @@
 //! | `export.rs`, `export/`, `import.rs` | `confman export` and `import` |
 //! | `formats.rs` | the values of `--format`, and the options that help with a file |
 //! | `folder/` | `confman pull` and `apply` |
-//! | `promote.rs`, `plan.rs` | `confman promote`; changes of many entries that are shown before they are made |
+//! | `promote.rs` | `confman promote` |
+//! | `plan/` | shows, checks and writes the plans of these commands, of `rollback --to` and of `namespaces delete` |
 
 pub(super) mod export;
 pub(super) mod folder;

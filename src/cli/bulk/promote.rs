@@ -1,12 +1,11 @@
 //! `confman promote`: copies the entries of one environment to the next.
 
-use std::collections::BTreeSet;
-
-use super::plan::{Plan, PlanOptions, Snapshot};
+use super::plan::{self, PlanOptions};
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::change::ReviewOptions;
-use crate::cli::{Failure, entries, namespaces, output};
-use crate::wire::Entry;
+use crate::cli::{Failure, output};
+use crate::plan::{Pace, Wish, kind};
+use crate::wire::PlanPromotion;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -31,7 +30,8 @@ pub(in crate::cli) struct Arguments {
 const EXAMPLES: &str = "\
 Shows the old and the new values, asks on a terminal, and writes one transaction. That fails if somebody has changed
 the second namespace in the meantime. Where a policy wants approvals, it creates a draft instead. Inherited entries are
-not copied. Entries with the label promote:never on either side are skipped, and so are secrets that you do not name.
+not copied. Entries with the label promote:never on either side are skipped, and so are secrets that you do not name,
+also if they are inherited.
 
 Examples:
   confman promote staging/shop prod/shop --dry-run
@@ -46,38 +46,14 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if from == to {
         return Err(Failure::invalid(format!("both namespaces are {from}")));
     }
+    let promotion = PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune };
     connection.run_linearizable(async |client| {
-        // With --prune, a typo would empty the other namespace.
-        client.namespace(from).await?.ok_or_else(|| namespaces::not_found(from))?;
-        let (source, mut plan) =
-            (Snapshot::read(&client, from, "").await?, Plan::new(Snapshot::read(&client, to, "").await?));
-        let all = source.entries.keys().chain(plan.target().entries.keys().filter(|_| *prune));
-        let chosen: BTreeSet<String> =
-            if keys.is_empty() { all.cloned().collect() } else { keys.iter().cloned().collect() };
-        for key in &chosen {
-            let (new, old) = (source.entries.get(key), plan.target().entries.get(key));
-            if new.is_none() && (old.is_none() || !prune) {
-                return Err(entries::not_found(from, key));
-            }
-            if let Some(why) = reason_to_skip(new.into_iter().chain(old), keys.is_empty()) {
-                output::note(&format!("skipped {key}: {why}"));
-                continue;
-            }
-            match new {
-                Some(new) => plan.set(&client, source.revealed(&client, new).await?).await?,
-                None => plan.delete(key),
-            }
+        let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await?;
+        let made =
+            plan::carry_out(&client, &plan, (options, review, format), &format!("Promote {from} to {to}")).await?;
+        if plan.notes.skipped.iter().any(|note| note.kind == kind::SECRET) {
+            output::note("name the key of a secret to include it");
         }
-        let made = plan.execute(&client, (options, review, format), &format!("Promote {from} to {to}")).await?;
-        plan.report(&made, format, &format!("promoted {from} to {to}"))
+        plan::report(&plan, &made, format, to, &format!("promoted {from} to {to}"))
     })
-}
-
-fn reason_to_skip<'a>(mut sides: impl Iterator<Item = &'a Entry> + Clone, skips_secrets: bool) -> Option<&'static str> {
-    let is_never =
-        |entry: &Entry| entry.labels.iter().flatten().any(|(name, value)| name == "promote" && value == "never");
-    if sides.clone().any(is_never) {
-        return Some("it has the label promote:never");
-    }
-    (skips_secrets && sides.any(|entry| entry.secret)).then_some("it is a secret. Name its key to include it")
 }

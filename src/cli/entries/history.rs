@@ -1,15 +1,15 @@
 //! `confman history`, `diff` and `rollback`.
 
-use std::collections::BTreeSet;
-
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
-use crate::cli::bulk::plan::{Plan, PlanOptions, Snapshot};
+use crate::cli::Failure;
+use crate::cli::bulk::plan::notes::{self, Files};
+use crate::cli::bulk::plan::{self, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, WriteOptions};
 use crate::cli::output::{self, Cell, Listing, plain};
 use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Error, RolledBack};
-use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, Slug, TxnOp, ValueType};
+use crate::plan::{Pace, Wish};
+use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -73,7 +73,7 @@ pub(in crate::cli) struct Rollback {
     /// The namespace.
     namespace: String,
     /// The key.
-    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run"])]
+    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run", "deny_warnings"])]
     key: Option<String>,
     /// A revision of the entry, like 5:42.
     revision: Option<String>,
@@ -123,7 +123,7 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     listing.end()
 }
 
-pub(in crate::cli) const DIFF_COLUMNS: &[&str] = &["CHANGE", "KEY", "BEFORE", "AFTER"];
+const DIFF_COLUMNS: &[&str] = &["CHANGE", "KEY", "BEFORE", "AFTER"];
 
 pub(in crate::cli) fn diff_row(item: DiffItem) -> Vec<Cell> {
     let change = format!("{:?}", item.change).to_lowercase();
@@ -185,34 +185,14 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         if to.is_empty() {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
-        let (then, now) =
-            (Snapshot::read(&client, namespace, to).await?, Snapshot::read(&client, namespace, "").await?);
-        if then.entries.is_empty() && client.namespace(namespace).await?.is_none() {
-            return Err(namespaces::not_found(namespace));
-        }
-        let keys = BTreeSet::from_iter(then.entries.keys().chain(now.entries.keys()).cloned());
-        let mut plan = Plan::new(now);
-        for key in &keys {
-            let (old, current) = (then.entries.get(key), plan.target().entries.get(key));
-            match old {
-                _ if old.map(|it| &it.revision) == current.map(|it| &it.revision) => {}
-                _ if *keep_secrets && old.into_iter().chain(current).any(|it| it.secret) => {
-                    output::note(&format!("skipped {key}: it is a secret"))
-                }
-                Some(old) => plan.set(&client, then.revealed(&client, old).await.map_err(without_right)?).await?,
-                None => plan.delete(key),
-            }
-        }
-        let made =
-            plan.execute(&client, (plan_options, review, format), &format!("Roll {namespace} back to {to}")).await?;
-        plan.report(&made, format, &format!("rolled back {namespace} to {to}"))
+        let rollback = PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets };
+        let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await?;
+        notes::refuse_problems(&plan.notes.problems, &Files::new())
+            .map_err(|failure| failure.advise("Add --keep-secrets, and roll each secret back by its key"))?;
+        let reason = format!("Roll {namespace} back to {to}");
+        let made = plan::carry_out(&client, &plan, (plan_options, review, format), &reason).await?;
+        plan::report(&plan, &made, format, namespace, &format!("rolled back {namespace} to {to}"))
     })
-}
-
-fn without_right(error: Error) -> Failure {
-    let is_forbidden = error.slug() == Some(Slug::Forbidden);
-    let failure = Failure::from(error);
-    if is_forbidden { failure.advise("Add --keep-secrets, and roll each secret back by its key") } else { failure }
 }
 
 pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {

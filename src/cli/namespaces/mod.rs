@@ -6,11 +6,12 @@ use clap::Subcommand;
 use serde_json::json;
 
 use crate::cli::Failure;
-use crate::cli::bulk::plan::{Made, Plan, PlanOptions, Snapshot};
+use crate::cli::bulk::plan::{self, Made, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, Format, ReadOptions};
 use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::ReviewOptions;
 use crate::client::{Client, Deleted, Error, Written};
+use crate::plan::{Pace, Wish};
 use crate::wire::{Namespace, NamespaceSettings, Slug};
 
 #[derive(clap::Args)]
@@ -139,23 +140,22 @@ async fn empty(
     namespace: &str,
     options: (&PlanOptions, &ReviewOptions, Format),
 ) -> Result<bool, Failure> {
-    client.namespace(namespace).await?.ok_or_else(|| not_found(namespace))?;
-    let mut plan = Plan::new(Snapshot::read(client, namespace, "").await?);
-    let keys = Vec::from_iter(plan.target().entries.keys().cloned());
-    keys.iter().for_each(|key| plan.delete(key));
+    let plan = plan::make(client, Wish::Emptiness(namespace.to_owned()), Pace::Atomic).await?;
     // A parent must keep its entries, and so must a namespace that this key may not delete.
-    if let Err(error) = options.1.writer(client.clone()).may_delete_namespace(namespace).await
-        && !matches!(error.slug(), Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed | Slug::ChangeRequired))
-    {
-        return Err(error.into());
+    if let Err(error) = options.1.writer(client.clone()).may_delete_namespace(namespace).await {
+        match error.slug() {
+            Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed) => {}
+            Some(Slug::ChangeRequired) if !plan.is_empty() => {}
+            _ => return Err(needs_override(error)),
+        }
     }
-    let made = plan.execute(client, options, &format!("Delete all entries of {namespace}")).await?;
+    let made = plan::carry_out(client, &plan, options, &format!("Delete all entries of {namespace}")).await?;
     if let Made::Proposed(_) = made {
         output::note("delete the namespace when this draft is published");
     }
     let is_empty = !options.0.dry_run && options.1.propose.is_none() && !matches!(made, Made::Proposed(_));
     if !is_empty {
-        plan.report(&made, options.2, "")?;
+        plan::report(&plan, &made, options.2, namespace, "")?;
     }
     Ok(is_empty)
 }
@@ -189,11 +189,6 @@ async fn update(
             written => return Ok(written?),
         }
     }
-}
-
-/// Whether a namespace is `top`, or lies below it.
-pub(super) fn is_within(namespace: &str, top: &str) -> bool {
-    namespace.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
 pub(super) fn not_found(namespace: &str) -> Failure {

@@ -20,7 +20,7 @@ use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{Secrecy, note, write_values};
+use crate::http::request::write::{DRY_RUN, Secrecy, note, write_values};
 use crate::http::response::problem::Problem;
 use crate::model::{
     ChangeRequest, ChangeState, ChangeView, Compare, Digest, Draft, Grants, Namespace, Outcome, Review, Role, Step,
@@ -79,7 +79,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "createChange",
         summary: "Propose a change",
         description: "Stores a transaction with a reason, and records the revisions of its entries. No entry changes.",
-        parameters: &[txn::DUPLICATES],
+        parameters: &[txn::DUPLICATES, DRY_RUN],
         body: &[json::<DraftRequest>()],
         answers: &[CREATED],
         ..step(CHANGES, Role::Writer, |s, c| Box::pin(create(s, c)))

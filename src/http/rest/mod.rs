@@ -19,6 +19,7 @@ pub(super) mod metrics;
 pub(super) mod namespaces;
 pub(super) mod past;
 mod patch;
+pub(super) mod plans;
 pub(super) mod policies;
 pub(super) mod quotas;
 mod resources;

@@ -12,7 +12,7 @@ use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads, wri
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{OVERRIDE, write};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
 use crate::http::request::{body, conditional, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
@@ -47,7 +47,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Create a namespace, or set its description, owner and parents",
         description: "Entries do not change. Changing the parents requires admin on the namespace, reader on all new \
                       ancestors, and `override` where a policy wants approvals.",
-        parameters: &[OVERRIDE],
+        parameters: &[DRY_RUN, OVERRIDE],
         problems: &[
             Slug::InheritanceConflict,
             Slug::ChangeRequired,

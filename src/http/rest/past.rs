@@ -78,14 +78,16 @@ pub(super) const AT: Parameter = Parameter {
 
 /// Parses a revision or a time in the query. Of the revisions of several groups, it takes that of `group`.
 pub(crate) fn moment(query: &Query, name: &str, group: GroupId) -> Result<Option<Moment>, Problem> {
-    let Some(text) = query.get(name) else { return Ok(None) };
+    query.get(name).map(|text| parse_moment(text, name, group)).transpose()
+}
+
+pub(super) fn parse_moment(text: &str, name: &str, group: GroupId) -> Result<Moment, Problem> {
     let of_group = || text.parse::<VersionVector>().ok()?.for_group(group).map(Moment::Revision);
-    let moment = Moment::parse(text).or_else(of_group).ok_or_else(|| {
+    Moment::parse(text).or_else(of_group).ok_or_else(|| {
         Problem::invalid(format!(
             "{name} is a revision like 5:42, or a time like 2026-01-02T03:04:05Z: a '+' in a URL is written %2B"
         ))
-    })?;
-    Ok(Some(moment))
+    })
 }
 
 pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Problem> {

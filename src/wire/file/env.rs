@@ -18,6 +18,11 @@ pub struct Variables {
 }
 
 impl Variables {
+    /// The variable of a key. The error says why there is none.
+    pub(crate) fn name(key: &str) -> Result<String, String> {
+        variable(key)
+    }
+
     /// The name of the next entry's variable, whose value is the entry's.
     pub fn add(&mut self, key: &str, value: &str) -> Result<String, Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };

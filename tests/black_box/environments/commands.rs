@@ -37,7 +37,7 @@ fn promote_rollback_and_delete_show_and_make_their_changes() {
     admin.says("promote a b password", 0, "nothing to change");
     admin.says("diff a b", 0, "unknown\tpassword");
     admin.put("c/password", "plain");
-    admin.says("promote a c password", 0, "c/password was not a secret before");
+    admin.says("promote a c password", 0, "c/password: it was not a secret before");
 
     let writer = User::create(&cluster, "writer", "writer");
     writer.says(&format!("rollback b --to {before}"), 3, "--keep-secrets");

@@ -9,10 +9,10 @@ use super::with_keys;
 use crate::groups::run;
 use crate::user::{User, text};
 
-struct Folder(tempfile::TempDir);
+pub(super) struct Folder(tempfile::TempDir);
 
 impl Folder {
-    fn new() -> Folder {
+    pub fn new() -> Folder {
         Folder(tempfile::tempdir().expect("a folder"))
     }
 
@@ -21,11 +21,11 @@ impl Folder {
     }
 
     /// A command with this folder as its last argument.
-    fn with(&self, words: &str) -> String {
+    pub fn with(&self, words: &str) -> String {
         format!("{words} {}", self.0.path().display())
     }
 
-    fn write(&self, name: &str, content: &str) {
+    pub fn write(&self, name: &str, content: &str) {
         fs::create_dir_all(self.path(name).parent().expect("a folder")).expect("a folder");
         fs::write(self.path(name), content).expect("a file");
     }
@@ -34,7 +34,7 @@ impl Folder {
         fs::read_to_string(self.path(name)).expect("a file")
     }
 
-    fn edit(&self, name: &str, old: &str, new: &str) {
+    pub fn edit(&self, name: &str, old: &str, new: &str) {
         assert!(self.read(name).contains(old), "{}", self.read(name));
         self.write(name, &self.read(name).replace(old, new));
     }
@@ -88,7 +88,7 @@ fn schemas_and_quotas_are_checked_for_a_reader_and_over_all_transactions() {
     admin.send("PUT policies/prod", json!({ "schemas": { "port": { "type": "integer" } } })).expect(201);
     folder.write("base.yaml", "port: high\n");
     folder.write("prod.yaml", "confman: namespace/v1\nparents: [base]\nentries: {}\n");
-    reader.says(&folder.with("apply --check"), 3, "base.yaml: port: ");
+    reader.says(&folder.with("apply --check"), 3, "base.yaml: line 1: port: ");
     folder.write("base.yaml", &String::from_iter((0..600).map(|n| format!("k{n}: {n}\n"))));
     admin.send("PUT quotas/base", json!({ "maxEntries": 599 })).expect(200);
     admin.says(&folder.with("apply"), 3, "allows 599 entries, and the plan needs 600");

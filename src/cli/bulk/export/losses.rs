@@ -1,15 +1,45 @@
-//! Finds what an import does not restore from an exported file, by reading the file as `confman import` does.
+//! Finds what an import does not restore from an export.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use crate::cli::bulk::plan::write::or_none;
+use crate::cli::output;
+use crate::client::Client;
 use crate::formats::{self, Destination, Line, Source, existing};
-use crate::wire::{Entry, ValueType};
+use crate::plan::{is_unchanged, is_within};
+use crate::wire::{Entry, Namespace, Policy, ValueType};
 
 /// Maximum number of keys that a note names.
 const KEYS_SHOWN: usize = 10;
 
-/// The notes for a file of this format, which has these entries.
+/// Names what these namespaces have besides entries.
+pub(super) async fn note_settings(client: &Client, namespaces: &[Namespace]) {
+    let having =
+        |has: fn(&Namespace) -> bool| Vec::from_iter(namespaces.iter().filter(|it| has(it)).map(|it| it.path.clone()));
+    let applies = |prefix: &String| namespaces.iter().any(|it| is_within(&it.path, prefix));
+    let policies = or_none(client.resources::<Policy>().all().await)
+        .map(|all| Vec::from_iter(all.into_iter().map(|it| it.prefix)));
+    let quotas = or_none(client.quotas().await).map(|all| Vec::from_iter(all.into_iter().map(|it| it.path)));
+    let rules = |found: Result<Vec<String>, _>| found.map(|all| Vec::from_iter(all.into_iter().filter(applies)));
+    for (what, found, advice) in [
+        ("parents", Ok(having(|it| !it.parents.is_empty())), ", and what is inherited. `confman pull` writes them"),
+        ("descriptions", Ok(having(|it| !it.description.is_empty())), ". `confman pull` writes them"),
+        ("policies", rules(policies), ". `confman backup` has them"),
+        ("quotas", rules(quotas), ". `confman backup` has them"),
+    ] {
+        match found {
+            Ok(names) if names.is_empty() => {}
+            Ok(names) => {
+                let names = listed(&Vec::from_iter(names.iter().map(String::as_str)));
+                output::note(&format!("left out the {what} of {names}{advice}"));
+            }
+            Err(error) => output::note(&format!("left out all {what}, and cannot tell whether there are any: {error}")),
+        }
+    }
+}
+
+/// The notes for a file of this format, which has these entries. It is read as `confman import` reads it.
 pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]) -> Vec<String> {
     let source = Source::named(format).expect("an import reads every format of an export");
     let objects = existing::objects(entries.iter());
@@ -33,7 +63,7 @@ pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]
         let has_labels = entry.labels.as_ref().is_some_and(|labels| !labels.is_empty());
         unlabelled.extend((has_labels && line.labels != entry.labels).then_some(key));
         existing::fit(&mut line, entry, source);
-        changed.extend((!line.matches(entry)).then_some(key));
+        changed.extend((!is_unchanged(entry, &line.into_parts().2)).then_some(key));
     }
     let of_missing = match source {
         Source::Env => "an import creates entries with the names of the variables, and --prune deletes",

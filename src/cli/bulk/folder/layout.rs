@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::refuse_any;
+use crate::cli::bulk::plan::notes::refuse_any;
 use crate::cli::{Failure, output};
 use crate::formats::Source;
 use crate::wire::check_names;
@@ -108,4 +108,18 @@ pub(super) fn ignores_case(folder: &Path) -> std::io::Result<bool> {
     fs::File::create_new(folder.join(&name))?;
     let is_same = folder.join(name.to_uppercase()).exists();
     fs::remove_file(folder.join(name)).map(|()| is_same)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_that_cannot_be_beside_each_other_are_found() {
+        let found =
+            clashes(["a.yaml", "a.yaml/b.yaml", "Shop/a.yaml", "shop/b.yaml", "c.yaml", "c/d.yaml"].into_iter());
+        assert_eq!(found.always, ["a.yaml would be both a file and a folder"]);
+        assert_eq!(found.by_case, ["Shop and shop differ only in case"]);
+        assert!(path_of("../x").is_err() && path_of("/x").is_err());
+    }
 }

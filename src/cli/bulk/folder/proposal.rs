@@ -1,12 +1,15 @@
 //! The change that holds a plan for review. Its reason begins with its name, by which the next run finds it.
 
+use crate::cli::bulk::plan::notes::Files;
+use crate::cli::bulk::plan::write::refusal;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeStep, Client};
-use crate::wire::{ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
 
 pub(super) struct Proposal<'a> {
     pub name: Option<&'a str>,
     pub reason: Option<&'a str>,
+    pub files: &'a Files,
 }
 
 /// Parses the value of `--change`.
@@ -25,12 +28,20 @@ impl Proposal<'_> {
         format!("[apply{}]", self.name.map(|name| format!(" {name}")).unwrap_or_default())
     }
 
-    /// The changes of this name that are not published yet, newest first.
+    /// The changes of this name that are not published yet, newest first. One with a namespace that has no file here
+    /// belongs to another folder.
     async fn open(&self, client: &Client) -> Result<Vec<ChangeRequest>, Failure> {
         let mut found = client.changes("", Some(ChangeState::Scheduled)).all().await?;
         found.extend(client.changes("", Some(ChangeState::Draft)).all().await?);
         found.retain(|change| change.reason.starts_with(&self.title()));
-        Ok(found)
+        let has_file = |item: &ChangeDiff| self.files.contains_key(&item.namespace);
+        let (own, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|change| change.diff.iter().all(has_file));
+        for ChangeRequest { id, .. } in others.iter().filter(|change| change.diff.iter().any(has_file)) {
+            output::note(&format!(
+                "change {id} has this name and stays open: some of its namespaces have no file here"
+            ));
+        }
+        Ok(own)
     }
 
     /// Makes the change hold this transaction. Returns what was done to it, and the change.
@@ -42,10 +53,10 @@ impl Proposal<'_> {
         let reason = format!("{} {}", self.title(), self.reason.unwrap_or("Make the cluster match the files"));
         let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
         let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
-            return Ok(("created", client.propose(&draft).await.map_err(super::apply::refusal)?));
+            return Ok(("created", client.propose(&draft).await.map_err(refusal)?));
         };
         let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
-        Ok(("edited", client.review(&old.id, ChangeStep::Edit(draft)).await.map_err(super::apply::refusal)?))
+        Ok(("edited", client.review(&old.id, ChangeStep::Edit(draft)).await.map_err(refusal)?))
     }
 
     /// Rejects the change of this name: publishing it would write what the files do not say.

@@ -8,14 +8,18 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 
 use super::layout::{self, Found};
-use super::{READS_MAX, refuse_any};
+use crate::cli::bulk::plan::notes::refuse_any;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, input, namespaces};
 use crate::client::Client;
 use crate::formats::{self, Destination, Parsed, Settings, Source, pulled};
+use crate::plan::is_within;
 use crate::real;
+
+/// The number of namespaces that are read at the same time.
+const READS_MAX: usize = 8;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -47,7 +51,7 @@ Exit codes: 0 success, 1 not found or not written, 2 usage, 3 refused, 4 unavail
 
 impl Pull {
     fn selects(&self, namespace: &str) -> bool {
-        self.namespaces.is_empty() || self.namespaces.iter().any(|top| namespaces::is_within(namespace, top))
+        self.namespaces.is_empty() || self.namespaces.iter().any(|top| is_within(namespace, top))
     }
 }
 
@@ -106,7 +110,7 @@ async fn fetch(client: &Client, arguments: &Pull) -> Result<BTreeMap<String, Str
         all.extend(page.items.into_iter().filter(|namespace| arguments.selects(&namespace.path)));
         at = at.or(page.revision);
     }
-    let is_missing = |top: &&String| !all.iter().any(|it| namespaces::is_within(&it.path, top));
+    let is_missing = |top: &&String| !all.iter().any(|it| is_within(&it.path, top));
     if let Some(missing) = arguments.namespaces.iter().find(is_missing) {
         return Err(namespaces::not_found(missing));
     }

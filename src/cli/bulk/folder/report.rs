@@ -1,115 +1,113 @@
-//! A plan for people and for pipelines.
+//! What `confman apply` prints.
 
 use serde_json::{Value, json};
 
-use super::plan::{Change, Difference};
-use crate::cli::output::{Screen, Tone, count};
-use crate::formats::{Settings, pulled};
-use crate::wire::{Labels, ValueType};
+use crate::cli::Failure;
+use crate::cli::bulk::plan::notes::{self, Files};
+use crate::cli::bulk::plan::show;
+use crate::cli::connection::Output;
+use crate::cli::output::{self, ProgressLines, Screen, count};
+use crate::plan::{Effect, Plan, Route, Settings};
 
-/// The number of equal lines that are shown around the changed ones of a value.
-const CONTEXT_LINES: usize = 2;
-
-/// A line of a diff: `+`, `-` or a space, and its text.
-type Line = (char, String);
-
-pub(super) fn summary(plan: &[Difference]) -> String {
-    let changes = plan.iter().map(|it| it.changes.len() + usize::from(it.settings.is_some())).sum();
-    format!("{} in {}", count(changes, "change", "changes"), count(plan.len(), "namespace", "namespaces"))
+pub(super) struct Report<'a> {
+    format: Output,
+    plan: &'a Plan,
+    files: &'a Files,
+    /// The work continues if nobody reads them.
+    lines: ProgressLines,
+    json: Value,
 }
 
-pub(super) fn text(plan: &[Difference], screen: Screen) -> String {
-    let mut text = String::new();
-    for difference in plan {
-        text += &(screen.paint(&heading(difference), Tone::Heading) + "\n");
-        for (sign, line) in lines(difference) {
-            let tone = match sign {
-                '+' => Tone::Good,
-                '-' => Tone::Bad,
-                _ => Tone::Plain,
-            };
-            text += &(screen.paint(&format!("{sign} {line}"), tone) + "\n");
+impl<'a> Report<'a> {
+    pub fn new(format: Output, plan: &'a Plan, files: &'a Files) -> Report<'a> {
+        Report { format, plan, files, lines: ProgressLines::new(), json: Value::Null }
+    }
+
+    pub fn plan(&mut self, route: &Route, without_file: &[&str]) {
+        let (plan, txns, mut notes) = (self.plan, route.batches().count(), Vec::new());
+        if plan.is_empty() {
+            let scope =
+                if without_file.is_empty() { "the cluster matches" } else { "the namespaces with a file match" };
+            notes.push(format!("nothing to change: {scope} the files"));
+        }
+        if !without_file.is_empty() {
+            let names = notes::capped(without_file.iter().map(|namespace| format!("`{namespace}`"))).join(", ");
+            notes
+                .push(format!("no file for {names}. Removing a file deletes nothing: use `confman namespaces delete`"));
+        }
+        if plan.notes.unlisted > 0 {
+            let entries = count(plan.notes.unlisted, "entry", "entries");
+            notes.push(format!("the cluster has {entries} that the files do not have. --prune deletes such entries"));
+        }
+        if !route.draft.is_empty() {
+            notes.push(format!("one change for review holds {}", count(route.draft.len(), "entry", "entries")));
+        }
+        if txns + usize::from(!route.draft.is_empty()) > 1 {
+            let txns = count(txns, "transaction", "transactions");
+            notes.push(format!("the plan is not atomic: it takes {txns}, and readers see the states in between"));
+        }
+        if !plan.settings.is_empty() {
+            notes.push("descriptions and parents are written in steps of their own".to_owned());
+        }
+        match self.format {
+            Output::Text => self.lines.print_painted(&show::text(plan, Screen::stdout())),
+            Output::Markdown => return self.markdown(&notes),
+            Output::Json => {
+                self.json = self.json();
+                (self.json["transactions"], self.json["review"]) = (txns.into(), (!route.draft.is_empty()).into());
+                self.json["withoutFile"] = without_file.into();
+            }
+        }
+        notes.iter().for_each(|note| output::note(note));
+    }
+
+    fn markdown(&mut self, notes: &[String]) {
+        let mut text = show::markdown(self.plan);
+        let warnings = notes::lines(&self.plan.notes.warnings, self.files).into_iter().map(|line| ('!', line));
+        if warnings.len() > 0 {
+            text += &format!("#### Warnings\n\n{}", show::block(&Vec::from_iter(warnings)));
+        }
+        let summary = (!self.plan.is_empty()).then(|| show::summary(self.plan));
+        text.extend(summary.iter().chain(notes).map(|note| format!("- {note}\n")));
+        self.lines.print(&text);
+    }
+
+    fn json(&self) -> Value {
+        let plan = self.plan;
+        let item = |effect: Effect<'_>| {
+            let mut item = show::item(plan, &effect);
+            (item["namespace"], item["file"]) = (effect.namespace.into(), json!(self.files.get(effect.namespace)));
+            (item["before"], item["after"]) =
+                (item["before"].take(), json!(effect.after.map(|seen| effect.value(seen))));
+            item
+        };
+        let show = |it: &Settings| json!({ "description": it.description, "parents": it.parents });
+        let settings = plan.settings.iter().map(|(namespace, new)| {
+            let before = plan.current(namespace).map(|old| show(&old.into()));
+            let inherited = Vec::from_iter(plan.effects_of_parents(namespace).into_iter().map(item));
+            let file = self.files.get(namespace);
+            json!({ "namespace": namespace, "file": file, "before": before, "after": show(new), "inherited": inherited })
+        });
+        json!({
+            "differs": !plan.is_empty(),
+            "items": Vec::from_iter(show::effects(plan).map(item)),
+            "settings": Vec::from_iter(settings),
+            "warnings": plan.notes.warnings,
+        })
+    }
+
+    pub fn result(&mut self, line: &str, member: &str, value: Value) {
+        match self.format {
+            Output::Text => self.lines.print(line),
+            Output::Markdown => self.lines.print(&format!("- {line}")),
+            Output::Json => self.json[member] = value,
         }
     }
-    text
-}
 
-/// Users' text is only inside of code blocks, and none of its lines can end the block: each begins with a sign.
-pub(super) fn markdown(plan: &[Difference]) -> String {
-    let mut text = String::new();
-    for difference in plan {
-        let body = String::from_iter(lines(difference).iter().map(|(sign, line)| format!("{sign} {line}\n")));
-        let fence = "`".repeat(body.split(|c| c != '`').map(str::len).max().unwrap_or_default().max(2) + 1);
-        let new = if difference.current.is_none() { " (new)" } else { "" };
-        text += &format!("#### `{}`{new}\n\n{fence}diff\n{body}{fence}\n\n", difference.namespace);
+    pub fn finish(mut self) -> Result<(), Failure> {
+        if self.format == Output::Json {
+            self.lines.print(&format!("{}\n", self.json));
+        }
+        self.lines.finish()
     }
-    text
-}
-
-pub(super) fn json(plan: &[Difference]) -> Value {
-    let items = plan.iter().flat_map(|it| it.changes.iter().map(move |change| (it, change))).map(|(of, change)| {
-        let Change { key, before, after } = change;
-        let kind = match (before, after) {
-            (None, _) => "added",
-            (_, None) => "removed",
-            _ => "changed",
-        };
-        json!({ "namespace": of.namespace, "key": key, "file": of.file, "change": kind, "before": before, "after": after })
-    });
-    let show = |it: &Settings| json!({ "description": it.description, "parents": it.parents });
-    let settings = plan.iter().filter_map(|it| {
-        let (before, after) = (it.current.as_ref().map(|_| show(&it.old_settings())), show(it.settings.as_ref()?));
-        Some(json!({ "namespace": it.namespace, "file": it.file, "before": before, "after": after }))
-    });
-    json!({ "differs": !plan.is_empty(), "items": Vec::from_iter(items), "settings": Vec::from_iter(settings) })
-}
-
-fn heading(difference: &Difference) -> String {
-    format!("{}{}", difference.namespace, if difference.current.is_none() { " (new)" } else { "" })
-}
-
-fn lines(difference: &Difference) -> Vec<Line> {
-    let mut lines = Vec::new();
-    if let Some(new) = &difference.settings {
-        let old = difference.old_settings();
-        let description = |it: &Settings| {
-            (!it.description.is_empty()).then(|| format!("(description) {}", pulled::line(&it.description)))
-        };
-        let parents = |it: &Settings| (!it.parents.is_empty()).then(|| format!("(parents) {}", it.parents.join(", ")));
-        lines.extend(compare(description(&old), description(new)));
-        lines.extend(compare(parents(&old), parents(new)));
-    }
-    for Change { key, before, after } in &difference.changes {
-        let old_labels = before.as_ref().and_then(|old| old.labels.as_ref());
-        let old = before.as_ref().map(|old| entry(key, old.value_type, &old.value, old_labels));
-        let new = after.as_ref().map(|new| entry(key, new.value_type, &new.value, new.labels.as_ref().or(old_labels)));
-        lines.extend(compare(old, new));
-    }
-    lines
-}
-
-/// An entry as in a file, with what the notation of its value does not show.
-fn entry(key: &str, value_type: ValueType, value: &str, labels: Option<&Labels>) -> String {
-    let kind = matches!(value_type, ValueType::Json | ValueType::Yaml).then(|| value_type.as_str().to_owned());
-    let labels = labels.into_iter().flatten().map(|(name, value)| format!("{name}:{}", pulled::line(value)));
-    let details = String::from_iter(kind.into_iter().chain(labels).map(|detail| format!(" [{detail}]")));
-    format!("{key}{details}: {}", pulled::value(value_type, value, 0))
-}
-
-/// The lines from the first difference to the last one, the first line, and a few equal ones around them.
-fn compare(old: Option<String>, new: Option<String>) -> Vec<Line> {
-    if old == new {
-        return Vec::new();
-    }
-    let [old, new] = [&old, &new].map(|text| Vec::from_iter(text.iter().flat_map(|text| text.split('\n'))));
-    let start = old.iter().zip(&new).take_while(|(one, other)| one == other).count();
-    let end = old[start..].iter().rev().zip(new[start..].iter().rev()).take_while(|(one, other)| one == other).count();
-    let mut before = old[..start].to_vec();
-    if start > CONTEXT_LINES + 2 {
-        before.splice(1..start - CONTEXT_LINES, ["  ..."]);
-    }
-    let after = &old[old.len() - end..][..end.min(CONTEXT_LINES)];
-    let parts =
-        [(' ', &before[..]), ('-', &old[start..old.len() - end]), ('+', &new[start..new.len() - end]), (' ', after)];
-    parts.into_iter().flat_map(|(sign, lines)| lines.iter().map(move |line| (sign, (*line).to_owned()))).collect()
 }

@@ -1,6 +1,7 @@
 //! A change as text for people.
 
 use crate::cli::output::count;
+use crate::cli::terminal::diff;
 use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, Entry, Labels, ValueType};
 
 pub(super) fn state(change: &ChangeRequest) -> String {
@@ -79,25 +80,39 @@ fn difference(item: &ChangeDiff) -> String {
     };
     let stale = if item.stale { " (stale)" } else { "" };
     let mut text = format!("\n{action} {}/{}{stale}\n", item.namespace, item.key);
-    let stored = |name: &str, sign: char, entry: &Entry| {
-        let name = format!("{name} at revision {}", entry.revision);
-        version(
-            &name,
-            sign,
+    let proposed = item.proposed.as_ref().and_then(|new| new.value.as_deref());
+    let base = item.base.as_ref().filter(|base| !base.masked).map(|base| base.value.as_str());
+    // Long values show as the lines that differ from the base.
+    let excerpt = |value: Option<&str>, sign: char| {
+        let lines = diff::of_long(base?, value?)?;
+        let signed = |(is, line): &diff::Line<'_>| format!("  {} {line}\n", if *is == '+' { sign } else { *is });
+        Some(String::from_iter(lines.iter().map(signed)))
+    };
+    let whole = |value: Option<&str>, sign: char| {
+        String::from_iter(value.iter().flat_map(|value| value.split('\n')).map(|line| format!("  {sign} {line}\n")))
+    };
+    let stored = |name: &str, entry: &Entry| {
+        heading(
+            &format!("{name} at revision {}", entry.revision),
             entry.value_type,
             entry.labels.as_ref(),
-            Some(entry.value.as_str()).filter(|_| !entry.masked),
+            entry.masked,
         )
     };
-    text.extend(item.base.iter().map(|base| stored("base", '-', base)));
+    let changed = excerpt(proposed, '+');
+    text.extend(item.base.iter().map(|entry| stored("base", entry) + &whole(base.filter(|_| changed.is_none()), '-')));
     match &item.live {
-        Some(live) => text += &stored("live", '!', live),
+        Some(live) => {
+            let value = Some(live.value.as_str()).filter(|_| !live.masked);
+            text += &(stored("live", live) + &excerpt(value, '!').unwrap_or_else(|| whole(value, '!')));
+        }
         None if item.stale => text += "  live: deleted, or too large to show\n",
         None => {}
     }
     if let Some(new) = &item.proposed {
         let labels = new.labels.as_ref().or(item.base.as_ref().and_then(|base| base.labels.as_ref()));
-        text += &version("proposed", '+', new.value_type, labels, new.value.as_deref());
+        text += &heading("proposed", new.value_type, labels, proposed.is_none());
+        text += &changed.unwrap_or_else(|| whole(proposed, '+'));
     }
     let others = item.reaches_others.map(|others| count(others as usize, "other namespace", "other namespaces"));
     let reached = Vec::from_iter(item.reaches.iter().cloned().chain(others));
@@ -107,11 +122,9 @@ fn difference(item: &ChangeDiff) -> String {
     text
 }
 
-/// One version of an entry. Each line of its value begins with the sign. A secret has none.
-fn version(name: &str, sign: char, value_type: ValueType, labels: Option<&Labels>, value: Option<&str>) -> String {
-    let mut text = format!("  {name}: {}{}", value_type.as_str(), if value.is_none() { ", a secret" } else { "" });
+/// The first line of one version of an entry.
+fn heading(name: &str, value_type: ValueType, labels: Option<&Labels>, is_secret: bool) -> String {
+    let mut text = format!("  {name}: {}{}", value_type.as_str(), if is_secret { ", a secret" } else { "" });
     text.extend(labels.into_iter().flatten().map(|(name, value)| format!(" [{name}:{value}]")));
-    text.push('\n');
-    text.extend(value.iter().flat_map(|value| value.split('\n')).map(|line| format!("  {sign} {line}\n")));
-    text
+    text + "\n"
 }

@@ -1,0 +1,132 @@
+//! What the commands do with a [plan](crate::plan): make it, show it, check it, and write it.
+//!
+//! | file | contents |
+//! |---|---|
+//! | here | options, and all steps for one namespace: `promote`, `rollback --to` and `namespaces delete` |
+//! | `notes.rs` | warnings and problems as text |
+//! | `show.rs` | the steps as a diff, as rows and as JSON |
+//! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
+
+pub(in crate::cli) mod notes;
+pub(in crate::cli) mod show;
+pub(in crate::cli) mod write;
+
+use serde_json::json;
+
+use self::notes::{Files, WarningOptions};
+use crate::cli::connection::Format;
+use crate::cli::output::{self, Screen, count};
+use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::{Failure, namespaces};
+use crate::client::Client;
+use crate::client::plans::Review;
+use crate::plan::{self, Pace, Plan, Unplanned, Wish};
+use crate::wire::{ChangeRequest, DiffItem};
+
+#[derive(clap::Args)]
+pub(in crate::cli) struct PlanOptions {
+    /// Show the changes, and let the cluster check them, without making them.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Do not ask on a terminal.
+    #[arg(long, short)]
+    yes: bool,
+    #[command(flatten)]
+    warnings: WarningOptions,
+}
+
+/// What became of a plan.
+pub(in crate::cli) enum Made {
+    /// It was empty, or a dry run.
+    Nothing,
+    /// The revision of its last transaction.
+    Written(String),
+    Proposed(Box<ChangeRequest>),
+}
+
+pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
+    plan::make(client, wish, pace).await.map_err(|unplanned| match unplanned {
+        Unplanned::Unread(error) => error.into(),
+        Unplanned::NoNamespace(namespace) => namespaces::not_found(&namespace),
+    })
+}
+
+/// Shows the plan of one namespace, asks, and writes it. Where a policy wants approvals, it proposes it with `reason`.
+pub(in crate::cli) async fn carry_out(
+    client: &Client,
+    plan: &Plan,
+    (options, review, format): (&PlanOptions, &ReviewOptions, Format),
+    reason: &str,
+) -> Result<Made, Failure> {
+    notes::refuse_problems(&plan.notes.problems, &Files::new())?;
+    if format == Format::Text && !plan.is_empty() {
+        let screen = Screen::stdout();
+        output::print_painted(&if screen.is_terminal() { show::text(plan, screen) } else { show::rows(plan, screen) })?;
+    }
+    options.warnings.tell(plan, &Files::new())?;
+    let (writer, changes) = (review.writer(client.clone()), count(plan.steps.len(), "change", "changes"));
+    let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
+    let route = write::rehearse(&writer, plan, how, options.dry_run, None).await?;
+    if let all @ 2.. = route.batches().count() {
+        output::note(&format!(
+            "{changes} exceed one transaction: they take {all}, and readers see the states in between"
+        ));
+    }
+    if plan.is_empty() || options.dry_run {
+        return Ok(Made::Nothing);
+    }
+    if !options.yes {
+        output::confirm(&format!("{reason}: make {changes}?"))?;
+    }
+    must_be_current(client, plan).await?;
+    if !route.draft.is_empty() {
+        let draft =
+            change::propose(client, review.propose.as_deref().unwrap_or(reason), plan.transaction(&route.draft));
+        return Ok(Made::Proposed(Box::new(draft.await?)));
+    }
+    let done = write::execute(&writer, plan, route.writes, |_| {}).await?;
+    Ok(done.revision.map_or(Made::Nothing, Made::Written))
+}
+
+/// Fails if the namespace is no longer what the plan has shown.
+async fn must_be_current(client: &Client, plan: &Plan) -> Result<(), Failure> {
+    for namespace in plan.namespaces() {
+        let since = client.masked().effective().diff(namespace, plan.revision(namespace), "")?.all().await?;
+        let matters = |item: &&DiffItem| {
+            plan.step(namespace, &item.key).is_some()
+                || item.before.iter().chain(&item.after).any(|it| it.from.is_none())
+        };
+        if let Some(DiffItem { key, .. }) = since.iter().find(matters) {
+            return Err(
+                write::outrun(&format!("{namespace}/{key}")).advise("Nothing was written. Run the command again")
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Prints the result. `did` says what was done, like `rolled back a to 5:42`.
+pub(in crate::cli) fn report(
+    plan: &Plan,
+    made: &Made,
+    format: Format,
+    namespace: &str,
+    did: &str,
+) -> Result<(), Failure> {
+    let items = Vec::from_iter(show::effects(plan).map(|effect| show::item(plan, &effect)));
+    let mut result = json!({ "items": items, "warnings": plan.notes.warnings, "skipped": plan.notes.skipped });
+    let changes = count(plan.steps.len(), "change", "changes");
+    let text = match made {
+        Made::Nothing if plan.is_empty() => format!("nothing to change in {namespace}\n"),
+        Made::Nothing => format!("dry run: {changes}\n"),
+        Made::Written(revision) => {
+            result["revision"] = json!(revision);
+            format!("{did}: {changes}, revision {revision}\n")
+        }
+        Made::Proposed(draft) => {
+            result["change"] = json!(draft);
+            change::created_line(draft)
+        }
+    };
+    output::print_result(format, &result, &text)
+}

@@ -1,0 +1,155 @@
+//! Checks a plan and writes it. An error says how far it got.
+
+use std::pin::pin;
+
+use futures_util::future::{Either, select};
+
+use super::notes::{self, Files};
+use crate::cli::progress::Progress;
+use crate::cli::signals::{self, Signals};
+use crate::cli::{Failure, output};
+use crate::client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
+use crate::client::{Client, Error};
+use crate::plan::{Plan, Route, Write};
+use crate::wire::{Policy, Slug};
+
+/// Decides what is written and what is proposed, and fails if the cluster would refuse that. With the names of its
+/// `files`, a plan is also checked against the schemas and quotas that a reader can see.
+pub(in crate::cli) async fn rehearse(
+    client: &Client,
+    plan: &Plan,
+    review: Review,
+    is_check: bool,
+    files: Option<&Files>,
+) -> Result<Route, Failure> {
+    if plan.is_empty() {
+        return Ok(Route::default());
+    }
+    if let Some(files) = files {
+        notes::refuse_problems(&plan.violations(&or_none(client.resources::<Policy>().all().await)?), files)?;
+    }
+    let mut rehearsal = Rehearsal::new(client, plan, is_check);
+    let route = rehearsal.route(review).await.map_err(|refused| failure(plan, refused).nothing_written())?;
+    if files.is_some() || (route.batches().count() > 1 && !rehearsal.is_of_reader()) {
+        notes::refuse_any(plan.exceeded(&or_none(client.quotas().await)?, &route), Failure::refused)?;
+    }
+    for what in rehearsal.unchecked.iter().filter(|_| is_check) {
+        output::note(&format!("could not check {what}"));
+    }
+    Ok(route)
+}
+
+/// A cluster of an earlier release has none.
+pub(in crate::cli) fn or_none<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, Error> {
+    match listed {
+        Err(Error::Refused(refusal)) if refusal.status == 404 => Ok(Vec::new()),
+        Err(error) if error.slug() == Some(Slug::UpgradeInProgress) => Ok(Vec::new()),
+        listed => listed,
+    }
+}
+
+/// Makes these writes. The first signal stops it after the current request, and a second one at once.
+pub(in crate::cli) async fn execute<'a>(
+    client: &Client,
+    plan: &'a Plan,
+    writes: Vec<Write>,
+    mut tell: impl FnMut(Event),
+) -> Result<Execution<'a>, Failure> {
+    let mut execution = Execution::new(client.clone(), plan, writes);
+    let (mut signals, mut progress) = (Signals::catch().map_err(signals::unhandled)?, Progress::new(execution.total));
+    loop {
+        progress.show(execution.done);
+        let (outcome, signal) = finish_despite_signal(execution.advance(), &mut signals).await;
+        progress.hide();
+        let (failure, is_in_doubt) = match (outcome, signal) {
+            (Some(Ok(None)), _) => return Ok(execution),
+            (Some(Ok(Some(event))), _) => {
+                tell(event);
+                match signal.filter(|_| execution.pending() > 0) {
+                    Some(signal) => (signals::interrupted(signal), false),
+                    None => continue,
+                }
+            }
+            (Some(Err(refused)), _) => {
+                let (Refused::Entries(error) | Refused::Settings(_, error)) = &refused else {
+                    return Err(failure(plan, refused));
+                };
+                let is_in_doubt = error.may_have_happened();
+                (failure(plan, refused), is_in_doubt)
+            }
+            (None, signal) => (signals::interrupted(signal.expect("only a signal abandons a request")), true),
+        };
+        let Execution { done, total, .. } = execution;
+        let doubt =
+            if is_in_doubt { format!(", possibly also the next {}", execution.pending()) } else { String::new() };
+        let what = format!("{}\n{done} of {total} changes were made{doubt}", failure.what);
+        // After a refusal, its own advice comes first.
+        let advice = failure.advice.clone().filter(|_| failure.is_refusal());
+        return Err(
+            Failure { what, ..failure }.advise(advice.unwrap_or("Run the command again to continue".to_owned()))
+        );
+    }
+}
+
+/// Finishes `work` even if a signal arrives, and returns that signal. A second signal abandons the work.
+async fn finish_despite_signal<T>(
+    work: impl Future<Output = T>,
+    signals: &mut Signals,
+) -> (Option<T>, Option<&'static str>) {
+    let mut work = pin!(work);
+    let mut first = None;
+    loop {
+        match select(work.as_mut(), pin!(signals.next_stop())).await {
+            Either::Left((done, _)) => return (Some(done), first),
+            Either::Right((signal, _)) if first.is_some() => return (None, Some(signal)),
+            Either::Right((signal, _)) => first = Some(signal),
+        }
+    }
+}
+
+impl Failure {
+    fn is_refusal(&self) -> bool {
+        self.exit_code == Failure::refused("").exit_code
+    }
+
+    fn nothing_written(self) -> Failure {
+        let advice = self.advice.as_ref().map_or(String::new(), |advice| format!(". {advice}"));
+        if self.is_refusal() { self.advise(format!("Nothing was written{advice}")) } else { self }
+    }
+}
+
+fn failure(plan: &Plan, refused: Refused) -> Failure {
+    match refused {
+        Refused::NoDraft => {
+            let what =
+                "the plan needs a review, and does not fit into one change: at most 512 entries in one Raft group";
+            Failure::refused(what).advise("Divide the entries among several changes")
+        }
+        Refused::Settings(namespace, error) if error.slug() == Some(Slug::ChangeRequired) => {
+            Failure::refused(format!("{namespace} needs approvals, and a change cannot hold its new parents"))
+                .advise("An admin of the policy can set them with --settings-only --override REASON")
+        }
+        Refused::Settings(namespace, error) => {
+            let failure = refusal(error);
+            Failure { what: format!("cannot write the settings of {namespace}: {}", failure.what), ..failure }
+        }
+        Refused::Entries(error)
+            if error.slug() == Some(Slug::QuotaExceeded) && plan.steps.iter().any(|it| it.new.is_none()) =>
+        {
+            refusal(error).advise("New entries need room before old ones are deleted: raise the quota, or delete first")
+        }
+        Refused::Entries(error) => refusal(error),
+    }
+}
+
+/// Explains a failed condition.
+pub(in crate::cli) fn refusal(error: Error) -> Failure {
+    if error.slug() != Some(Slug::PreconditionFailed) {
+        return error.into();
+    }
+    outrun(&changed_by_others(&error).first().map_or("it".to_owned(), |it| format!("{}/{}", it.namespace, it.key)))
+}
+
+pub(super) fn outrun(what: &str) -> Failure {
+    Failure::refused(format!("somebody has changed {what} since the plan was made")).advise("Run the command again")
+}

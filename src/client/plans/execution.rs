@@ -1,0 +1,109 @@
+//! Writes a plan, one request after the other.
+//!
+//! Each transaction is applied completely or not at all, and the client repeats it until a node reports the outcome. So
+//! an execution that stops knows how far it got, and a new plan of the same wish has the rest.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use super::{Refused, changed_by_others};
+use crate::client::Client;
+use crate::plan::{Pace, Plan, Write};
+use crate::wire::{FailedCompare, Namespace, Slug, TxnAnswer};
+
+/// See the module. It builds one transaction at a time.
+pub struct Execution<'a> {
+    client: Client,
+    plan: &'a Plan,
+    writes: VecDeque<Write>,
+    /// The namespaces whose settings it has written.
+    written: BTreeMap<String, Namespace>,
+    /// The changes that were made: one for each entry, and for each write of settings.
+    pub done: usize,
+    pub total: usize,
+    /// The revision of the last write.
+    pub revision: Option<String>,
+}
+
+/// What one request has done.
+#[derive(Debug)]
+pub enum Event {
+    Settings,
+    Entries(TxnAnswer),
+    /// These entries are not deleted, because somebody has changed them since the plan.
+    Kept(Vec<FailedCompare>),
+}
+
+fn changes(write: &Write) -> usize {
+    if let Write::Entries(batch) = write { batch.len() } else { 1 }
+}
+
+impl<'a> Execution<'a> {
+    pub fn new(client: Client, plan: &'a Plan, writes: Vec<Write>) -> Execution<'a> {
+        let total = writes.iter().map(changes).sum();
+        Execution { client, plan, writes: writes.into(), written: BTreeMap::new(), done: 0, total, revision: None }
+    }
+
+    /// The changes of the next request. They are in doubt if that is abandoned, or if its outcome is unknown.
+    pub fn pending(&self) -> usize {
+        self.writes.front().map_or(0, changes)
+    }
+
+    /// Makes the next write. `None` after the last one.
+    pub async fn advance(&mut self) -> Result<Option<Event>, Refused> {
+        loop {
+            let event = match self.writes.front().cloned() {
+                None => return Ok(None),
+                Some(Write::Settings(namespace, new)) => {
+                    let current = self.written.get(&namespace).or(self.plan.current(&namespace));
+                    let written = self.client.write_settings((&namespace, current), &new, false).await;
+                    let written = written.map_err(|error| Refused::Settings(namespace.clone(), error))?;
+                    self.revision = Some(written.revision.clone());
+                    self.written.insert(namespace, written);
+                    Event::Settings
+                }
+                Some(Write::Entries(batch)) => match self.client.restore(&self.plan.transaction(&batch)).await {
+                    Ok(answer) => {
+                        self.revision = Some(answer.revision.clone());
+                        Event::Entries(answer)
+                    }
+                    Err(error) if error.slug() == Some(Slug::DifferentGroups) => {
+                        let parts = self.plan.batches(batch, true);
+                        if parts.len() == 1 {
+                            return Err(Refused::Entries(error));
+                        }
+                        self.replace(parts);
+                        continue;
+                    }
+                    Err(error) => {
+                        let changed = changed_by_others(&error);
+                        if changed.is_empty() || self.plan.pace() == Pace::Atomic {
+                            return Err(Refused::Entries(error));
+                        }
+                        self.leave_out(batch, &changed);
+                        return Ok(Some(Event::Kept(changed)));
+                    }
+                },
+            };
+            self.done += self.pending();
+            self.writes.pop_front();
+            return Ok(Some(event));
+        }
+    }
+
+    /// The whole transaction was refused. It is repeated without these entries.
+    fn leave_out(&mut self, mut batch: Vec<usize>, changed: &[FailedCompare]) {
+        let names = BTreeSet::from_iter(changed.iter().map(|it| (&it.namespace, &it.key)));
+        self.total -= batch.len();
+        batch.retain(|n| !names.contains(&(&self.plan.steps[*n].namespace, &self.plan.steps[*n].key)));
+        self.total += batch.len();
+        self.replace(vec![batch]);
+    }
+
+    /// Puts these transactions in the place of the next one.
+    fn replace(&mut self, batches: Vec<Vec<usize>>) {
+        self.writes.pop_front();
+        for batch in batches.into_iter().rev().filter(|batch| !batch.is_empty()) {
+            self.writes.push_front(Write::Entries(batch));
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Makes, rehearses and executes [plans](crate::plan). Not a stable interface.
+//!
+//! | file | contents |
+//! |---|---|
+//! | here | the client as the source of a plan, and the requests of its writes |
+//! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
+//! | `execution.rs` | the writes, one after the other |
+
+mod execution;
+mod rehearsal;
+
+use http::Method;
+
+pub use self::execution::{Event, Execution};
+pub use self::rehearsal::{Rehearsal, Review};
+use super::call::Call;
+use super::operations::json;
+use super::{Client, Error, path};
+use crate::plan::{Listed, Settings, Source};
+use crate::wire::{Entry, FailedCompare, Namespace, NamespaceSettings, SetNamespaceRequest, Slug};
+
+/// Why a plan cannot be written.
+#[derive(Debug)]
+pub enum Refused {
+    Entries(Error),
+    /// The settings of this namespace.
+    Settings(String, Error),
+    /// It needs a review, and does not fit into one change request.
+    NoDraft,
+}
+
+impl Source for Client {
+    type Error = Error;
+
+    async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Error> {
+        match Client::namespaces(self, "").all().await {
+            // Only a cluster of several groups can serve a namespace, and not their list.
+            Err(Error::Unavailable { .. }) if self.has_response().await => Ok(None),
+            listed => listed.map(Some),
+        }
+    }
+
+    async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {
+        Client::namespace(self, path).await
+    }
+
+    async fn entries(&self, namespace: &str, at: &str, is_effective: bool) -> Result<Listed, Error> {
+        let client = Client { is_effective, ..self.masked() };
+        let (mut pages, mut listed) = (client.list_at(namespace, "", at)?, Listed::default());
+        while let Some(mut page) = pages.next_page().await? {
+            listed.revision = page.revision.unwrap_or_default();
+            listed.entries.append(&mut page.items);
+        }
+        Ok(listed)
+    }
+
+    async fn secret(&self, namespace: &str, key: &str, at: &str) -> Result<Option<Entry>, Error> {
+        self.get_at(namespace, key, at).await
+    }
+
+    fn is_forbidden(error: &Error) -> bool {
+        error.slug() == Some(Slug::Forbidden)
+    }
+
+    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        work()
+    }
+}
+
+impl Client {
+    /// Whether a node responds within a short time.
+    async fn has_response(&self) -> bool {
+        Client { timeout: self.timeout / 8, ..self.clone() }.health().await.is_ok()
+    }
+
+    /// Sets the settings of a namespace, unless it has changed since it was `current`.
+    async fn write_settings(
+        &self,
+        (namespace, current): (&str, Option<&Namespace>),
+        new: &Settings,
+        is_dry_run: bool,
+    ) -> Result<Namespace, Error> {
+        let (description, parents) = (new.description.clone(), Some(new.parents.clone()));
+        let body = match current {
+            // Without parents, the request is also valid before an upgrade is finished.
+            Some(old) if old.parents == new.parents => {
+                json(&SetNamespaceRequest { description, owner: old.owner.clone() })
+            }
+            _ => json(&NamespaceSettings { description: Some(description), owner: None, parents }),
+        };
+        let path = path::namespace(namespace)? + if is_dry_run { "?dryRun=true" } else { "" };
+        let call = Call::write(Method::PUT, path, body).if_revision(current.map(|old| old.revision.as_str()));
+        Ok(self.put(call).await?.now)
+    }
+}
+
+/// The entries for which a transaction was refused, because somebody has changed them since they were read.
+pub fn changed_by_others(error: &Error) -> Vec<FailedCompare> {
+    let Error::Refused(refusal) = error else { return Vec::new() };
+    let failed = refusal.problem.as_ref().and_then(|problem| problem.members.get("failed"));
+    failed.and_then(|failed| serde_json::from_value(failed.clone()).ok()).unwrap_or_default()
+}

@@ -1,0 +1,243 @@
+//! `POST /api/v1/plans`: makes a [plan](crate::plan) with the rights of the caller, and writes nothing.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use axum::http::StatusCode;
+use axum::response::Response;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+
+use super::past::parse_moment;
+use crate::api::{EntryQuery, Moment, PageRequest, ReadOptions, Reader};
+use crate::base::limits::{PAGE_ITEMS_MAX, limits};
+use crate::formats::{self, Unreadable};
+use crate::host::Work;
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Endpoint, answer, json, local};
+use crate::http::request::admit::Call;
+use crate::http::request::body;
+use crate::http::response::problem::Problem;
+use crate::http::response::shape;
+use crate::model::{Key, Namespace, Role};
+use crate::plan::{self, File, FileOptions, Listed, Pace, Source, Unplanned, Wish, kind};
+use crate::wire::{self, PlanFile, PlanNote, PlanRequest, Slug};
+
+limits! {
+    /// The number of plans that a node makes at the same time. Each has all its entries in memory.
+    pub(crate) PLANS_MAX: usize = 2;
+    /// How long a request waits for its turn.
+    TURN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(10);
+    /// What one plan reads. The first is also the number of its steps.
+    ENTRIES_MAX: usize = 100_000;
+    BYTES_MAX: usize = 64 << 20;
+    READS_MAX: usize = 1000;
+    /// The number of patterns of secrets, and of Spring profiles.
+    OPTIONS_MAX: usize = 1000;
+}
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
+    id: "plan",
+    summary: "Plan a change of many entries",
+    description: "Compares a file, edits, a promotion or a rollback with the latest state. It returns the effective \
+                  entries before and after, warnings, and the transactions to send. It writes nothing, and requires \
+                  reader on the namespaces in the request. A plan reads at most 100,000 entries or 64 MiB.",
+    body: &[json::<PlanRequest>()],
+    answers: &[answer(200, "The plan. An invalid file is one of its problems.", &[json::<wire::Plan>()])],
+    problems: &[
+        Slug::NotFound,
+        Slug::Compacted,
+        Slug::NotAMember,
+        Slug::VersionNotReached,
+        Slug::VersionUnknown,
+        Slug::SecretUnavailable,
+    ],
+    ..local("POST", "/api/v1/plans", Access::Somewhere(Role::Reader), |s, c| Box::pin(post(s, c)))
+}];
+
+const EXAMPLE: &str = r#"{"namespace":"a","edits":[{"key":"k","set":{"value":"..."}},{"key":"old"}]}"#;
+
+async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let host = state.host();
+    let request: PlanRequest = body::json(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let reader = call.reader(&state).linearizable().await?;
+    for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
+        reader.require(&namespace_of(namespace)?)?;
+    }
+    let turn = host.until(host.clock.now().after(TURN_TIMEOUT.get()), state.plans().acquire()).await;
+    let _turn =
+        turn.ok_or_else(|| Problem::new(Slug::Overloaded, "this node is busy with other plans").retry_later())?;
+    // Its transactions have the values of the request, and the secrets that it copies.
+    call.context.disclosed.mark();
+    let wish = match host.offload(Work::Compute, move || wish(request)).await? {
+        Ok(wish) => wish,
+        Err(unreadable) => return Ok(shape::json(StatusCode::OK, None, &of_unreadable(unreadable))),
+    };
+    let source = Node { state: &state, reader, used: Default::default() };
+    let plan = plan::make(&source, wish, Pace::Atomic).await.map_err(|unplanned| match unplanned {
+        Unplanned::Unread(problem) => problem,
+        Unplanned::NoNamespace(path) => Problem::new(Slug::NotFound, format!("the namespace {path} does not exist")),
+    })?;
+    let json = host.offload(Work::Compute, move || shape::to_json(&plan.into_wire())).await;
+    Ok(shape::json_bytes(StatusCode::OK, None, json))
+}
+
+fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
+    let PlanRequest { namespace, file, edits, promote, rollback } = request;
+    let target = || namespace.clone().ok_or_else(|| Problem::invalid("invalid body: missing field `namespace`"));
+    Ok(Ok(match (file, edits, promote, rollback) {
+        (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
+        (None, Some(edits), None, None) if edits.len() > ENTRIES_MAX.get() => return Err(too_large()),
+        (None, Some(edits), None, None) => Wish::Edits(target()?, edits),
+        (None, None, Some(promotion), None) if Some(&promotion.from) == namespace.as_ref() => {
+            return Err(Problem::invalid("a promotion copies from one namespace to another"));
+        }
+        (None, None, Some(promotion), None) => Wish::Promotion(target()?, promotion),
+        (None, None, None, Some(rollback)) if rollback.to.is_empty() => return Err(Problem::invalid("`to` is empty")),
+        (None, None, None, Some(rollback)) => Wish::Rollback(target()?, rollback),
+        _ => return Err(Problem::invalid(format!("send one of file, edits, promote and rollback, like {EXAMPLE}"))),
+    }))
+}
+
+fn read(file: PlanFile, namespace: Option<String>) -> Result<Result<File, Unreadable>, Problem> {
+    let PlanFile { name, text, base64, format, prefix, separator, spring_profiles, prune, secret_keys } = file;
+    let bytes = match (text, base64) {
+        (Some(text), None) => text.into_bytes(),
+        (None, Some(text)) => BASE64.decode(text).map_err(|_| Problem::invalid("invalid base64"))?,
+        _ => return Err(Problem::invalid("a file has either text or base64")),
+    };
+    let named = |name: String| {
+        let all = formats::Source::SELECTABLE.map(formats::Source::name).join(", ");
+        formats::Source::named(&name).ok_or_else(|| Problem::invalid(format!("format is one of {all}")))
+    };
+    let is_name = |text: &String| text.len() <= formats::KEY_BYTES_MAX;
+    let lists = [&spring_profiles, &secret_keys];
+    if lists.iter().any(|list| list.len() > OPTIONS_MAX.get())
+        || !lists.into_iter().flatten().chain([&prefix]).chain(&separator).all(is_name)
+    {
+        let max = OPTIONS_MAX.get();
+        return Err(Problem::invalid(format!(
+            "a file has at most {max} patterns or profiles, and no option is longer than a key"
+        )));
+    }
+    let (name, format) = (name.map(Into::into), format.map(named).transpose()?);
+    let options = FileOptions {
+        name,
+        format,
+        namespace,
+        prefix,
+        separator,
+        profiles: spring_profiles,
+        prune,
+        secret_keys,
+        ..Default::default()
+    };
+    match File::read(&bytes, options) {
+        Ok(file) if file.parsed.lines.len() + file.parsed.problems.iter().len() > ENTRIES_MAX.get() => Err(too_large()),
+        read => Ok(read),
+    }
+}
+
+fn of_unreadable(Unreadable { what, advice, .. }: Unreadable) -> wire::Plan {
+    let numbered = what.strip_prefix("line ").and_then(|rest| rest.split_once(": "));
+    let (line, what) =
+        numbered.and_then(|(line, what)| Some((Some(line.parse().ok()?), what))).unwrap_or((None, &what));
+    let message = advice.map_or(what.to_owned(), |advice| format!("{what}. {advice}"));
+    let problem = PlanNote { kind: kind::FILE.to_owned(), message, line, ..PlanNote::default() };
+    wire::Plan { problems: vec![problem], ..wire::Plan::default() }
+}
+
+fn namespace_of(path: &str) -> Result<Namespace, Problem> {
+    Namespace::parse(path).map_err(|error| Problem::invalid(error.to_string()))
+}
+
+fn too_large() -> Problem {
+    let (entries, megabytes, reads) = (ENTRIES_MAX.get(), BYTES_MAX.get() >> 20, READS_MAX.get());
+    let detail =
+        format!("a plan has at most {entries} entries or {megabytes} MiB, from {reads} reads: use the command line");
+    Problem::new(Slug::PayloadTooLarge, detail)
+}
+
+/// This node as the source of one plan.
+struct Node<'a> {
+    state: &'a HttpState,
+    reader: Reader<'a>,
+    /// Reads, entries and bytes.
+    used: [AtomicUsize; 3],
+}
+
+impl Node<'_> {
+    /// Counts one read.
+    fn spend(&self, entries: usize, bytes: usize) -> Result<(), Problem> {
+        let limits = [(1, READS_MAX.get()), (entries, ENTRIES_MAX.get()), (bytes, BYTES_MAX.get())];
+        let is_within = |(used, (more, max)): (&AtomicUsize, _)| used.fetch_add(more, Ordering::Relaxed) + more <= max;
+        if self.used.iter().zip(limits).all(is_within) { Ok(()) } else { Err(too_large()) }
+    }
+
+    fn moment(&self, namespace: &Namespace, at: &str) -> Result<Option<Moment>, Problem> {
+        let group = self.state.groups().group_of(namespace);
+        (!at.is_empty()).then(|| parse_moment(at, "`to`", group)).transpose()
+    }
+}
+
+impl Source for Node<'_> {
+    type Error = Problem;
+
+    async fn namespaces(&self) -> Result<Option<Vec<wire::Namespace>>, Problem> {
+        let (mut all, mut cursor) = (Vec::new(), None::<String>);
+        loop {
+            let page = PageRequest { limit: PAGE_ITEMS_MAX, cursor: cursor.as_deref() };
+            let (_, found, next) = match self.reader.namespaces("", page).await.map_err(Problem::from) {
+                Err(problem) if problem.slug.status() == 503 && self.state.groups().splits() > 0 => return Ok(None),
+                listed => listed?,
+            };
+            self.spend(0, found.iter().map(|it| it.path.len() + it.description.len() + it.owner.len()).sum())?;
+            all.extend(found);
+            cursor = next;
+            if cursor.is_none() {
+                return Ok(Some(all));
+            }
+        }
+    }
+
+    async fn namespace(&self, path: &str) -> Result<Option<wire::Namespace>, Problem> {
+        self.spend(0, 0)?;
+        let (_, found, _) = self.reader.namespaces(path, PageRequest { limit: 1, cursor: None }).await?;
+        Ok(found.into_iter().find(|namespace| namespace.path == path))
+    }
+
+    async fn entries(&self, namespace: &str, at: &str, is_effective: bool) -> Result<Listed, Problem> {
+        let (namespace, mut listed) = (namespace_of(namespace)?, Listed::default());
+        let at = self.moment(&namespace, at)?;
+        let mut query = EntryQuery { at, is_effective, ..EntryQuery::all(namespace.clone()) };
+        loop {
+            let page = self.reader.entries(&query).await?;
+            self.spend(
+                page.entries.len(),
+                page.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum(),
+            )?;
+            listed.entries.extend(page.entries.into_iter().map(|entry| Reader::masked(entry, &namespace)));
+            (query.at, query.after) = (Some(Moment::Revision(page.revision)), page.next);
+            if query.after.is_none() {
+                return Ok(Listed { revision: page.revision.to_string(), ..listed });
+            }
+        }
+    }
+
+    async fn secret(&self, namespace: &str, key: &str, at: &str) -> Result<Option<wire::Entry>, Problem> {
+        let (namespace, key) =
+            (namespace_of(namespace)?, Key::parse(key).map_err(|error| Problem::invalid(error.to_string()))?);
+        let options = ReadOptions { at: self.moment(&namespace, at)?, is_effective: false };
+        self.spend(0, 0)?;
+        let Some(entry) = self.reader.entry(&namespace, &key, options).await?.value else { return Ok(None) };
+        let plain = self.reader.plain(&entry).await?;
+        Ok(Some(Reader::masked(entry, &namespace).revealed(plain)))
+    }
+
+    fn is_forbidden(problem: &Problem) -> bool {
+        problem.slug == Slug::Forbidden
+    }
+
+    async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
+        self.state.host().offload(Work::Compute, work).await
+    }
+}

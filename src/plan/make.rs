@@ -1,0 +1,253 @@
+//! Reads what a wish needs, and makes its plan.
+
+use std::collections::BTreeSet;
+
+use futures_util::future::try_join_all;
+
+use super::state::{State, Stored};
+use super::{Pace, Plan, Wanted, kind, wishes};
+use crate::wire::{Entry, Namespace, PlanEdit, PlanPromotion, PlanRollback};
+
+/// The number of namespaces that are read at the same time.
+const READS_MAX: usize = 8;
+/// The number of heirs whose entries are read. Further ones count as overriding nothing.
+const HEIRS_READ_MAX: usize = 100;
+
+/// A cluster, with the rights of one caller. All reads of the current state must be linearizable: an entry that seems to
+/// have its value already gets no step.
+pub trait Source: Sync {
+    type Error: Send;
+
+    /// All namespaces that the caller may read. `None` if a Raft group does not respond.
+    fn namespaces(&self) -> impl Future<Output = Result<Option<Vec<Namespace>>, Self::Error>> + Send;
+
+    fn namespace(&self, path: &str) -> impl Future<Output = Result<Option<Namespace>, Self::Error>> + Send;
+
+    /// The entries of a namespace, with masked secrets. An empty `at` means now.
+    fn entries(
+        &self,
+        namespace: &str,
+        at: &str,
+        is_effective: bool,
+    ) -> impl Future<Output = Result<Listed, Self::Error>> + Send;
+
+    /// A stored entry with its plain text.
+    fn secret(
+        &self,
+        namespace: &str,
+        key: &str,
+        at: &str,
+    ) -> impl Future<Output = Result<Option<Entry>, Self::Error>> + Send;
+
+    fn is_forbidden(error: &Self::Error) -> bool;
+
+    /// Runs work whose time grows with the plan.
+    fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> impl Future<Output = T> + Send;
+}
+
+/// The entries of a namespace at one revision.
+#[derive(Default)]
+pub struct Listed {
+    pub entries: Vec<Entry>,
+    pub revision: String,
+}
+
+/// What somebody wants. The first member is the namespace to change.
+pub enum Wish {
+    #[cfg(feature = "node")]
+    Files(Vec<super::File>),
+    Edits(String, Vec<PlanEdit>),
+    Promotion(String, PlanPromotion),
+    Rollback(String, PlanRollback),
+    /// No entries.
+    Emptiness(String),
+}
+
+/// Why there is no plan.
+#[derive(Debug)]
+pub enum Unplanned<E> {
+    Unread(E),
+    NoNamespace(String),
+}
+
+impl<E> From<E> for Unplanned<E> {
+    fn from(error: E) -> Unplanned<E> {
+        Unplanned::Unread(error)
+    }
+}
+
+/// Makes the plan of a wish.
+pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
+    let (mut state, listed) = (State::default(), source.namespaces().await?);
+    state.is_listed = listed.is_some();
+    listed.into_iter().flatten().for_each(|namespace| state.add_namespace(namespace));
+    let (state, wanted) = want(source, state, wish).await?;
+    let mut plan = source.compute(move || Plan::new(state, wanted, pace)).await;
+    let heirs = Vec::from_iter(plan.unread_heirs().into_iter().take(HEIRS_READ_MAX));
+    load(source, &mut plan.state, heirs).await?;
+    Ok(source.compute(move || plan.with_warnings()).await)
+}
+
+async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(State, Wanted), Unplanned<S::Error>> {
+    let must_exist = |state: &State, namespace: &String| match state.namespaces.contains_key(namespace) {
+        true => Ok(()),
+        false => Err(Unplanned::NoNamespace(namespace.clone())),
+    };
+    let (mut state, wanted) = match wish {
+        #[cfg(feature = "node")]
+        Wish::Files(files) => return Ok(want_files(source, state, files).await?),
+        Wish::Edits(namespace, edits) => {
+            load(source, &mut state, vec![namespace.clone()]).await?;
+            with(source, state, move |_| wishes::edits(&namespace, edits)).await
+        }
+        Wish::Promotion(to, promotion) => {
+            load(source, &mut state, vec![promotion.from.clone(), to.clone()]).await?;
+            // With `prune`, a typo would empty the other namespace.
+            must_exist(&state, &promotion.from)?;
+            let at = state.revision(&promotion.from).to_owned();
+            let (state, mut wanted) = with(source, state, move |state| wishes::promotion(state, &to, &promotion)).await;
+            copy_secrets(source, &mut wanted, &at).await?;
+            (state, wanted)
+        }
+        Wish::Rollback(namespace, rollback) => {
+            let then = source.entries(&namespace, &rollback.to, false).await?;
+            load(source, &mut state, vec![namespace.clone()]).await?;
+            if then.entries.is_empty() {
+                must_exist(&state, &namespace)?;
+            }
+            let at = then.revision.clone();
+            let want = move |state: &State| wishes::rollback(state, &namespace, &Stored::from(then), &rollback);
+            let (state, mut wanted) = with(source, state, want).await;
+            copy_secrets(source, &mut wanted, &at).await?;
+            (state, wanted)
+        }
+        Wish::Emptiness(namespace) => {
+            load(source, &mut state, vec![namespace.clone()]).await?;
+            must_exist(&state, &namespace)?;
+            with(source, state, move |state| wishes::emptiness(state, &namespace)).await
+        }
+    };
+    let sets = wanted.steps.iter().filter(|step| step.new.is_some());
+    let secrets = masked(&state, sets.map(|step| (step.namespace.as_str(), step.key.as_str())));
+    reveal(source, &mut state, secrets).await?;
+    Ok((state, wanted))
+}
+
+#[cfg(feature = "node")]
+async fn want_files<S: Source>(
+    source: &S,
+    mut state: State,
+    files: Vec<super::File>,
+) -> Result<(State, Wanted), S::Error> {
+    let targets = BTreeSet::from_iter(files.iter().flat_map(super::File::namespaces));
+    let targets = Vec::from_iter(targets.into_iter().map(str::to_owned));
+    load(source, &mut state, targets).await?;
+    // A parent that does not exist is a problem of the plan, and so is one that the caller may not read.
+    let mut parents = Vec::new();
+    for parent in Vec::from_iter(files.iter().flat_map(super::File::parents)) {
+        if find(source, &mut state, parent).await? {
+            parents.push(parent.clone());
+        }
+    }
+    load(source, &mut state, parents).await?;
+    let read_again = move |state: &State| {
+        let files = Vec::from_iter(files.into_iter().map(|file| file.fitted(state)));
+        (masked(state, files.iter().flat_map(super::File::secrets_to_set)), files)
+    };
+    let (mut state, (secrets, files)) = with(source, state, read_again).await;
+    reveal(source, &mut state, secrets).await?;
+    Ok(with(source, state, move |state| super::files::wanted(state, files)).await)
+}
+
+async fn with<S: Source, T: Send + 'static>(
+    source: &S,
+    state: State,
+    work: impl FnOnce(&State) -> T + Send + 'static,
+) -> (State, T) {
+    let lend = move || {
+        let result = work(&state);
+        (state, result)
+    };
+    source.compute(lend).await
+}
+
+/// Whether a namespace exists, and the caller may read it.
+async fn find<S: Source>(source: &S, state: &mut State, path: &str) -> Result<bool, S::Error> {
+    if !state.is_listed && !state.namespaces.contains_key(path) {
+        match source.namespace(path).await {
+            Err(error) if S::is_forbidden(&error) => {}
+            found => found?.into_iter().for_each(|namespace| state.add_namespace(namespace)),
+        }
+    }
+    Ok(state.namespaces.contains_key(path))
+}
+
+/// Reads the entries of these namespaces and of their ancestors.
+async fn load<S: Source>(source: &S, state: &mut State, mut open: Vec<String>) -> Result<(), S::Error> {
+    let mut unread = BTreeSet::new();
+    while let Some(namespace) = open.pop() {
+        if state.stored.get(&namespace).is_some_and(|stored| !stored.is_hidden) || unread.contains(&namespace) {
+            continue;
+        }
+        find(source, state, &namespace).await?;
+        for parent in state.family.parents(&namespace).to_vec() {
+            if find(source, state, &parent).await? {
+                open.push(parent);
+            }
+        }
+        unread.insert(namespace);
+    }
+    let unread = Vec::from_iter(unread);
+    for part in unread.chunks(READS_MAX) {
+        let reads = Vec::from_iter(part.iter().map(|namespace| source.entries(namespace, "", false)));
+        let lists = try_join_all(reads).await?;
+        let stored = source.compute(move || Vec::from_iter(lists.into_iter().map(Stored::from))).await;
+        state.stored.extend(part.iter().cloned().zip(stored));
+    }
+    for namespace in &unread {
+        if state.hidden_parents(namespace).next().is_some() {
+            let effective = source.entries(namespace, "", true).await?;
+            state.add_hidden(namespace, effective.entries);
+        }
+    }
+    Ok(())
+}
+
+/// Those of these entries that are masked secrets.
+fn masked<'a>(state: &State, names: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<(String, String)> {
+    let secrets = names.filter(|(namespace, key)| state.own(namespace, key).is_some_and(|entry| entry.masked));
+    secrets.map(|(namespace, key)| (namespace.to_owned(), key.to_owned())).collect()
+}
+
+/// Reads the secrets that a plan would set, if the caller may. The others count as different from any value, so a plan
+/// tells nothing about a guess.
+async fn reveal<S: Source>(source: &S, state: &mut State, names: Vec<(String, String)>) -> Result<(), S::Error> {
+    for (namespace, key) in names {
+        let Some(stored) = state.stored.get_mut(&namespace) else { continue };
+        match source.secret(&namespace, &key, &stored.revision).await {
+            Err(error) if S::is_forbidden(&error) => {}
+            found => stored.entries.extend(found?.map(|entry| (key, entry))),
+        }
+    }
+    Ok(())
+}
+
+/// Gives the steps that copy a secret its plain text. One that the caller may not read is a problem.
+async fn copy_secrets<S: Source>(source: &S, wanted: &mut Wanted, at: &str) -> Result<(), S::Error> {
+    for mut step in std::mem::take(&mut wanted.steps) {
+        if let Some((origin, new)) = step.origin.as_ref().filter(|origin| origin.masked).zip(step.new.as_mut()) {
+            let found = match source.secret(&origin.namespace, &origin.key, at).await {
+                Err(error) if S::is_forbidden(&error) => None,
+                found => found?,
+            };
+            let Some(entry) = found.filter(|entry| !entry.masked) else {
+                let why = format!("your key may not read the secrets of {}", origin.namespace);
+                wanted.notes.problems.push(step.note(kind::SECRET, why));
+                continue;
+            };
+            new.value = entry.value;
+        }
+        wanted.steps.push(step);
+    }
+    Ok(())
+}

@@ -1,0 +1,85 @@
+//! What a cluster has, as far as a plan has read it.
+
+use std::collections::BTreeMap;
+
+use super::family::Family;
+use super::make::Listed;
+use crate::wire::{Entry, Namespace};
+
+#[derive(Default)]
+pub(super) struct State {
+    /// The namespaces that the caller may read.
+    pub namespaces: BTreeMap<String, Namespace>,
+    /// Whether those are all. Otherwise they are the ones that were asked for, and heirs are unknown.
+    pub is_listed: bool,
+    pub family: Family,
+    pub stored: BTreeMap<String, Stored>,
+}
+
+/// The entries of one namespace. Secrets are masked, except those that were compared or copied.
+#[derive(Default)]
+pub(super) struct Stored {
+    pub entries: BTreeMap<String, Entry>,
+    pub revision: String,
+    /// The caller may not read the namespace. Its entries are those that show in a child, also from its ancestors.
+    pub is_hidden: bool,
+}
+
+impl From<Listed> for Stored {
+    fn from(Listed { entries, revision }: Listed) -> Stored {
+        let entries = entries.into_iter().map(|entry| (entry.key.clone(), entry)).collect();
+        Stored { entries, revision, is_hidden: false }
+    }
+}
+
+impl State {
+    pub fn add_namespace(&mut self, namespace: Namespace) {
+        self.family.set(&namespace.path, namespace.parents.clone());
+        self.namespaces.insert(namespace.path.clone(), namespace);
+    }
+
+    /// The parents that the caller may not read.
+    pub fn hidden_parents(&self, namespace: &str) -> impl Iterator<Item = &String> {
+        self.family.parents(namespace).iter().filter(|parent| !self.namespaces.contains_key(*parent))
+    }
+
+    /// Takes from the effective entries of a namespace what its hidden parents contribute.
+    pub fn add_hidden(&mut self, namespace: &str, effective: Vec<Entry>) {
+        let hidden = Vec::from_iter(self.hidden_parents(namespace).cloned());
+        for parent in &hidden {
+            self.stored.entry(parent.clone()).or_default().is_hidden = true;
+        }
+        let lineage = self.family.lineage(namespace);
+        for mut entry in effective {
+            let Some(from) = entry.from.take() else { continue };
+            if lineage.contains(&from.as_str()) && !hidden.contains(&from) {
+                continue;
+            }
+            let parent = hidden.iter().find(|parent| **parent == from).or(hidden.first());
+            if let Some(stored) = parent.and_then(|parent| self.stored.get_mut(parent)) {
+                stored.entries.insert(entry.key.clone(), Entry { namespace: from, ..entry });
+            }
+        }
+    }
+
+    pub fn revision(&self, namespace: &str) -> &str {
+        self.stored.get(namespace).map_or("", |stored| &stored.revision)
+    }
+
+    /// The entries that a namespace stores, in the order of their keys.
+    pub fn entries(&self, namespace: &str) -> impl Iterator<Item = &Entry> + use<'_> {
+        self.stored.get(namespace).into_iter().flat_map(|stored| stored.entries.values())
+    }
+
+    pub fn own(&self, namespace: &str, key: &str) -> Option<&Entry> {
+        self.stored.get(namespace)?.entries.get(key)
+    }
+
+    /// The entry that an application sees. It has the namespace that stores it.
+    pub fn effective(&self, namespace: &str, key: &str) -> Option<&Entry> {
+        if self.family.parents(namespace).is_empty() {
+            return self.own(namespace, key);
+        }
+        self.family.lineage(namespace).into_iter().find_map(|source| self.own(source, key))
+    }
+}
