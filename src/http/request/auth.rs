@@ -201,7 +201,8 @@ impl Credentials for HttpState {
             Proof::KeyInFile { sha256, .. } => self.keys().find(sha256).is_some_and(|now| {
                 (&now.principal, &now.rights, &now.proof) == (&caller.principal, &caller.rights, &caller.proof)
             }),
-            Proof::KeyInCluster { name, sha256 } => self.api().api_key(sha256).is_some_and(|now| {
+            // Only group 0 has the keys, whichever replica serves the request.
+            Proof::KeyInCluster { name, sha256 } => self.0.api.api_key(sha256).is_some_and(|now| {
                 (&now.principal, &now.grants, &now.name) == (&caller.principal, &*caller.rights, name)
             }),
             Proof::Token(session) => self.identity_provider().is_some_and(|provider| provider.is_valid(session)),
