@@ -17,6 +17,7 @@
 //! | [`audit`] | the Audit actor: queries and background verification |
 //! | [`raft`] | openraft, its storage and network adapters, the Raft actor |
 //! | [`api`] | the API actor: admission, routing to the leader |
+//! | `syntax` | YAML and JSON as text and as a tree |
 //! | [`wire`] | public JSON shapes |
 //! | `formats` | reads and writes files of entries |
 //! | [`schema`] | checks values against JSON Schemas, within a budget |
@@ -79,6 +80,7 @@ pub mod real;
 pub mod schema;
 #[cfg(feature = "node")]
 pub mod secrets;
+mod syntax;
 #[cfg(feature = "node")]
 pub mod watch;
 pub mod wire;

@@ -38,7 +38,10 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ),
     (
         "http",
-        &["api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets", "plan", "formats"],
+        &[
+            "api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets", "plan",
+            "formats", "syntax",
+        ],
     ),
     ("hooks", &["api", "wire", "model", "host"]),
     ("oidc", &["model", "host", "config"]),
@@ -50,7 +53,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("plan", &["formats", "schema", "wire", "model"]),
-    ("formats", &["wire", "model"]),
+    ("formats", &["wire", "syntax", "model"]),
     ("schema", &["wire", "model"]),
     ("secrets", &["model", "host"]),
     ("raft", &["apply", "log", "peer", "model", "host", "config"]),
@@ -61,7 +64,8 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("keys", &["host", "model", "config"]),
     ("peer", &["host", "model", "config", "metrics"]),
     ("real", &["host", "config", "metrics"]),
-    ("wire", &["model"]),
+    ("wire", &["syntax", "model"]),
+    ("syntax", &[]),
     ("metrics", &[]),
     // The grants of tokens.
     ("config", &["model"]),

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use serde_json::value::RawValue;
 
-use super::document::is_blank;
 use super::json::{self, Members};
-use super::{Destination, Remedy, Source, Unreadable, kubernetes, read_as, stores, tree};
+use super::{Destination, Remedy, Source, Unreadable, dialect, kubernetes, read_as, stores};
 
 /// The members that only the items of Azure App Configuration have.
 const OF_AZURE: [&str; 9] =
@@ -45,8 +44,7 @@ fn of_yaml(text: &str) -> Result<Source, Unreadable> {
     if !text.contains("apiVersion") {
         return Ok(Source::Yaml);
     }
-    let mut roots = tree::documents(text)?;
-    roots.retain(|root| !is_blank(root));
+    let roots = dialect::documents(text)?;
     match roots.iter().filter(|root| kubernetes::is_object(root)).count() {
         0 => Ok(Source::Yaml),
         objects if objects == roots.len() => Ok(Source::Kubernetes),

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use super::tree::{ALIAS_BYTES_MAX, Kind, Member, Node, refuse};
-use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, scalar, toml};
+use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
+use super::problems::refuse;
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, toml};
+use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
 /// Maximum number of entries that aliases add to a file.
@@ -25,8 +27,8 @@ impl Notation {
     /// Says how other programs read a scalar.
     fn doubt(self, node: &Node) -> Option<&'static str> {
         match (self, &node.kind, node.tag.as_deref()) {
-            (Notation::Yaml, Kind::Scalar { text, is_plain: true }, None) => scalar::doubt(text),
-            (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => scalar::doubt(text),
+            (Notation::Yaml, Kind::Scalar { text, is_plain: true }, None) => dialect::doubt(text),
+            (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => dialect::doubt(text),
             (Notation::Yaml, _, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
             (Notation::Toml, _, Some(_)) => Some("a date, a time, inf or nan is imported as a string"),
             _ => None,
@@ -40,13 +42,8 @@ pub(super) fn yaml(
     to: &Destination<'_>,
     parsed: &mut Parsed,
 ) -> Result<Vec<Vec<Leaf>>, Unreadable> {
-    let mut walk = Walk::new(to, &|_, node| node.value(), Notation::Yaml);
+    let mut walk = Walk::new(to, &|_, node| Dialect::Plain.value(node), Notation::Yaml);
     roots.iter().map(|root| walk.document(root, parsed)).collect()
-}
-
-/// Whether a YAML document has only comments.
-pub(super) fn is_blank(root: &Node) -> bool {
-    matches!(&root.kind, Kind::Scalar { text, .. } if text.is_empty())
 }
 
 pub(super) fn json(tree: &json::Tree<'_>, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
@@ -55,15 +52,15 @@ pub(super) fn json(tree: &json::Tree<'_>, to: &Destination<'_>, parsed: &mut Par
         Kind::Scalar { text, is_plain: true } if !text.starts_with(['t', 'f', 'n']) => {
             Ok((ValueType::Number, text.clone()))
         }
-        Kind::Scalar { .. } => node.value(),
-        Kind::Map(members) if members.is_empty() => node.value(),
+        Kind::Scalar { .. } => Dialect::Plain.value(node),
+        Kind::Map(members) if members.is_empty() => Dialect::Plain.value(node),
         _ => Ok((ValueType::Json, tree.texts[&std::ptr::from_ref(node)].to_owned())),
     };
     Walk::new(to, &value, Notation::Json).document(&tree.root, parsed)
 }
 
 pub(super) fn toml(text: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
-    Walk::new(to, &|_, node| node.value(), Notation::Toml).document(&*toml::tree(text)?, parsed)
+    Walk::new(to, &|_, node| Dialect::Plain.value(node), Notation::Toml).document(&*toml::tree(text)?, parsed)
 }
 
 pub(super) struct Walk<'a> {

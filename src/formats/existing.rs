@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::tree::{self, Kind, Node};
+use super::dialect::Dialect;
 use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, Line, Source, json};
 use crate::model::LABELS_MAX;
+use crate::syntax::tree::{Kind, Node};
 use crate::wire::{Entry, ValueType};
 
 /// The sorted keys of the entries whose value is a mapping with members. A mapping at such a key is one entry.
@@ -62,12 +63,11 @@ fn fit_labels(line: &mut Line, entry: &Entry) {
 
 fn as_json(value_type: ValueType, value: &str) -> Option<String> {
     match value_type {
-        ValueType::String => serde_json::to_string(value).ok(),
         ValueType::Yaml => {
-            let [root] = &tree::documents(value).ok()?[..] else { return None };
-            root.value().ok().and_then(|(value_type, value)| as_json(value_type, &value))
+            let [root] = &Dialect::Plain.yaml().documents(value).ok()?[..] else { return None };
+            Dialect::Plain.value(root).ok().and_then(|(value_type, value)| as_json(value_type, &value))
         }
-        _ => Some(value.to_owned()),
+        _ => Some(value_type.as_json(value).into_owned()),
     }
 }
 

@@ -7,8 +7,11 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 
-use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
+use super::dialect::DEPTH_MAX;
+use super::problems::refuse;
 use super::{Lines, Unreadable};
+use crate::syntax::json::{Scanner, end_of_string};
+use crate::syntax::tree::{Kind, Member, Node};
 
 /// The members of an object, in order, with their original text.
 pub(super) struct Members<'a>(pub Vec<(String, &'a RawValue)>);
@@ -62,74 +65,59 @@ pub(super) fn document<'a, T: Deserialize<'a>>(text: &'a str) -> Result<T, Unrea
 }
 
 /// A JSON text. A string is a quoted scalar, and other scalars are plain.
-pub(super) struct Tree<'a> {
+pub(crate) struct Tree<'a> {
     pub root: Rc<Node>,
     /// The original text of each list and object.
     pub texts: BTreeMap<*const Node, &'a str>,
 }
 
 /// Parses strict JSON.
-pub(super) fn tree(text: &str) -> Result<Tree<'_>, Unreadable> {
+pub(crate) fn tree(text: &str) -> Result<Tree<'_>, Unreadable> {
     let whole: &RawValue = document(text)?;
-    let mut scanner = Scanner { rest: whole.get(), lines: Lines::of(text), texts: BTreeMap::new() };
-    Ok(Tree { root: scanner.node(0)?, texts: scanner.texts })
+    let mut builder = Builder { json: Scanner(whole.get()), lines: Lines::of(text), texts: BTreeMap::new() };
+    Ok(Tree { root: builder.node(0)?, texts: builder.texts })
 }
 
-/// Reads a text whose syntax has been checked, in one pass.
-struct Scanner<'a> {
-    rest: &'a str,
+struct Builder<'a> {
+    json: Scanner<'a>,
     lines: Lines<'a>,
     texts: BTreeMap<*const Node, &'a str>,
 }
 
-impl Scanner<'_> {
+impl Builder<'_> {
     fn node(&mut self, depth: usize) -> Result<Rc<Node>, Unreadable> {
-        let (start, line) = (self.rest, self.lines.number(self.rest));
+        let start = self.json.next_text();
+        let line = self.lines.number(start);
         if depth > DEPTH_MAX {
             return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));
         }
-        let kind = if self.take('{') {
+        let kind = if self.json.take('{') {
             let mut members = Vec::new();
-            while !self.take('}') {
-                let (line, name) = (self.lines.number(self.rest), self.string()?);
-                self.skip_separators();
-                members.push(Member { name, line, value: self.node(depth + 1)? });
+            while !self.json.take('}') {
+                let line = self.lines.number(self.json.0);
+                members.push(Member { name: self.scalar(line)?.0, line, value: self.node(depth + 1)? });
             }
             Kind::Map(members)
-        } else if self.take('[') {
+        } else if self.json.take('[') {
             let mut items = Vec::new();
-            while !self.take(']') {
+            while !self.json.take(']') {
                 items.push(self.node(depth + 1)?);
             }
             Kind::List(items)
-        } else if start.starts_with('"') {
-            Kind::Scalar { text: self.string()?, is_plain: false }
         } else {
-            let end = start.find([',', ']', '}', ' ', '\t', '\n', '\r']).unwrap_or(start.len());
-            self.rest = &start[end..];
-            Kind::Scalar { text: start[..end].to_owned(), is_plain: true }
+            let (text, is_plain) = self.scalar(line)?;
+            Kind::Scalar { text, is_plain }
         };
         let node = Rc::new(Node { line, tag: None, kind });
         if start.starts_with(['{', '[']) {
-            self.texts.insert(Rc::as_ptr(&node), &start[..start.len() - self.rest.len()]);
+            self.texts.insert(Rc::as_ptr(&node), &start[..start.len() - self.json.0.len()]);
         }
         Ok(node)
     }
 
-    fn skip_separators(&mut self) {
-        self.rest = self.rest.trim_start_matches([',', ':', ' ', '\t', '\n', '\r']);
-    }
-
-    fn take(&mut self, c: char) -> bool {
-        self.skip_separators();
-        self.rest.strip_prefix(c).map(|rest| self.rest = rest).is_some()
-    }
-
-    fn string(&mut self) -> Result<String, Unreadable> {
-        let (literal, rest) = self.rest.split_at(end_of_string(self.rest));
-        self.rest = rest;
-        serde_json::from_str(literal)
-            .map_err(|_| refuse(self.lines.number(literal), r"invalid JSON: a \u escape is half of a surrogate pair"))
+    fn scalar(&mut self, line: usize) -> Result<(String, bool), Unreadable> {
+        let invalid = || refuse(line, r"invalid JSON: a \u escape is half of a surrogate pair");
+        self.json.scalar().map(|(text, is_plain)| (text.into_owned(), is_plain)).ok_or_else(invalid)
     }
 }
 
@@ -172,15 +160,4 @@ pub(super) fn strict(text: &str) -> String {
         strict.push_str(token);
     }
     strict
-}
-
-/// The length of the string literal at the start of the text.
-fn end_of_string(text: &str) -> usize {
-    let mut is_escaped = false;
-    let end = text.char_indices().skip(1).find(|(_, c)| {
-        let ends = *c == '"' && !is_escaped;
-        is_escaped = *c == '\\' && !is_escaped;
-        ends
-    });
-    end.map_or(text.len(), |(at, _)| at + 1)
 }

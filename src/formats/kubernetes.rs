@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use super::document::{ALIAS_ENTRIES_MAX, is_blank};
+use super::dialect::{Dialect, documents};
+use super::document::ALIAS_ENTRIES_MAX;
+use super::problems::refuse;
 use super::stores::decoded;
-use super::tree::{self, Kind, Member, Node, refuse};
 use super::{Leaf, Parsed, Remedy, Unreadable, clipped, json};
+use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
 /// Whether a document has the members of a Kubernetes object.
@@ -17,12 +19,12 @@ pub(super) fn is_object(node: &Node) -> bool {
 pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     let roots = match from.trim_start().starts_with('{').then(|| json::tree(&json::strict(from)).map(|it| it.root)) {
         Some(Ok(root)) => vec![root],
-        Some(Err(failure)) => tree::documents(from).map_err(|_| failure)?,
-        None => tree::documents(from)?,
+        Some(Err(failure)) => documents(from).map_err(|_| failure)?,
+        None => documents(from)?,
     };
     // Without aliases, an entry takes more than one byte of the file.
     let mut objects = Objects { parsed, leaves: Vec::new(), leaves_max: from.len() + ALIAS_ENTRIES_MAX };
-    roots.iter().filter(|root| !is_blank(root)).try_for_each(|root| objects.add(root, None))?;
+    roots.iter().try_for_each(|root| objects.add(root, None))?;
     Ok(objects.leaves)
 }
 
@@ -93,11 +95,14 @@ impl Objects<'_> {
 /// Kubernetes reads a null as an empty text.
 fn string(node: &Node) -> Result<String, String> {
     let Kind::Scalar { text, .. } = &node.kind else { return Err("the value is not a string".to_owned()) };
-    node.value().map(|(value_type, _)| if value_type == ValueType::Json { String::new() } else { text.clone() })
+    Dialect::Plain
+        .value(node)
+        .map(|(value_type, _)| if value_type == ValueType::Json { String::new() } else { text.clone() })
 }
 
 fn is_null(node: &Node) -> bool {
-    matches!(node.kind, Kind::Scalar { .. }) && node.value().is_ok_and(|(value_type, _)| value_type == ValueType::Json)
+    matches!(node.kind, Kind::Scalar { .. })
+        && Dialect::Plain.value(node).is_ok_and(|(value_type, _)| value_type == ValueType::Json)
 }
 
 fn members(node: &Node) -> &[Member] {

@@ -206,6 +206,11 @@ fn aliases_and_depth_are_limited() {
         ("a.yaml", levels(&format!("{{{long_key}}}"), &member, ("{", "}"), 5), "more than 16 MiB"),
         ("a.yaml", levels("x", &member, ("{", "}"), 5), "more than 100000 entries"),
         ("a.yaml", wide + &long_paths, "more than 16 MiB of keys"),
+        (
+            "a.yaml",
+            format!("a: {}{{? {}: 1}}{}", "{<<: ".repeat(200), "k".repeat(100_000), "}".repeat(200)),
+            "merge keys add",
+        ),
         ("a.yaml", format!("a0: &a0 x\n{chain}"), "levels deep"),
         ("a.yaml", format!("a:\n{}x", "- ".repeat(10_000)), "levels deep"),
         ("a.json", format!("{}1{}", "{\"a\":".repeat(10_000), "}".repeat(10_000)), "levels deep"),

@@ -8,44 +8,50 @@
 //! | `source.rs`, `detect.rs`, `encoding.rs` | the formats; the format of a file, from its name and its shape; its text |
 //! | `problems.rs` | what is wrong with a file or with its items |
 //! | `entries.rs` | the output of `confman export` and `confman list -o json` |
-//! | `tree.rs`, `scalar.rs`, `json.rs`, `toml.rs` | YAML, JSON and TOML as trees |
+//! | `dialect.rs`, `json.rs`, `toml.rs` | YAML, JSON and TOML as trees of `syntax`, and what their scalars mean |
 //! | `document.rs` | the entries of a tree: a key is the path of names to a value; a list is one value |
+//! | `keys.rs`, `nested.rs` | how keys are flattened and nested again; nested YAML and JSON |
 //! | `pulled/` | the file of a namespace that `confman pull` writes |
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
 //! | `spring.rs` | selects the documents of Spring profiles |
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
+//! | `export.rs` | writes the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
 
 mod detect;
+mod dialect;
 mod document;
 mod encoding;
 mod entries;
 mod env;
 pub(crate) mod existing;
+#[cfg(feature = "program")]
+pub(crate) mod export;
 mod ini;
-mod json;
+pub(crate) mod json;
+pub(crate) mod keys;
 mod kubernetes;
+pub(crate) mod nested;
 mod problems;
 mod properties;
 pub(crate) mod pulled;
-mod scalar;
 mod source;
 mod spring;
 mod stores;
 mod toml;
-mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 pub(crate) use self::detect::detect;
+pub(crate) use self::dialect::Dialect;
 use self::document::Notation;
 pub(crate) use self::encoding::{decode, unicode};
 pub(crate) use self::entries::Line;
 pub(crate) use self::problems::{Problems, Remedy, Unreadable};
 pub(crate) use self::pulled::Settings;
 pub(crate) use self::source::Source;
-pub(crate) use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
+use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::{CheckValue, Labels, ValueType, check_names};
 
@@ -165,8 +171,7 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
         }
         Source::Ini => ini::leaves(text, to.separator, &mut parsed),
         Source::Yaml | Source::Pulled => {
-            let mut roots = tree::documents(text)?;
-            roots.retain(|root| !document::is_blank(root));
+            let roots = dialect::documents(text)?;
             match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
                 Some(leaves) => leaves,
                 None => spring::select(document::yaml(&roots, to, &mut parsed)?, name, to, &mut parsed)?,
@@ -296,5 +301,7 @@ impl<'a> Lines<'a> {
 
 #[cfg(test)]
 mod mistakes;
+#[cfg(test)]
+mod round_trips;
 #[cfg(test)]
 mod tests;

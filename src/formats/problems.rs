@@ -40,6 +40,10 @@ impl Unreadable {
     }
 }
 
+pub(super) fn refuse(line: usize, why: impl std::fmt::Display) -> Unreadable {
+    Unreadable::new(format!("line {line}: {why}"))
+}
+
 /// Problems of a file, each with its line number.
 #[derive(Debug, Default)]
 pub(crate) struct Problems {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::tree::refuse;
+use super::problems::refuse;
 use super::{Destination, Leaf, Parsed, Remedy, Source, Unreadable};
 use crate::wire::ValueType;
 

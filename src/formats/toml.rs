@@ -5,8 +5,10 @@ use std::rc::Rc;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::tree::{DEPTH_MAX, Kind, Member, Node, refuse};
+use super::dialect::DEPTH_MAX;
+use super::problems::refuse;
 use super::{Lines, Unreadable};
+use crate::syntax::tree::{Kind, Member, Node};
 
 pub(super) fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
     let lines = Lines::of(text);

@@ -9,6 +9,7 @@ mod api_key;
 mod audit;
 mod change;
 mod cluster;
+mod documents;
 mod entry;
 mod file;
 mod groups;
@@ -31,7 +32,6 @@ mod txn;
 mod value;
 mod watch;
 mod whole;
-mod yaml;
 
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
@@ -39,6 +39,7 @@ pub use change::{
     Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest, Proposed,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
+pub use documents::yaml_documents;
 pub use entry::{Entry, EntryView, HistoryItem, Labels, NewValue, SetRequest};
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
@@ -61,9 +62,11 @@ pub use quota::{Quota, QuotaList, SetQuotaRequest};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;
 pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};
-pub use value::{CheckValue, InvalidValue, ValueType};
+pub use value::{CheckValue, ValueType};
 pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
-pub use yaml::{parseable_yaml, yaml_documents};
+
+pub use crate::syntax::InvalidValue;
+pub use crate::syntax::yaml::parseable_yaml;
 
 #[cfg(test)]
 mod tests {

@@ -1,10 +1,13 @@
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Serialize};
 
-use super::yaml::{keys_are_unique, parseable_yaml};
 use crate::model;
+use crate::syntax::InvalidValue;
+use crate::syntax::json::quoted;
+use crate::syntax::yaml::{keys_are_unique, parseable_yaml};
 
 /// The type of a value. A value that does not parse as its type is refused with the position of the error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,18 +25,6 @@ pub enum ValueType {
     Json,
     /// One or more YAML 1.2 documents; lists in brackets may be indented as PyYAML takes them.
     Yaml,
-}
-
-/// A value that does not parse as its type, and where it stops doing so.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{what} (line {line}, column {column})")]
-pub struct InvalidValue {
-    /// From 1.
-    pub line: usize,
-    /// From 1, in characters for YAML and in bytes for JSON.
-    pub column: usize,
-    /// What is wrong, without the value.
-    pub what: String,
 }
 
 /// A check of a value: [`ValueType::check`] or [`ValueType::check_new`].
@@ -75,6 +66,16 @@ impl ValueType {
     /// The value for a format that has only text, like a variable: JSON's `null` is empty.
     pub fn as_text(self, value: &str) -> &str {
         if self == ValueType::Json && value.trim() == "null" { "" } else { value }
+    }
+
+    /// Whether a value of this type is a JSON text. In a format that has types, the others are strings.
+    pub(crate) fn is_json(self) -> bool {
+        matches!(self, ValueType::Number | ValueType::Boolean | ValueType::Json)
+    }
+
+    /// The value within a JSON document. Numbers keep their digits, and `json` values are as they were set.
+    pub(crate) fn as_json(self, value: &str) -> Cow<'_, str> {
+        if self.is_json() { value.trim_ascii().into() } else { quoted(value).into() }
     }
 
     /// Checks that `value` parses as this type. Takes time and memory in proportion to the value; follows no YAML

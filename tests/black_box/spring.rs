@@ -168,7 +168,7 @@ fn values_are_flattened_merged_and_nested() {
           -
             - "x"
         m:
-          "404": "a\nb"
+          404: "a\nb"
         p: "${a.${a}} ${n:${a}} ${n} \\${a} ${"
     "#]]
     .assert_eq(&file.text());

@@ -8,7 +8,7 @@ use minijinja::value::Kwargs;
 use minijinja::{AutoEscape, Environment, ErrorKind, UndefinedBehavior, Value, context};
 
 use crate::cli::{Failure, input};
-use crate::wire::{Entry, ValueType};
+use crate::wire::Entry;
 
 /// The instructions that one rendering may execute: enough for a loop over 100,000 entries.
 const FUEL: u64 = 10_000_000;
@@ -55,7 +55,7 @@ fn environment<'a>() -> Environment<'a> {
 
 /// A number that is too large to parse remains text.
 fn typed(entry: &Entry) -> Value {
-    let is_json = matches!(entry.value_type, ValueType::Number | ValueType::Boolean | ValueType::Json);
-    let parsed = is_json.then(|| serde_json::from_str::<serde_json::Value>(&entry.value).ok()).flatten();
+    let parsed =
+        entry.value_type.is_json().then(|| serde_json::from_str::<serde_json::Value>(&entry.value).ok()).flatten();
     parsed.map_or_else(|| Value::from(entry.value.as_str()), Value::from_serialize)
 }

@@ -1,20 +1,19 @@
 //! `confman export`: writes entries as lines of JSON, or a namespace as a file of another format.
 
 mod losses;
-mod stores;
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
 use clap::builder::PossibleValuesParser;
 
-use self::stores::StoreFormat;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::entries::{completed, read_all};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::Client;
 use crate::formats::Line;
+use crate::formats::export::StoreFormat;
 use crate::wire::{Entry, FileFormat, FileWriter};
 
 #[derive(clap::Args)]

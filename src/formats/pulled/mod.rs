@@ -1,17 +1,19 @@
 //! The file of a namespace that `confman pull` writes: entries with their types and labels, settings, and the names of
 //! secrets. Its entries are read like those of a plain document, with the same problems and warnings.
 
+#[cfg(feature = "program")]
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+#[cfg(feature = "program")]
 pub(crate) use self::write::{line, value, write};
 use super::document::{Notation, Walk};
-use super::tree::{Kind, Member, Node};
-use super::{Destination, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
+use super::{Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
 use crate::base::limits::DESCRIPTION_BYTES_MAX;
 use crate::model;
+use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::{Labels, ValueType, check_names};
 
 /// The value of the key `confman`.
@@ -108,7 +110,7 @@ fn entries(node: &Node, notation: Notation, types: &Declared<'_, ValueType>) -> 
     let value = |key: &str, node: &Node| match (&node.kind, declared(key)) {
         (Kind::Scalar { text, .. }, Some(declared)) if node.tag.is_none() => Ok((declared, text.clone())),
         (Kind::List(_) | Kind::Map(_), Some(ValueType::String)) => Err("expected a text".to_owned()),
-        (_, declared) => node.value().map(|(found, value)| (declared.unwrap_or(found), value)),
+        (_, declared) => Dialect::Plain.value(node).map(|(found, value)| (declared.unwrap_or(found), value)),
     };
     let objects = &Vec::from_iter(types.keys().map(|key| (*key).to_owned()));
     let to = Destination { objects, ..Destination::namespace("") };

@@ -1,5 +1,4 @@
 use expect_test::expect;
-use proptest::prelude::*;
 
 use super::*;
 use crate::formats::{Line, read};
@@ -11,58 +10,6 @@ fn parse(text: &str) -> Parsed {
 
 fn entry(key: &str, value_type: ValueType, value: &str) -> Entry {
     Entry { namespace: "n".to_owned(), key: key.to_owned(), value_type, value: value.to_owned(), ..Entry::default() }
-}
-
-fn any_text() -> impl Strategy<Value = String> {
-    const PIECES: &[&str] = &[
-        "\n", "\n", "\r\n", " ", "  ", "\t", "a", "b c", ":", ": ", "#", " #", "-", "---", "...", "'", "\"", "\\", "|",
-        "1", "0x1", ".5", "null", "No", "~", "<<", "&a", "*a", "!", "%", "[", "}", ",", "?", "\0", "\u{85}", "\u{a0}",
-        "\u{feff}", "\u{2028}", "ä",
-    ];
-    prop_oneof![4 => prop::collection::vec(prop::sample::select(PIECES), 0..6).prop_map(|it| it.concat()), 1 => any::<String>()]
-}
-
-fn any_entries() -> impl Strategy<Value = Vec<Entry>> {
-    let json = || any_text().prop_map(|text| serde_json::to_string(&text).expect("JSON"));
-    let content = prop_oneof![
-        4 => any_text().prop_map(|text| (ValueType::String, text)),
-        1 => "-?(0|[1-9][0-9]{0,25})(\\.[0-9]{1,3})?([eE][+-]?[0-9]{1,2})?".prop_map(|text| (ValueType::Number, text)),
-        1 => any::<bool>().prop_map(|flag| (ValueType::Boolean, flag.to_string())),
-        1 => (json(), "[ \n]?", "(null|1|true)").prop_map(|(text, gap, other)| {
-            (ValueType::Json, if gap.is_empty() { other } else { format!("{{{gap}{text}: 1,{gap}{text}: {other}}}{gap}") })
-        }),
-        1 => any_text().prop_map(|text| (ValueType::Yaml, text)),
-    ];
-    let labels = prop::collection::btree_map("(a|no|1|a/b\\.c)", any_text(), 0..2);
-    let key = "(a|b|no|1|\\.|\\.|\\.|/|-|~|@|:|\\[0\\]|,|entries){1,7}|(a\\.){10}a";
-    prop::collection::btree_map(key, (content, labels, 0..10), 0..12).prop_map(|all| {
-        let entries = all.into_iter().map(|(key, ((value_type, value), mut labels, dice))| {
-            labels.retain(|_, value| !value.contains(char::is_control) && value.len() <= 128);
-            Entry {
-                labels: Some(labels).filter(|it| !it.is_empty()),
-                secret: dice == 0,
-                ..entry(&key, value_type, &value)
-            }
-        });
-        entries.filter(|it| check_names("n", &it.key).is_ok() && it.value_type.check(&it.value).is_ok()).collect()
-    })
-}
-
-proptest! {
-    #[test]
-    fn a_pulled_file_has_exactly_its_namespace(entries in any_entries(), description in any_text(), crlf in any::<bool>()) {
-        let settings = Settings { description, parents: vec!["base".to_owned(), "1.5".to_owned()] };
-        let text = write(&settings, &entries);
-        let mut parsed = parse(&if crlf { text.replace('\n', "\r\n") } else { text.clone() });
-        prop_assert_eq!(parsed.problems.text() + &parsed.warnings.text(), "", "{}", text);
-        prop_assert_eq!((parsed.source, parsed.settings), (Some(Source::Pulled), Some(settings)));
-
-        let (secrets, plain): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.secret);
-        prop_assert_eq!(parsed.secrets, BTreeSet::from_iter(secrets.into_iter().map(|entry| entry.key)));
-        parsed.lines.sort_by(|one, other| one.key.cmp(&other.key));
-        let line = |entry: Entry| Line { labels: Some(entry.labels.clone().unwrap_or_default()), ..entry.into() };
-        prop_assert_eq!(parsed.lines, Vec::from_iter(plain.into_iter().map(line)), "{}", text);
-    }
 }
 
 #[test]

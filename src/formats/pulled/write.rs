@@ -1,14 +1,27 @@
 //! Writes the file of a namespace. YAML 1.1 and 1.2 read the same texts from it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use super::{MARKER, Settings};
-use crate::formats::scalar;
+use crate::formats::dialect::{self, Dialect};
+use crate::formats::keys::Group;
+use crate::formats::nested::{self, Style};
+use crate::syntax::write::quoted;
+use crate::syntax::yaml::is_text;
 use crate::wire::{Entry, ValueType};
 
 /// Deeper parts of a key keep their dots.
 const LEVELS_MAX: usize = 8;
+
+/// For people, who edit the file: quotes only where necessary, and blocks for several lines.
+const READABLE: Style = Style {
+    name: |out, name| out.push_str(&line(name)),
+    value: |out, (value_type, text), level| {
+        out.push_str(&value(value_type, text, level));
+        Ok(())
+    },
+};
 
 pub(crate) fn write(settings: &Settings, entries: &[Entry]) -> String {
     let mut out = format!("confman: {MARKER}\n");
@@ -28,13 +41,17 @@ pub(crate) fn write(settings: &Settings, entries: &[Entry]) -> String {
     let (secrets, mut plain): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| entry.secret);
     plain.sort_by_key(|entry| &entry.key);
     let mut tree = String::new();
-    nest(&mut tree, &Vec::from_iter(plain.iter().map(|entry| (entry.key.as_str(), *entry))), 1);
+    if !plain.is_empty() {
+        let values = plain.iter().map(|entry| (entry.key.as_str(), (entry.value_type, entry.value.as_str())));
+        nested::yaml(&mut tree, Group::root(values, Dialect::Plain, LEVELS_MAX), &READABLE, 1, usize::MAX)
+            .expect("this style takes every value");
+    }
     section("entries", tree);
 
     let typed = plain.iter().filter(|entry| match entry.value_type {
         ValueType::Json | ValueType::Yaml => true,
         // YAML 1.1 reads `1e6` as a string, and another notation would be another value.
-        ValueType::Number => scalar::doubt(&entry.value).is_some(),
+        ValueType::Number => dialect::doubt(&entry.value).is_some(),
         ValueType::String | ValueType::Boolean => false,
     });
     section("types", typed.map(|it| format!("  {}: {}\n", line(&it.key), it.value_type.as_str())).collect());
@@ -45,28 +62,6 @@ pub(crate) fn write(settings: &Settings, entries: &[Entry]) -> String {
     section("labels", labels.collect());
     section("secrets", BTreeSet::from_iter(secrets.iter().map(|entry| &entry.key)).into_iter().map(item).collect());
     out
-}
-
-/// Writes entries by the rest of their keys. Keys with the same first part share a mapping, unless that part is a key too.
-fn nest(out: &mut String, entries: &[(&str, &Entry)], level: usize) {
-    let keys = BTreeSet::from_iter(entries.iter().map(|(key, _)| *key));
-    let mut members = BTreeMap::<&str, Vec<(&str, &Entry)>>::new();
-    for (key, entry) in entries {
-        let split = key.split_once('.').filter(|(first, rest)| {
-            level < LEVELS_MAX && !first.is_empty() && !rest.is_empty() && !keys.contains(first)
-        });
-        let (name, rest) = split.unwrap_or((key, ""));
-        members.entry(name).or_default().push((rest, entry));
-    }
-    for (name, below) in members {
-        let _ = write!(out, "{:indent$}{}:", "", line(name), indent = 2 * level);
-        if let [("", entry)] = below[..] {
-            let _ = writeln!(out, " {}", value(entry.value_type, &entry.value, level));
-        } else {
-            out.push('\n');
-            nest(out, &below, level + 1);
-        }
-    }
 }
 
 /// A value as it stands after the colon of a key at this level.
@@ -97,30 +92,23 @@ fn text(text: &str, level: usize) -> String {
 
 /// A text on one line, in quotes if necessary.
 pub(crate) fn line(text: &str) -> String {
-    const WORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
-    let is_plain = text.starts_with(|c: char| c.is_alphabetic() || matches!(c, '/' | '_'))
+    let is_plain = (is_text(text) || text.starts_with(['/', '_']))
         && !text.ends_with([' ', ':'])
         && !text.contains(": ")
-        && text.chars().all(|c| c.is_alphanumeric() || " ._-/:@=+,()?&%$~".contains(c))
-        && !WORDS.iter().any(|word| text.eq_ignore_ascii_case(word));
+        && text.chars().all(|c| c.is_alphanumeric() || " ._-/:@=+,()?&%$~".contains(c));
     if is_plain {
         return text.to_owned();
     }
     if text.contains(['"', '\\']) && text.chars().all(is_visible) {
         return format!("'{}'", text.replace('\'', "''"));
     }
-    let mut quoted = String::from('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => quoted.extend(['\\', c]),
-            '\n' => quoted += r"\n",
-            '\r' => quoted += r"\r",
-            '\t' => quoted += r"\t",
-            c if is_visible(c) => quoted.push(c),
-            c => _ = write!(quoted, "\\u{:04x}", u32::from(c)),
-        }
-    }
-    quoted + "\""
+    let mut written = String::new();
+    quoted(
+        &mut written,
+        text,
+        |out, c| if is_visible(c) { out.push(c) } else { _ = write!(out, "\\u{:04x}", u32::from(c)) },
+    );
+    written
 }
 
 fn is_visible(c: char) -> bool {

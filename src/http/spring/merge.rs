@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::flatten::Properties;
-use super::scalar::Scalar;
+use super::flatten::{Properties, Scalar};
 use super::{Budget, DEPTH_MAX};
 use crate::http::response::problem::Problem;
 
@@ -32,7 +31,7 @@ pub(super) fn resolved(properties: &Merged) -> Result<Merged, Problem> {
             problem.detail = format!("{key:?}: {}", problem.detail);
             problem
         })?;
-        resolved.insert(key.clone(), Scalar::new(text, value.value_type));
+        resolved.insert(key.clone(), Scalar { value_type: value.value_type, text });
     }
     Ok(resolved)
 }

@@ -1,13 +1,12 @@
 //! The API of Spring Cloud Config.
 //!
 //! A path names an environment (`address`). Its namespaces are read (`sources`), and their entries become properties
-//! (`flatten`, `scalar`). A file merges these (`merge`), and nests them again (`document`).
+//! (`flatten`). A file merges these (`merge`), and nests them again (`document`).
 
 mod address;
 mod document;
 mod flatten;
 mod merge;
-mod scalar;
 mod sources;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -91,9 +90,9 @@ async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
 }
 
 fn render(address: &Address, environment: &Environment, resolves: bool) -> Result<String, Problem> {
-    let (mut budget, mut sources) = (Budget::full(), Vec::new());
+    let (mut flattener, mut sources) = (flatten::Flattener::new(), Vec::new());
     for source in &environment.sources {
-        sources.push((source.name.as_str(), flatten::properties(source.entries.values(), &mut budget)?));
+        sources.push((source.name.as_str(), flattener.properties(source.entries.values())?));
     }
     sources.retain(|(_, properties)| !properties.is_empty());
     let body = match address.format {

@@ -1,22 +1,11 @@
 //! One JSON object (RFC 8259) with a member for each key.
 
 use super::ValueType;
+use crate::syntax::json::quoted;
 
-/// Appends a member. Numbers keep their digits, and `json` values are as they were set: both are JSON already.
+/// Appends a member.
 pub(super) fn write(text: &mut String, key: &str, value_type: ValueType, value: &str) {
-    text.push_str("  ");
-    text.push_str(&string(key));
-    text.push_str(": ");
-    match value_type {
-        ValueType::Number | ValueType::Boolean | ValueType::Json => {
-            text.push_str(value.trim_matches([' ', '\t', '\n', '\r']));
-        }
-        ValueType::String | ValueType::Yaml => text.push_str(&string(value)),
-    }
-}
-
-fn string(text: &str) -> String {
-    serde_json::to_string(text).expect("text always becomes JSON")
+    text.extend(["  ", &quoted(key), ": ", &value_type.as_json(value)]);
 }
 
 #[cfg(test)]

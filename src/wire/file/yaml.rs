@@ -1,169 +1,17 @@
 //! One YAML mapping with a line for each key, which readers of YAML 1.1 and 1.2 understand alike: all text is in double
 //! quotes, and `json` values are flow collections.
 
-use std::collections::BTreeSet;
-use std::fmt::Write;
-
 use super::ValueType;
-
-/// A name on one line with its value has at most 1024 characters (section 7.4.2).
-const NAME_BYTES_MAX: usize = 1000;
+use crate::syntax::write;
 
 /// Appends a line. The error says what of the value cannot be said.
 pub(super) fn write(text: &mut String, key: &str, value_type: ValueType, value: &str) -> Result<(), &'static str> {
     let line_start = text.len();
-    if is_plain(key) {
-        text.push_str(key);
-    } else {
-        string(text, key);
-    }
+    write::name(text, key);
     text.push_str(": ");
-    match value_type {
-        ValueType::Boolean => text.push_str(value),
-        ValueType::Number => number(text, value),
-        ValueType::String | ValueType::Yaml => string(text, value),
-        ValueType::Json => {
-            let mut json = Json { rest: value, text };
-            if let Err(why) = json.value() {
-                text.truncate(line_start);
-                return Err(why);
-            }
-        }
-    }
+    write::value(text, value, value_type.is_json()).inspect_err(|_| text.truncate(line_start))?;
     text.push('\n');
     Ok(())
-}
-
-/// Whether a key needs no quotes: it can be no number, date or anything else but text, in 1.1 either.
-fn is_plain(key: &str) -> bool {
-    const WORDS: &[&str] = &["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
-    key.starts_with(|c: char| c.is_ascii_alphabetic())
-        && key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._/-".contains(&byte))
-        && !WORDS.iter().any(|word| key.eq_ignore_ascii_case(word))
-}
-
-/// In double quotes (YAML 1.2.2, section 7.3.1), on one line.
-fn string(text: &mut String, value: &str) {
-    text.push('"');
-    for c in value.chars() {
-        match c {
-            '"' => text.push_str("\\\""),
-            '\\' => text.push_str("\\\\"),
-            '\n' => text.push_str("\\n"),
-            '\r' => text.push_str("\\r"),
-            '\t' => text.push_str("\\t"),
-            // What is not printable (section 5.1), and what some take for a line break or a byte order mark.
-            '\0'..='\x1f' | '\x7f'..='\u{9f}' => drop(write!(text, "\\x{:02x}", c as u32)),
-            '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}' => drop(write!(text, "\\u{:04x}", c as u32)),
-            c => text.push(c),
-        }
-    }
-    text.push('"');
-}
-
-/// A JSON number as YAML has it. That of 1.1 knows a float by its point and the sign of its exponent.
-fn number(text: &mut String, value: &str) {
-    let Some(at) = value.find(['e', 'E']) else { return text.push_str(value) };
-    let (mantissa, exponent) = (&value[..at], &value[at + 1..]);
-    text.push_str(mantissa);
-    if !mantissa.contains('.') {
-        text.push_str(".0");
-    }
-    text.push('e');
-    if !exponent.starts_with(['+', '-']) {
-        text.push('+');
-    }
-    text.push_str(exponent);
-}
-
-/// Copies a JSON text, which is known to be one and nested at most 128 deep.
-struct Json<'a> {
-    rest: &'a str,
-    text: &'a mut String,
-}
-
-impl Json<'_> {
-    fn value(&mut self) -> Result<(), &'static str> {
-        match self.peek() {
-            '{' => {
-                let mut names = BTreeSet::new();
-                self.members('}', |json| {
-                    let name = json.quoted();
-                    let start = json.text.len();
-                    string(json.text, &name);
-                    if json.text.len() - start > NAME_BYTES_MAX {
-                        return Err("has an object with a name of more than a thousand bytes");
-                    }
-                    // Section 3.2.1.3.
-                    if !names.insert(name) {
-                        return Err("has an object with two members of one name");
-                    }
-                    json.take(':');
-                    json.text.push_str(": ");
-                    json.value()
-                })
-            }
-            '[' => self.members(']', Json::value),
-            '"' => {
-                let value = self.quoted();
-                string(self.text, &value);
-                Ok(())
-            }
-            _ => {
-                let end = self.rest.find([',', ']', '}', ' ', '\t', '\n', '\r']).unwrap_or(self.rest.len());
-                let (word, rest) = self.rest.split_at(end);
-                self.rest = rest;
-                if word.starts_with(|c: char| c.is_ascii_alphabetic()) {
-                    self.text.push_str(word);
-                } else {
-                    number(self.text, word);
-                }
-                Ok(())
-            }
-        }
-    }
-
-    /// What is between brackets, which are here and in YAML the same.
-    fn members(
-        &mut self,
-        close: char,
-        mut member: impl FnMut(&mut Self) -> Result<(), &'static str>,
-    ) -> Result<(), &'static str> {
-        let open = self.peek();
-        self.take(open);
-        self.text.push(open);
-        let mut is_first = true;
-        while self.peek() != close {
-            if !is_first {
-                self.take(',');
-                self.text.push_str(", ");
-            }
-            is_first = false;
-            member(self)?;
-        }
-        self.take(close);
-        self.text.push(close);
-        Ok(())
-    }
-
-    /// The next string, without its quotes and escapes.
-    fn quoted(&mut self) -> String {
-        self.peek();
-        let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter::<String>();
-        let value = strings.next().and_then(Result::ok).expect("the value was checked to be JSON when it was set");
-        self.rest = &self.rest[strings.byte_offset()..];
-        value
-    }
-
-    fn take(&mut self, c: char) {
-        self.peek();
-        self.rest = self.rest.strip_prefix(c).expect("the value was checked to be JSON when it was set");
-    }
-
-    fn peek(&mut self) -> char {
-        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
-        self.rest.chars().next().expect("the value was checked to be JSON when it was set")
-    }
 }
 
 #[cfg(test)]

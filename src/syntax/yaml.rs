@@ -1,15 +1,11 @@
 //! YAML as widely used parsers read it.
 
-mod brackets;
-mod documents;
-
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
 
-pub use self::documents::yaml_documents;
-use super::InvalidValue;
+use super::{InvalidValue, brackets};
 
 /// The parser copies the prefix of a `%TAG` directive for each use.
 const TAG_DIRECTIVE_BYTES_MAX: usize = 256;
@@ -89,8 +85,18 @@ pub fn keys_are_unique(text: &str) -> Result<(), InvalidValue> {
     Ok(())
 }
 
-/// Whether a scalar without quotes is text for sure: no number, date, boolean or null.
-fn is_text(scalar: &str) -> bool {
+/// The JSON for a scalar without quotes that is null or a boolean in every version of YAML.
+pub fn keyword(scalar: &str) -> Option<&'static str> {
+    match scalar {
+        "" | "~" | "null" | "Null" | "NULL" => Some("null"),
+        "true" | "True" | "TRUE" => Some("true"),
+        "false" | "False" | "FALSE" => Some("false"),
+        _ => None,
+    }
+}
+
+/// Whether a scalar without quotes is text in every version of YAML: no number, date, boolean or null.
+pub fn is_text(scalar: &str) -> bool {
     const WORDS: &[&str] = &["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
     scalar.starts_with(char::is_alphabetic) && !WORDS.iter().any(|word| scalar.eq_ignore_ascii_case(word))
 }

@@ -14,14 +14,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use crate::formats::{AZURE_CONTENT_TYPE, AZURE_LABEL};
+use super::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::wire::{Entry, FileFormat, FileWriter, ValueType};
 
 /// Maximum length of the name of a ConfigMap, and of a key in it.
 const KUBERNETES_NAME_MAX: usize = 253;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum StoreFormat {
+pub(crate) enum StoreFormat {
     Ini,
     Consul,
     Etcd,
@@ -156,7 +156,6 @@ mod tests {
     use expect_test::expect;
 
     use super::*;
-    use crate::formats::{self, Destination};
 
     fn entries(of: &[(&str, &str)]) -> Vec<Entry> {
         let entry = |(key, value): &(&str, &str)| {
@@ -167,21 +166,6 @@ mod tests {
             serde_json::from_value(entry).expect("an entry")
         };
         of.iter().map(entry).collect()
-    }
-
-    #[test]
-    fn an_import_reads_every_format() {
-        let plain = entries(&[("db.pool.size", "10"), ("db.url", "postgres://db?a=b&c"), ("name", "it's ä")]);
-        for (name, format) in StoreFormat::ALL {
-            let text = format.write("teams/pay", &plain).expect("all of it can be written");
-            let destination = Destination::namespace("teams/pay");
-            let parsed = formats::read(None, &text, formats::Source::named(name), &destination).expect("the format");
-            assert!(parsed.problems.is_empty(), "{name}: {}", parsed.problems.text());
-            let mut read: Vec<_> = parsed.lines.into_iter().map(|line| (line.key, line.value)).collect();
-            read.sort();
-            assert_eq!(read, plain.iter().map(|it| (it.key.clone(), it.value.clone())).collect::<Vec<_>>(), "{name}");
-            assert!(format.write("a", &[]).is_ok());
-        }
     }
 
     #[test]

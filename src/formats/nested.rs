@@ -1,0 +1,98 @@
+//! Writes entries as a nested YAML or JSON document. Numbers are copied as text, so they keep their digits.
+
+use std::collections::BTreeMap;
+
+use super::keys::{Group, Nested, Step, Value, is_list};
+use crate::syntax::json::quoted;
+use crate::syntax::write::{self, NAME_BYTES_MAX};
+
+/// How a YAML document spells names and values.
+pub(crate) struct Style {
+    pub(super) name: fn(&mut String, &str),
+    /// Also gets the level of the name. The error says what YAML cannot express.
+    pub(super) value: fn(&mut String, Value<'_>, usize) -> Result<(), &'static str>,
+}
+
+impl Style {
+    /// As in a flat file: each value is on one line, and all text is in double quotes.
+    pub const QUOTED: Style = Style {
+        name: write::name,
+        value: |text, (value_type, value), _| write::value(text, value, value_type.is_json()),
+    };
+}
+
+/// Appends the lines of a group at this level. Indentation can make them much longer than the entries, so it stops once
+/// the text has more than `bytes_max`.
+pub(crate) fn yaml(
+    text: &mut String,
+    group: Group<'_>,
+    style: &Style,
+    level: usize,
+    bytes_max: usize,
+) -> Result<(), &'static str> {
+    let indent = "  ".repeat(level);
+    if group.is_empty() {
+        text.extend([&indent, "{}\n"]);
+    }
+    let members = group.members();
+    let is_list = is_list(&members);
+    for (name, is_index, nested) in named(members) {
+        if text.len() > bytes_max {
+            break;
+        }
+        text.push_str(&indent);
+        let start = text.len();
+        match (is_list, is_index) {
+            (true, _) => text.push('-'),
+            // Without quotes it is a number, which Spring puts into brackets again.
+            (_, true) => text.push_str(&name),
+            _ => (style.name)(text, &name),
+        }
+        if text.len() - start > NAME_BYTES_MAX {
+            text.insert_str(start, "? ");
+            text.extend(["\n", &indent]);
+        }
+        text.push_str(if is_list { "" } else { ":" });
+        match nested {
+            Nested::Value(value) => {
+                text.push(' ');
+                (style.value)(text, value, level)?;
+                text.push('\n');
+            }
+            Nested::Group(group) => {
+                text.push('\n');
+                yaml(text, group, style, level + 1, bytes_max)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Appends a group as compact JSON.
+pub(crate) fn json(text: &mut String, group: Group<'_>) {
+    let members = group.members();
+    let is_list = is_list(&members);
+    text.push(if is_list { '[' } else { '{' });
+    for (n, (name, _, nested)) in named(members).enumerate() {
+        text.push_str(if n > 0 { "," } else { "" });
+        if !is_list {
+            text.extend([&quoted(&name), ":"]);
+        }
+        match nested {
+            Nested::Value((value_type, value)) => text.push_str(&value_type.as_json(value)),
+            Nested::Group(group) => json(text, group),
+        }
+    }
+    text.push(if is_list { ']' } else { '}' });
+}
+
+/// Each member with its name, and whether that is a bare index. An index keeps its brackets if its digits are a name too.
+fn named<'a>(members: BTreeMap<Step<'a>, Nested<'a>>) -> impl Iterator<Item = (String, bool, Nested<'a>)> {
+    let name = |step: &Step<'_>| match step {
+        Step::Name(name) => ((*name).to_owned(), false),
+        Step::Index(index) if members.contains_key(&Step::Name(&index.to_string())) => (format!("[{index}]"), false),
+        Step::Index(index) => (index.to_string(), true),
+    };
+    let names = Vec::from_iter(members.keys().map(name));
+    names.into_iter().zip(members.into_values()).map(|((name, is_index), nested)| (name, is_index, nested))
+}
