@@ -46,7 +46,9 @@ use std::path::Path;
 pub(crate) use self::detect::detect;
 pub(crate) use self::dialect::Dialect;
 use self::document::Notation;
-pub(crate) use self::encoding::{decode, unicode};
+pub(crate) use self::encoding::decode;
+#[cfg(feature = "program")]
+pub(crate) use self::encoding::unicode;
 pub(crate) use self::entries::Line;
 pub(crate) use self::problems::{Problems, Remedy, Unreadable};
 pub(crate) use self::pulled::Settings;

@@ -61,6 +61,7 @@ impl Problems {
         self.all.sort_by_key(|(line, _)| *line);
     }
 
+    #[cfg(feature = "program")]
     pub fn extend(&mut self, others: Problems) {
         self.all.extend(others.all);
         self.remedies.extend(others.remedies);

@@ -24,7 +24,9 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
         Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
         Denial::TooLarge => refuse(
             Slug::PayloadTooLarge,
-            format!("the old and new values of a change have at most {CHANGE_BYTES_MAX} bytes together. Propose several"),
+            format!(
+                "the old and new values of a change have at most {CHANGE_BYTES_MAX} bytes together. Propose several"
+            ),
         ),
         Denial::OldDigest => {
             refuse(Slug::PreconditionFailed, "the change has another digest now. Review it again".to_owned())
@@ -39,7 +41,9 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
         Denial::Stale(moved) => {
             let first = moved.first().map(|(namespace, key)| format!("{namespace}/-/{key}")).unwrap_or_default();
             let others = if moved.len() > 1 { format!(" and {} more", moved.len() - 1) } else { String::new() };
-            let why = format!("somebody has changed {first}{others} in the meantime. Edit the draft, or propose a new change");
+            let why = format!(
+                "somebody has changed {first}{others} in the meantime. Edit the draft, or propose a new change"
+            );
             refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
         }
         Denial::Inheritance(why) => refuse(Slug::InheritanceConflict, why),
