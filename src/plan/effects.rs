@@ -157,8 +157,10 @@ impl Plan {
             let seen = if new.is_some() { self.after(heir, key) } else { self.before(heir, key) };
             seen.is_some_and(|seen| seen.source == namespace)
         };
-        let family = if new.is_some() { &self.family } else { &self.state.family };
-        family.heirs(namespace).into_iter().filter(shows).take((REACHED_NAMED_MAX / self.steps.len()).max(10)).collect()
+        let (heirs, max) = (&self.heirs[namespace][usize::from(new.is_some())], (REACHED_NAMED_MAX / self.steps.len()).max(10));
+        // That also limits the search for overrides.
+        let reached = heirs.iter().map(String::as_str).enumerate().filter(|(n, heir)| *n >= max || shows(heir));
+        reached.map(|(_, heir)| heir).take(max).collect()
     }
 
     /// The namespaces whose effective entries may change.

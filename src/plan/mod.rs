@@ -59,10 +59,11 @@ pub mod kind {
     pub const CREDENTIAL: &str = "credential";
     pub const OLD_VALUES: &str = "old-values";
     pub const UNKNOWN_PARENT: &str = "unknown-parent";
+    pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
 
     /// Whether a warning only informs. No correction of a plan avoids it.
     pub fn only_informs(kind: &str) -> bool {
-        matches!(kind, OLD_VALUES | UNKNOWN_PARENT)
+        matches!(kind, OLD_VALUES | UNKNOWN_PARENT | UNKNOWN_HEIRS)
     }
 }
 
@@ -75,6 +76,8 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// The indexes of the steps of each namespace, in the order of their keys.
     by_key: BTreeMap<String, Vec<usize>>,
+    /// The heirs of each of those namespaces, before and afterwards.
+    heirs: BTreeMap<String, [Vec<String>; 2]>,
     /// The settings that change, or that create their namespace.
     pub settings: BTreeMap<String, Settings>,
     pub notes: Notes,
@@ -195,7 +198,9 @@ impl Plan {
         });
         let mut family = state.family.clone();
         settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
-        let mut plan = Plan { state, family, steps, by_key, settings, notes, pace };
+        let heirs_of = |namespace| [&state.family, &family].map(|it| it.heirs(namespace).into_iter().map(str::to_owned).collect());
+        let heirs = by_key.keys().map(|namespace| (namespace.clone(), heirs_of(namespace))).collect();
+        let mut plan = Plan { state, family, steps, by_key, heirs, settings, notes, pace };
         plan.notes.problems.extend(plan.refused_parents());
         plan
     }

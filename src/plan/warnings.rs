@@ -23,6 +23,10 @@ impl Plan {
         found.extend(overrides);
         found.extend(self.variable_clashes(&affected));
         found.extend(self.unknown_parents());
+        if !self.state.is_listed {
+            let message = "a Raft group does not respond, so the plan cannot show which namespaces it reaches".to_owned();
+            found.push(PlanNote { kind: kind::UNKNOWN_HEIRS.to_owned(), message, ..PlanNote::default() });
+        }
         self.notes.warnings.append(&mut found);
         self
     }

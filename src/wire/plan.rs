@@ -187,7 +187,7 @@ pub struct PlanValue {
 #[non_exhaustive]
 pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
-    /// `credential`, `old-values`, `unknown-parent`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped:
+    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
     pub kind: String,
     /// A sentence for people. It names neither the entry nor the line, unless `kind` is `file`.

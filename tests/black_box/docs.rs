@@ -122,9 +122,20 @@ fn a_reviewed_change_as_the_page_says() {
 }
 
 #[test]
+fn plans_as_the_page_says() {
+    let Some(tried) = Tried::pages(&["src/docs/plans.md"], true) else { return };
+    let shown = include_str!("../../src/docs/plans.md").split("```\n").nth(2).expect("the output of the dry run");
+    assert!(shown.contains("(hidden)"), "{shown}");
+    tried.says(shown);
+    tried.says("refused: exit code 3");
+    tried.says(r#"["timeout","60","90",["prod/eu"]]"#);
+    tried.says(r#""outcome":"set""#);
+}
+
+#[test]
 fn environments_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/environments.md"], true) else { return };
-    tried.says("skipped db.host: it has the label promote:never");
+    tried.says("skipped prod/shop/db.host: it has the label promote:never");
     tried.says("promoted staging/shop to prod/shop: 1 change");
     tried.says("db.prod.example.org password-of-prod 60 info");
     tried.says("dashboard: exit code 3");

@@ -143,6 +143,8 @@ impl<'a> Rehearsal<'a> {
                 // Earlier transactions may make room.
                 Some(Slug::QuotaExceeded)
                     if n > 0 && route.batches().take(n).flatten().any(|it| self.makes_room(*it)) => {}
+                // Quotas count when a draft is published.
+                Some(Slug::QuotaExceeded) if review == Review::Always && !self.is_check => {}
                 // An import leaves such entries out.
                 Some(Slug::PreconditionFailed) if review == Review::Never => {}
                 _ if is_too_old(&error) || self.is_refused_reader(&error).await => {

@@ -41,6 +41,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     description: "Compares a file, edits, a promotion or a rollback with the latest state. It returns the effective \
                   entries before and after, warnings, and the transactions to send. It writes nothing, and requires \
                   reader on the namespaces in the request. A plan reads at most 100,000 entries or 64 MiB.",
+    // Its transactions have the secrets of the request.
+    discloses: true,
     body: &[json::<PlanRequest>()],
     answers: &[answer(200, "The plan. An invalid file is one of its problems.", &[json::<wire::Plan>()])],
     problems: &[
@@ -66,8 +68,6 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let turn = host.until(host.clock.now().after(TURN_TIMEOUT.get()), state.plans().acquire()).await;
     let _turn =
         turn.ok_or_else(|| Problem::new(Slug::Overloaded, "this node is busy with other plans").retry_later())?;
-    // Its transactions have the values of the request, and the secrets that it copies.
-    call.context.disclosed.mark();
     let wish = match host.offload(Work::Compute, move || wish(request)).await? {
         Ok(wish) => wish,
         Err(unreadable) => return Ok(shape::json(StatusCode::OK, None, &of_unreadable(unreadable))),
