@@ -51,11 +51,10 @@ pub(crate) use self::encoding::decode;
 pub(crate) use self::encoding::unicode;
 pub(crate) use self::entries::Line;
 pub(crate) use self::problems::{Problems, Remedy, Unreadable};
-pub(crate) use self::pulled::Settings;
 pub(crate) use self::source::Source;
 use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::wire::{CheckValue, Labels, ValueType, check_names};
+use crate::wire::{CheckValue, Labels, Settings, ValueType, check_names};
 
 /// No key is longer.
 pub(crate) const KEY_BYTES_MAX: usize = 512;

@@ -157,7 +157,8 @@ impl Plan {
             let seen = if new.is_some() { self.after(heir, key) } else { self.before(heir, key) };
             seen.is_some_and(|seen| seen.source == namespace)
         };
-        let (heirs, max) = (&self.heirs[namespace][usize::from(new.is_some())], (REACHED_NAMED_MAX / self.steps.len()).max(10));
+        let (heirs, max) =
+            (&self.heirs[namespace][usize::from(new.is_some())], (REACHED_NAMED_MAX / self.steps.len()).max(10));
         // That also limits the search for overrides.
         let reached = heirs.iter().map(String::as_str).enumerate().filter(|(n, heir)| *n >= max || shows(heir));
         reached.map(|(_, heir)| heir).take(max).collect()

@@ -211,7 +211,6 @@ impl File {
     /// What a pulled file has besides entries.
     fn want_settings(&self, state: &State, wanted: &mut Wanted) {
         let (Some(new), Some(namespace)) = (&self.parsed.settings, &self.options.namespace) else { return };
-        let new = Settings { description: new.description.clone(), parents: new.parents.clone() };
         for name in &self.parsed.secrets {
             let key = format!("{}{name}", self.options.prefix);
             let why = match state.effective(namespace, &key) {
@@ -224,8 +223,8 @@ impl File {
             notes.push(note(kind::SECRET, namespace, None, why));
         }
         if self.options.is_tracked {
-            wanted.settings.insert(namespace.clone(), new);
-        } else if new != state.namespaces.get(namespace).map(Settings::from).unwrap_or_default() {
+            wanted.settings.insert(namespace.clone(), new.clone());
+        } else if *new != state.namespaces.get(namespace).map(Settings::from).unwrap_or_default() {
             let why = "the description and the parents of the file: only `confman apply` sets them";
             wanted.notes.skipped.push(note(kind::SETTINGS, namespace, None, why));
         }

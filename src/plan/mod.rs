@@ -40,7 +40,7 @@ pub use self::files::{File, FileOptions};
 pub use self::make::{Listed, Source, Unplanned, Wish, make};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
-use crate::wire::{Entry, Namespace, NewValue, PlanNote};
+use crate::wire::{Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// The values of [`PlanNote::kind`].
 pub mod kind {
@@ -97,13 +97,6 @@ pub struct Step {
     pub origin: Option<Box<Entry>>,
 }
 
-/// What a file can say about its namespace.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Settings {
-    pub description: String,
-    pub parents: Vec<String>,
-}
-
 /// What a person must know besides the steps.
 #[derive(Debug, Default)]
 pub struct Notes {
@@ -144,12 +137,6 @@ impl Step {
 fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
     let (namespace, key) = (Some(namespace.to_owned()), key.map(str::to_owned));
     PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None }
-}
-
-impl From<&Namespace> for Settings {
-    fn from(namespace: &Namespace) -> Settings {
-        Settings { description: namespace.description.clone(), parents: namespace.parents.clone() }
-    }
 }
 
 /// Whether it is known that a write would not change the entry. A masked secret equals nothing.
@@ -198,7 +185,8 @@ impl Plan {
         });
         let mut family = state.family.clone();
         settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
-        let heirs_of = |namespace| [&state.family, &family].map(|it| it.heirs(namespace).into_iter().map(str::to_owned).collect());
+        let heirs_of =
+            |namespace| [&state.family, &family].map(|it| it.heirs(namespace).into_iter().map(str::to_owned).collect());
         let heirs = by_key.keys().map(|namespace| (namespace.clone(), heirs_of(namespace))).collect();
         let mut plan = Plan { state, family, steps, by_key, heirs, settings, notes, pace };
         plan.notes.problems.extend(plan.refused_parents());

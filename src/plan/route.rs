@@ -76,7 +76,7 @@ impl Plan {
 
     /// Proposes the steps of the `reviewed` namespaces, and writes the others now.
     pub fn route(&self, reviewed: &BTreeSet<&str>, apart: bool) -> Route {
-        let (early, late) = self.settings_in_order();
+        let [early, late] = self.settings_in_order();
         // Deletes may rely on a parent that could not be added first.
         let gains_late = late.iter().any(|(namespace, new)| {
             let first = early.iter().find(|(other, _)| other == namespace).map(|(_, first)| &first.parents[..]);
@@ -120,7 +120,7 @@ impl Plan {
 
     /// The settings to write before the entries, and those to write after them. A namespace that exchanges parents has
     /// both the new and the old ones in between.
-    fn settings_in_order(&self) -> (Vec<(String, Settings)>, Vec<(String, Settings)>) {
+    fn settings_in_order(&self) -> [Vec<(String, Settings)>; 2] {
         let (mut early, mut late, mut family) = (Vec::new(), Vec::new(), self.state.family.clone());
         // A parent must exist before its first entry does.
         let parents = self.settings.values().flat_map(|new| &new.parents);
@@ -148,7 +148,7 @@ impl Plan {
         }
         // Those that only lose parents make room for the others.
         late.sort_by_key(|(gains, _)| *gains);
-        (early, late.into_iter().map(|(_, write)| write).collect())
+        [early, late.into_iter().map(|(_, write)| write).collect()]
     }
 
     /// Packs steps into transactions. Those of namespaces that inherit from each other keep their order, and are divided

@@ -24,7 +24,8 @@ impl Plan {
         found.extend(self.variable_clashes(&affected));
         found.extend(self.unknown_parents());
         if !self.state.is_listed {
-            let message = "a Raft group does not respond, so the plan cannot show which namespaces it reaches".to_owned();
+            let message =
+                "a Raft group does not respond, so the plan cannot show which namespaces it reaches".to_owned();
             found.push(PlanNote { kind: kind::UNKNOWN_HEIRS.to_owned(), message, ..PlanNote::default() });
         }
         self.notes.warnings.append(&mut found);

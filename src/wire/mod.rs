@@ -52,6 +52,8 @@ pub use members::{
     AddMemberRequest, Leader, Member, MemberChanged, MemberList, PromoteMemberRequest, ReplaceMemberRequest,
     TransferRequest,
 };
+#[doc(hidden)]
+pub use namespace::Settings;
 pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceRequest};
 pub use object::from_json;
 pub use op::TxnOp;

@@ -29,6 +29,20 @@ pub struct NamespaceSettings {
     pub parents: Option<Vec<String>>,
 }
 
+/// What the file of a namespace says about it.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Settings {
+    pub description: String,
+    pub parents: Vec<String>,
+}
+
+impl From<&Namespace> for Settings {
+    fn from(namespace: &Namespace) -> Settings {
+        Settings { description: namespace.description.clone(), parents: namespace.parents.clone() }
+    }
+}
+
 /// One namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]

@@ -189,8 +189,10 @@ pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
     /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
     pub kind: String,
-    /// A sentence for people. It names neither the entry nor the line, unless `kind` is `file`.
+    /// A sentence for people. It repeats neither `key` nor `line`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["the type changes from number to string"])))]
     pub message: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,

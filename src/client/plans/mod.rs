@@ -16,8 +16,8 @@ pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, path};
-use crate::plan::{Listed, Settings, Source};
-use crate::wire::{Entry, FailedCompare, Namespace, NamespaceSettings, SetNamespaceRequest, Slug};
+use crate::plan::{Listed, Source};
+use crate::wire::{Entry, FailedCompare, Namespace, NamespaceSettings, SetNamespaceRequest, Settings, Slug};
 
 /// Why a plan cannot be written.
 #[derive(Debug)]

@@ -8,8 +8,8 @@ use super::Refused;
 use crate::client::call::Call;
 use crate::client::operations::json;
 use crate::client::{Client, Error};
-use crate::plan::{Plan, Route, Settings, Write, is_within};
-use crate::wire::{ChangeRequest, DraftRequest, Me, Role, Slug, TxnOp, TxnRequest};
+use crate::plan::{Plan, Route, Write, is_within};
+use crate::wire::{ChangeRequest, DraftRequest, Me, Role, Settings, Slug, TxnOp, TxnRequest};
 
 const OLD_CLUSTER: &str = "policies and quotas: the cluster has no dry runs";
 

@@ -14,18 +14,11 @@ use super::{Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unread
 use crate::base::limits::DESCRIPTION_BYTES_MAX;
 use crate::model;
 use crate::syntax::tree::{Kind, Member, Node};
-use crate::wire::{Labels, ValueType, check_names};
+use crate::wire::{Labels, Settings, ValueType, check_names};
 
 /// The value of the key `confman`.
 const MARKER: &str = "namespace/v1";
 const SECTIONS: [&str; 6] = ["description", "parents", "entries", "types", "labels", "secrets"];
-
-/// The settings of a namespace that its file has.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Settings {
-    pub description: String,
-    pub parents: Vec<String>,
-}
 
 /// The items of a pulled file. `None` if no document has the marker.
 pub(super) fn leaves(

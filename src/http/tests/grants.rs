@@ -133,6 +133,7 @@ fn every_endpoint_stays_within_the_grants() {
         DELETE /api/v1/config/{namespace}/{key}: 403 204 204 403 204
         GET /api/v1/config/{namespace}: 200 200 200 200 200
         POST /api/v1/txn: 403 403 403 403 200
+        POST /api/v1/plans: 403 403 403 200 200
         GET /api/v1/search: 200 200 200 200 200
         GET /api/v1/config/{namespace}/{key}/history: 200 200 200 200 200
         POST /api/v1/config/{namespace}/{key}/rollback: 403 404 404 403 404

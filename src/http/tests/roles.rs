@@ -52,6 +52,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         DELETE /api/v1/config/a/k [401, 401, 403, 204]
         GET /api/v1/config/a [401, 401, 200, 200]
         POST /api/v1/txn [401, 401, 403, 200]
+        POST /api/v1/plans [401, 401, 200, 200]
         GET /api/v1/search [401, 401, 400, 400]
         GET /api/v1/config/a/k/history [401, 401, 200, 200]
         POST /api/v1/config/a/k/rollback [401, 401, 403, 404]
@@ -143,6 +144,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/config/{namespace}/{key} GET, HEAD, PUT, DELETE
         /api/v1/config/{namespace} GET, HEAD
         /api/v1/txn POST
+        /api/v1/plans POST
         /api/v1/search GET, HEAD
         /api/v1/config/{namespace}/{key}/history GET, HEAD
         /api/v1/config/{namespace}/{key}/rollback POST

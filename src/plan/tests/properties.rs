@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
 use super::*;
-use crate::formats::{self, pulled};
+use crate::formats::pulled;
 use crate::wire::{PlanEdit, PlanRollback};
 
 /// A namespace inherits only from earlier ones, which are not the first in byte order.
@@ -66,8 +66,7 @@ impl Choice {
                         |it: &Entry| model.entries.get(&(namespace.into(), it.key.clone())).is_some_and(|it| it.secret);
                     let plain =
                         wanted(namespace).filter(|it| !is_secret(it)).map(|it| Entry { secret: false, ..it.clone() });
-                    let Settings { description, parents } = self.other.settings[namespace].clone();
-                    pulled::write(&formats::Settings { description, parents }, &Vec::from_iter(plain))
+                    pulled::write(&self.other.settings[namespace], &Vec::from_iter(plain))
                 };
                 let texts = Vec::from_iter(self.namespaces.iter().map(|namespace| text(namespace)));
                 folder(&Vec::from_iter(self.namespaces.iter().copied().zip(texts.iter().map(String::as_str))))

@@ -14,9 +14,10 @@ use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, input, namespaces};
 use crate::client::Client;
-use crate::formats::{self, Destination, Parsed, Settings, Source, pulled};
+use crate::formats::{self, Destination, Parsed, Source, pulled};
 use crate::plan::is_within;
 use crate::real;
+use crate::wire::Settings;
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;

@@ -7,7 +7,8 @@ use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::show;
 use crate::cli::connection::Output;
 use crate::cli::output::{self, ProgressLines, Screen, count};
-use crate::plan::{Effect, Plan, Route, Settings};
+use crate::plan::{Effect, Plan, Route};
+use crate::wire::Settings;
 
 pub(super) struct Report<'a> {
     format: Output,

@@ -6,8 +6,8 @@ use crate::cli::entries::history::diff_row;
 use crate::cli::output::{Screen, Tone, count, plain};
 use crate::cli::terminal::diff;
 use crate::formats::pulled;
-use crate::plan::{Effect, Plan, Seen, Settings};
-use crate::wire::{DiffItem, ValueType};
+use crate::plan::{Effect, Plan, Seen};
+use crate::wire::{DiffItem, Settings, ValueType};
 
 /// The number of reached namespaces that a text names.
 const REACHED_SHOWN: usize = 10;
