@@ -46,6 +46,8 @@ export interface Options {
   signal?: AbortSignal;
   /** With a key, a write is repeated like a read. Only writes of entries, namespaces and changes accept one. */
   idempotencyKey?: string;
+  /** Marks a POST that writes nothing. */
+  isRead?: boolean;
   /** Fails at the first error. */
   once?: boolean;
   /** How long to wait for the headers of the response. */
@@ -63,7 +65,7 @@ let written: Record<string, string> = {};
 
 /** Sends a request to a path below `/api/v1/`. Throws an {@link ApiError}. */
 export async function send(method: string, path: string, options: Options = {}): Promise<Reply> {
-  const mayRepeat = !options.once && (method === "GET" || options.idempotencyKey !== undefined);
+  const mayRepeat = !options.once && (method === "GET" || options.isRead || options.idempotencyKey !== undefined);
   const deadline = performance.now() + RETRY_MS;
   for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
     try {
@@ -80,7 +82,9 @@ export async function send(method: string, path: string, options: Options = {}):
 }
 
 async function attempt(method: string, path: string, options: Options): Promise<Reply> {
-  const { query, body, signal, idempotencyKey } = options;
+  const { body, signal, idempotencyKey, isRead = method === "GET" } = options;
+  // Secrets are masked, unless a request asks for them.
+  const query = isRead && /^(config|diff|watch)\b/.test(path) ? { reveal: false, ...options.query } : options.query;
   const isReplicated = method === "GET" && !/^(me|sign-in|cluster|groups)\b/.test(path);
   const headers: Record<string, string> = { ...(isReplicated && written) };
   const secret = credential.get();
@@ -102,7 +106,7 @@ async function attempt(method: string, path: string, options: Options): Promise<
     reply = { status: response.status, headers: response.headers, text: await response.text() };
   } catch {
     signal?.throwIfAborted();
-    throw new ApiError(`The node does not respond.${method === "GET" ? "" : " It may have executed the request."}`, 0);
+    throw new ApiError(`The node does not respond.${isRead ? "" : " It may have executed the request."}`, 0);
   }
   if (reply.status >= 400) {
     if (reply.status === 401 && secret !== null && secret === credential.get() && !options.headers?.Authorization)
@@ -111,7 +115,7 @@ async function attempt(method: string, path: string, options: Options): Promise<
     const problem = isProblem ? (JSON.parse(reply.text) as Schemas["Problem"]) : undefined;
     throw new ApiError(problem?.detail ?? `The server responded with ${reply.status}.`, reply.status, problem);
   }
-  if (method !== "GET") {
+  if (!isRead) {
     const [session, version] = ["Session", "Version"].map((name) => reply.headers.get(`X-Confman-${name}`));
     if (session) written = { "X-Confman-Session": session };
     else if (version && !("X-Confman-Session" in written)) written = { "X-Confman-Min-Version": version };

@@ -22,9 +22,3 @@ export function lacks(role: Role, namespace?: string): string | undefined {
   if (grants.some(({ prefix }) => namespace === undefined || isWithin(namespace, prefix))) return undefined;
   return `Requires the role ${role}${namespace === undefined ? "" : ` on ${namespace || "everything"}`}.`;
 }
-
-/** Like {@link lacks}, for the secrets that a namespace stores. */
-export function lacksSecrets(namespace: string): string | undefined {
-  const hasRight = me.get().secrets.some((prefix) => prefix === "*" || isWithin(namespace, prefix));
-  return hasRight || !lacks("admin", namespace) ? undefined : `Requires the right to the secrets of ${namespace}.`;
-}

@@ -855,6 +855,140 @@ export interface components {
          * @example 10.0.0.3:7500
          */
         PeerAddress: string;
+        /** @description What would change, and the transactions that do it. */
+        Plan: {
+            /** @description The format in which the file was read. */
+            format?: string;
+            /** @description What cannot be written, and has no step. With a problem, a file deletes nothing. */
+            problems: components["schemas"]["PlanNote"][];
+            /** @description What is left alone on purpose. */
+            skipped: components["schemas"]["PlanNote"][];
+            /** @description In the order in which they are written: sets, then deletes. */
+            steps: components["schemas"]["PlanStep"][];
+            /** @description To send in this order. Each fails if an entry has changed since the plan. They contain the plain text of secrets. */
+            transactions: components["schemas"]["TxnRequest"][];
+            /** @description The number of entries that already have what is wanted. */
+            unchanged: number;
+            /** @description What is probably a mistake. No message quotes a value. */
+            warnings: components["schemas"]["PlanNote"][];
+        };
+        /** @description One entry to set or delete. */
+        PlanEdit: {
+            key: components["schemas"]["Key"];
+            /** @description Absent: the entry is deleted. */
+            set?: components["schemas"]["SetRequest"];
+        };
+        /** @description A file, with the options of `confman import`. */
+        PlanFile: {
+            /** @description Its bytes, instead of `text`. The node detects their encoding. */
+            base64?: string;
+            /** @description A format of `confman import --format`. Absent: it is detected. */
+            format?: string;
+            /** @description The name of the file, which helps to detect its format. */
+            name?: components["schemas"]["ApiKeyName"];
+            /**
+             * @description Added to each key. By default "".
+             * @example
+             */
+            prefix?: components["schemas"]["NamespacePath"];
+            /**
+             * @description Delete the entries with the prefix that the file does not have, except secrets. By default false.
+             * @example false
+             */
+            prune?: boolean;
+            /**
+             * @description Patterns of the keys that become secrets. `*` stands for any text. By default [].
+             * @example []
+             */
+            secretKeys?: string[];
+            /** @description Between the names of a nested document. Absent: a dot. */
+            separator?: string;
+            /**
+             * @description The Spring profiles whose documents are read, in addition to the general ones. By default [].
+             * @example []
+             */
+            springProfiles?: string[];
+            /** @description Its content. */
+            text?: string;
+        };
+        /** @description A warning, a problem, or the reason why an entry is skipped. */
+        PlanNote: {
+            key?: components["schemas"]["Key"];
+            /** @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds. */
+            kind: string;
+            /** @description The line of the file. */
+            line?: number;
+            /** @description A sentence for people. It names neither the entry nor the line, unless `kind` is `file`. */
+            message: string;
+            namespace?: components["schemas"]["NamespacePath"];
+        };
+        /** @description A promotion, with the options of `confman promote`. */
+        PlanPromotion: {
+            /** @description The namespace to copy from. */
+            from: components["schemas"]["Revision"];
+            /** @description Only these keys. Absent: all. */
+            keys?: string[];
+            /**
+             * @description Also delete the entries that `from` does not store. By default false.
+             * @example false
+             */
+            prune?: boolean;
+            /** @description The secrets to include. Other secrets are skipped, also those in `keys`. */
+            secrets?: string[];
+        };
+        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`. */
+        PlanRequest: {
+            /** @description Entries to set or delete. Each key at most once. */
+            edits?: components["schemas"]["PlanEdit"][];
+            file?: components["schemas"]["PlanFile"];
+            /** @description The namespace to change. Only an export of Confman, which names its namespaces, needs none. */
+            namespace?: components["schemas"]["NamespacePath"];
+            promote?: components["schemas"]["PlanPromotion"];
+            rollback?: components["schemas"]["PlanRollback"];
+        };
+        /** @description A rollback, with the options of `confman rollback --to`. */
+        PlanRollback: {
+            /**
+             * @description Leave secrets as they are now. By default false.
+             * @example false
+             */
+            keepSecrets?: boolean;
+            /** @description Only these keys. Absent: all. */
+            keys?: string[];
+            /** @description A revision or a time. */
+            to: components["schemas"]["Revision"];
+        };
+        /** @description The change of one entry. It has no value of a secret. */
+        PlanStep: {
+            /** @description The effective entry after the whole plan. */
+            after?: components["schemas"]["PlanValue"];
+            /** @description The effective entry now. With `from`, it is inherited. */
+            before?: components["schemas"]["Entry"];
+            /** @description What an application sees. An override of an inherited entry is `changed`, and so is a delete that uncovers one. */
+            change: components["schemas"]["DiffChange"];
+            /** @description Whether it deletes the entry that the namespace stores. */
+            deletes: boolean;
+            key: components["schemas"]["Key"];
+            /** @description The line of the file. */
+            line?: number;
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description The descendants in which the change shows, as far as the caller may read them. */
+            reaches?: string[];
+        };
+        /** @description An entry after a plan. */
+        PlanValue: {
+            /** @description The namespace that it is inherited from. */
+            from?: components["schemas"]["Revision"];
+            /** @description Absent if there are none. */
+            labels?: {
+                [key: string]: string;
+            };
+            /** @description Present only in a secret. */
+            secret?: boolean;
+            type: components["schemas"]["ValueType"];
+            /** @description Absent from a secret. */
+            value?: components["schemas"]["Value"];
+        };
         /** @description The rules for a namespace and all namespaces below it. */
         Policy: {
             approvals: number;

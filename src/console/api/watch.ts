@@ -27,7 +27,7 @@ export async function watch({ query, read, onEvents, onStatus }: Watcher, signal
       from ??= await read();
       // A short poll shows at once that the watch has recovered. A cluster before its first write has no revision.
       const wait = failures > 0 || !from ? "1ms" : `${WAIT_MS}ms`;
-      const options = { query: { ...query, reveal: false, from, wait }, signal, once: true, headersMs: HEADERS_MS };
+      const options = { query: { ...query, from, wait }, signal, once: true, headersMs: HEADERS_MS };
       const { events, next } = await request<Schemas["WatchPage"]>("GET", "watch", options);
       signal.throwIfAborted();
       if (events.length > 0) onEvents(events);

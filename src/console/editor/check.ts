@@ -3,6 +3,7 @@
 import { format, type Schema, Validator } from "@cfworker/json-schema";
 import { jsonLanguage } from "@codemirror/lang-json";
 import { type Document, isNode, isScalar, parseAllDocuments, visit } from "yaml";
+import type { Content } from "../save/edit";
 
 export type Language = "text" | "json" | "yaml";
 
@@ -33,6 +34,13 @@ export function check(text: string, language: Language, schemas: unknown[]): Fin
       return [{ ...placeOf(document, []), message: (error as Error).message }];
     }
   });
+}
+
+/** How an entry violates its schemas. */
+export function violationsOf(content: Content | undefined, schemas: unknown[]): string[] {
+  if (content?.value === undefined || schemas.length === 0) return [];
+  const language = content.type === "string" ? "text" : content.type === "yaml" ? "yaml" : "json";
+  return check(content.value, language, schemas).map(({ message }) => message);
 }
 
 function jsonError(text: string): Finding | undefined {

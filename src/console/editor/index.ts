@@ -1,4 +1,4 @@
 // The part of the console that is loaded on demand.
 
 export { TextView } from "./view";
-export * as formats from "./formats";
+export { violationsOf } from "./check";

@@ -2,7 +2,7 @@ type Chunk = typeof import("./index");
 
 let failures = 0;
 
-/** Loads the editor and the parsers, which are larger than all the rest. */
+/** Loads the editor and its checks, which are larger than all the rest. */
 export async function loadEditor(): Promise<Chunk> {
   try {
     // A browser remembers that a URL has failed.

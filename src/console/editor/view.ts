@@ -22,6 +22,8 @@ export interface Settings {
   value: string;
   language: Language;
   readOnly?: boolean;
+  /** The language only colours the text, and the caller finds its errors. */
+  unchecked?: boolean;
 }
 
 const THEME = EditorView.theme({
@@ -106,7 +108,8 @@ export class TextView {
   /** Marks the errors of the text and these problems, and returns all of them. */
   mark(schemas: unknown[], problems: Problem[]): Problem[] {
     const { state } = this.view;
-    const findings = check(state.doc.toString(), this.settings?.language ?? "text", schemas);
+    const { language = "text", unchecked } = this.settings ?? {};
+    const findings = unchecked ? [] : check(state.doc.toString(), language, schemas);
     const within = (at: number): number => Math.min(at, state.doc.length);
     // The caller may have found the same syntax error.
     const taken = new Set(problems.map(({ line }) => line));

@@ -1,21 +1,29 @@
 // The one way in which the console writes entries.
 
-import type { VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { ApiError, randomId, request, type Schemas } from "../api/client";
+import type { ComponentChildren, VNode } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { ApiError, randomId, request } from "../api/client";
 import { reloadNamespaces } from "../api/namespaces";
 import { Button, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
-import { Failure, useAction, useLoad } from "../ui/load";
+import { Failure, Loading, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
-import { Diffs } from "./diff";
-import { type Edit, labelsText } from "./edit";
+import { type Edit, own } from "./edit";
+import { Notes, Skipped } from "./notes";
+import { type Choices, choicesIn, isOutrun, type Note, type Plan, usePlan, type Wanted, wantedBy } from "./plan";
+import { Steps } from "./steps";
 
 interface Props {
   title: string;
-  /** Those of the moment when the dialog opens: what is written is what was shown. */
-  edits: Edit[];
+  /** Another object is planned anew. */
+  wanted: Wanted;
+  /** Those that the user has made in an earlier dialog. */
+  choices?: Choices;
+  /** What `wanted` was made from. A plan that is based on other revisions is a conflict. */
+  edits?: Edit[];
+  /** Shows the options of the plan. */
+  options?: (plan: Plan) => ComponentChildren;
   onClose: () => void;
   /** `change` is the id of a change, if a policy wants a review. */
   onSaved: (result: { change?: string }) => void;
@@ -23,113 +31,126 @@ interface Props {
   onConflict?: () => void;
 }
 
-/** The limits of a transaction. */
-const [OPS_MAX, BYTES_MAX] = [512, 4 << 20];
-
-function transactions(edits: Edit[]): Schemas["TxnRequest"][] {
-  const all: Required<Schemas["TxnRequest"]>[] = [];
-  let bytes = 0;
-  // Sets come first, so that no entry is missing between two transactions.
-  for (const { namespace, key, before, after } of edits.toSorted((a, b) => Number(!a.after) - Number(!b.after))) {
-    let op: Schemas["TxnOp"] = { delete: { namespace, key } };
-    if (after) {
-      if (after.value === undefined) throw new Error(`The value of the secret ${key} is not known.`);
-      const labels = labelsText(before) === labelsText(after) ? undefined : (after.labels ?? {});
-      op = { set: { namespace, key, value: after.value, type: after.type, labels, secret: after.secret || undefined } };
-    }
-    const size = new TextEncoder().encode(JSON.stringify(op)).length;
-    let last = all.at(-1);
-    if (!last || last.ops.length === OPS_MAX || bytes + size > BYTES_MAX) {
-      all.push((last = { compare: [], ops: [] }));
-      bytes = 0;
-    }
-    last.ops.push(op);
-    last.compare.push({ namespace, key, revision: before?.revision ?? null });
-    bytes += size;
-  }
-  return all;
-}
-
 const slugOf = (error: unknown): string => (error instanceof ApiError ? error.slug : "");
 
-export function SaveDialog({ title, onClose, onSaved, onConflict, ...props }: Props): VNode {
-  const [edits] = useState(props.edits);
+/** Saves the edits of the moment when it opens: what is written is what was shown. */
+export function SaveEdits(props: Omit<Props, "wanted"> & { namespace: string; edits: Edit[] }): VNode {
+  const [fixed] = useState(() => {
+    const { namespace, edits } = props;
+    return { edits, wanted: wantedBy(namespace, edits), choices: choicesIn(edits.map((it) => [it.key, it.after])) };
+  });
+  return <SaveDialog {...props} {...fixed} />;
+}
+
+export function SaveDialog({ title, wanted, choices, edits, options, onClose, onSaved, onConflict }: Props): VNode {
+  const planning = usePlan(wanted, choices);
+  const { plan, shown } = planning;
   const [reason, setReason] = useState("");
+  const [needsReview, setNeedsReview] = useState(false);
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
-  const progress = useRef({ done: 0, key: randomId() }).current;
+  const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
+  // A stored value may have duplicate keys. The plan has refused them in new ones.
+  const query = { duplicates: true };
   const noticeConflict = (error: unknown): never => {
     if (slugOf(error) === "precondition-failed") onConflict?.();
     throw error;
   };
 
-  const plan = useLoad(async (signal) => {
-    const parts = transactions(edits);
-    let needsReview = false;
-    for (const body of parts.slice(progress.done)) {
-      await request("POST", "txn", { query: { dryRun: true }, body, signal, idempotencyKey: randomId() }).catch(
-        (error: unknown) => (slugOf(error) === "change-required" ? (needsReview = true) : noticeConflict(error)),
-      );
-    }
-    if (needsReview && parts.length > 1) {
-      throw new Error(`A policy wants a review, and a change has at most ${OPS_MAX} entries or 4 MiB. Save fewer.`);
-    }
-    return { parts, needsReview };
-  }, []);
-  const { parts = [], needsReview = false } = plan.data ?? {};
+  const check = useLoad(
+    async (signal) => {
+      if (!plan) return undefined;
+      if (edits && isOutrun(plan, edits)) {
+        onConflict?.();
+        throw new Error("Somebody has changed these entries.");
+      }
+      let isRefused = false;
+      for (const body of plan.transactions.slice(progress.done)) {
+        await request("POST", "txn", {
+          query: { ...query, dryRun: true },
+          body,
+          signal,
+          idempotencyKey: randomId(),
+        }).catch((error: unknown) =>
+          slugOf(error) === "change-required" ? (isRefused = true) : noticeConflict(error),
+        );
+      }
+      if (isRefused && plan.transactions.length > 1) {
+        throw new Error("A policy wants a review, and a change has at most 512 entries or 4 MiB. Save fewer.");
+      }
+      if (!signal.aborted) setNeedsReview(isRefused);
+      return true;
+    },
+    [plan],
+  );
 
-  const save = async (): Promise<void> => {
+  const save = async ({ steps, transactions }: Plan): Promise<void> => {
     let change: string | undefined;
     try {
-      for (const txn of parts.slice(progress.done)) {
-        const options = { body: needsReview ? { ...txn, reason } : txn, idempotencyKey: progress.key };
-        change = (await request<{ id?: string }>("POST", needsReview ? "changes" : "txn", options)).id;
+      for (const txn of transactions.slice(progress.done)) {
+        const options = needsReview ? { body: { ...txn, reason } } : { query, body: txn };
+        const path = needsReview ? "changes" : "txn";
+        change = (await request<{ id?: string }>("POST", path, { ...options, idempotencyKey: progress.key })).id;
         Object.assign(progress, { done: progress.done + 1, key: randomId() });
       }
     } catch (error) {
       if (error instanceof ApiError && !error.isTemporary) progress.key = randomId();
-      if (slugOf(error) === "change-required") plan.reload();
-      if (progress.done > 0) toast(`${progress.done} of ${parts.length} transactions were saved.`);
+      if (slugOf(error) === "change-required") check.reload();
+      if (progress.done > 0) toast(`${progress.done} of ${transactions.length} transactions were saved.`);
       noticeConflict(error);
     }
-    toast(`${change ? "Proposed" : "Saved"} ${count(edits.length, "edit")}.`);
+    toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
-    if (edits.some(({ before }) => !before)) reloadNamespaces().catch(() => undefined);
+    if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
     onSaved({ change });
   };
 
-  const namespaces = [...new Set(edits.map(({ namespace }) => namespace))];
-  const whyNot = edits.length === 0 ? "Nothing differs." : plan.error ? "The check has failed." : undefined;
+  const { steps = [], warnings = [], problems: all = [], skipped = [], transactions = [], unchanged = 0 } = shown ?? {};
+  // A promotion copies what it can of a selection.
+  const isLeftOut = ({ kind }: Note): boolean => wanted.promote !== undefined && ["missing", "secret"].includes(kind);
+  const [problems, leftOut] = [all.filter((it) => !isLeftOut(it)), [...skipped, ...all.filter(isLeftOut)]];
+  const nothing = leftOut.length > 0 ? "All that differs is skipped." : "Nothing differs.";
+  const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
+  const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : undefined;
+  const summary = [
+    steps.length > 0 && `${count(steps.length, "edit")} in ${wanted.namespace}`,
+    unchanged > 0 && count(unchanged, "unchanged", "unchanged"),
+    warnings.length > 0 && count(warnings.length, "warning"),
+  ];
   return (
     <Dialog
       wide
       title={title}
       onClose={onClose}
-      onSubmit={() => plan.data && !whyNot && action.run(save)}
+      onSubmit={() => plan && check.data && !whyNot && action.run(() => save(plan))}
       actions={
         <>
-          <span class="grow muted">
-            {edits.length > 0 && `${count(edits.length, "edit")} in ${namespaces.join(", ")}`}
+          <span class="grow muted" role="status">
+            {summary.filter(Boolean).join(" · ")}
           </span>
           <Button onClick={onClose}>Back</Button>
-          <Button submit kind="primary" whyNot={whyNot} busy={action.busy || !(plan.data || plan.error)}>
+          <Button submit kind="primary" whyNot={whyNot} busy={action.busy || !(check.data || hasFailed)}>
             {needsReview ? "Propose change" : "Save"}
           </Button>
         </>
       }
     >
-      <Failure error={plan.error} retry={plan.reload} />
+      <Failure error={planning.error} retry={planning.reload} />
+      <Failure error={check.error} retry={planning.reload} />
       <Failure error={action.error} />
+      <Notes tone="danger" notes={problems} />
       {needsReview && (
         <Field label="Reason" value={reason} onInput={setReason} required hint="A policy wants a review of this." />
       )}
-      {parts.length > 1 && (
-        <Notice tone="warning">This takes {parts.length} transactions. Readers see the states in between.</Notice>
+      {transactions.length > 1 && (
+        <Notice tone="warning">
+          This takes {transactions.length} transactions. Readers see the states in between.
+        </Notice>
       )}
-      {edits.length === 0 && <p class="muted">Nothing differs.</p>}
-      <Diffs
-        items={edits.map((edit) => ({ ...edit, namespace: namespaces.length > 1 ? edit.namespace : undefined }))}
-      />
+      {shown ? options?.(shown) : planning.error === undefined && <Loading />}
+      <Skipped notes={leftOut} />
+      {shown && steps.length === 0 && problems.length === 0 && <p class="muted">{nothing}</p>}
+      <Steps of={planning} />
     </Dialog>
   );
 }

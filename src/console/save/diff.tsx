@@ -13,7 +13,10 @@ export interface DiffItem {
   key: string;
   before?: Content;
   after?: Content;
+  /** With `after`, a delete uncovers an inherited entry. */
+  deletes?: boolean;
   note?: ComponentChildren;
+  footer?: ComponentChildren;
 }
 
 /** How many entries, and how many lines of one, are rendered at first. */
@@ -37,8 +40,13 @@ export function Diffs({ items }: { items: DiffItem[] }): VNode {
   );
 }
 
-function EntryDiff({ item: { namespace, key, before, after, note } }: { item: DiffItem }): VNode {
-  const isSecret = before?.secret || after?.secret;
+function EntryDiff({
+  item: { namespace, key, before, after, deletes = !after, note, footer },
+}: {
+  item: DiffItem;
+}): VNode {
+  // A plain value that replaces a secret is shown: every reader will see it.
+  const isSecret = after?.secret || (before?.secret && after?.value === undefined);
   const types = [...new Set([before, after].flatMap((it) => (it ? `${it.secret ? "secret " : ""}${it.type}` : [])))];
   const [oldLabels, newLabels] = [labelsText(before), labelsText(after)];
   return (
@@ -48,8 +56,8 @@ function EntryDiff({ item: { namespace, key, before, after, note } }: { item: Di
           {namespace && <span class="muted">{namespace}/</span>}
           {key}
         </strong>
-        <Badge tone={!before ? "success" : !after ? "danger" : "warning"}>
-          {!before ? "added" : !after ? "deleted" : "changed"}
+        <Badge tone={!before ? "success" : deletes ? "danger" : "warning"}>
+          {!before ? "added" : deletes ? "deleted" : "changed"}
         </Badge>
         <span class="muted">{types.join(" → ")}</span>
         {note}
@@ -59,9 +67,10 @@ function EntryDiff({ item: { namespace, key, before, after, note } }: { item: Di
       ) : before?.value === after?.value ? (
         <p class="muted">The value is the same.</p>
       ) : (
-        <TextDiff before={before?.value} after={after?.value} />
+        <TextDiff before={before?.secret ? undefined : before?.value} after={after?.value} />
       )}
       {after && oldLabels !== newLabels && <p>{`Labels: ${oldLabels || "none"} → ${newLabels || "none"}`}</p>}
+      {footer && <div class="diff-footer stack">{footer}</div>}
     </section>
   );
 }

@@ -8,6 +8,7 @@ export interface Content {
   value?: string;
   type: Schemas["ValueType"];
   labels?: Record<string, string>;
+  /** In an edit, false says that the user wants it plain. */
   secret?: boolean;
 }
 
@@ -18,6 +19,11 @@ export interface Edit {
   before?: Entry;
   /** Missing for a delete. It needs its `value`, and all labels that the entry is to have. */
   after?: Content;
+}
+
+/** The entry, unless it is inherited. */
+export function own(entry?: Entry): Entry | undefined {
+  return entry?.from === undefined ? entry : undefined;
 }
 
 export function labelsText(content?: Content): string {

@@ -102,10 +102,9 @@ test("restores secrets only with the right, and proposes under a policy", async 
 
   let page = await cluster.open(screen, { key: bob });
   await button(page, "Restore this moment").click();
-  await shows(page.getByRole("list", { name: "Secrets" }).locator("code"), ["password", "token"]);
-  assert.ok(await button(page, "Include secrets").isDisabled());
+  await page.getByRole("region", { name: "Skipped" }).getByText("password, token").waitFor();
+  await page.getByText("You cannot restore secrets.").waitFor();
   await inspect(page);
-  await button(page, "Keep current secrets").click();
   await save(page);
   assert.deepEqual(await values(), ["a", "(new-text)", "(hidden)"]);
 
@@ -120,9 +119,9 @@ test("restores secrets only with the right, and proposes under a policy", async 
     ),
   );
   await button(page, "Restore this moment").click();
-  await button(page, "Include secrets").waitFor();
+  await page.getByLabel("Include secrets").waitFor();
   assert.doesNotMatch((await Promise.all(bodies)).join(), /old-text|new-text/);
-  await button(page, "Include secrets").click();
+  await page.getByLabel("Include secrets").check();
   await shows(diffKeys(page.getByRole("dialog")), ["password", "token"]);
   assert.doesNotMatch(await page.content(), /old-text|new-text/);
   await save(page);

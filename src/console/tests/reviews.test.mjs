@@ -68,17 +68,10 @@ test("environments are compared, and selected keys are promoted", async () => {
 
   await page.getByLabel("Select all shown keys").check();
   await button(page, "Promote 7 keys…").click();
-  for (const text of [
-    "promote:never: host",
-    "not stored there: region",
-    "Missing in staging/shop: old",
-    "same: same",
-  ]) {
+  for (const text of [/host: .*promote:never/, /region: .*inherits/, /old: staging.shop/, "1 unchanged"])
     await see(dialog, text);
-  }
   await dialog.getByLabel("Delete the selected").check();
   await inspect(page);
-  await button(dialog, "Show the diff").click();
   await button(dialog, "Save").click();
   await see(row("timeout"), "same");
   assert.deepEqual(await keysOf("prod/shop"), ["__proto__", "host", "limits", "password", "same", "timeout"]);
@@ -93,10 +86,9 @@ test("environments are compared, and selected keys are promoted", async () => {
     await it.getByLabel("Select password").check();
     await button(it, "Promote 1 key…").click();
   }
-  await see(writer, "Requires the right to the secrets of staging/shop: password");
-  await refuses(writer, "Show the diff", /skipped/);
-  await button(dialog, "Show the diff").click();
-  await button(dialog, "Save").waitFor();
+  await see(writer, /password: .*secrets/);
+  await refuses(writer, "Save", /skipped/);
+  await see(dialog, "The value is a secret.");
   assert.doesNotMatch(await page.content(), /hunter/);
   await button(dialog, "Save").click();
   await eventually(async () => assert.equal((await entry("prod/shop", "password")).value, "hunter2"));

@@ -22,26 +22,7 @@ const button = (page, name) => page.getByRole("button", { name, exact: true });
 const choose = (page, name, content) =>
   page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(content) });
 
-const FILES = {
-  "application.yaml": `\ufeffbase: &base {pool: 1.10, tls: True}\r
-db:\r
-  <<: *base\r
-  pool: 12345678901234567890\r
-  hosts: [a, {b: .5, c: 0x10}, ~]\r
-  mode: 0644\r
-  password:\r
-  empty: {}\r
-__proto__: '${MARKUP}'\r
-motd: |\r
-  one\r
-  two\r
-`,
-  "appsettings.json": '{ // c\n\t"a": {"b": [1.10, 2], "c": "\\u00e9//", "d": null, "e": {}},\n"n": 1E3,}',
-  ".env": Buffer.from(`\ufeffexport A="x\\n\\"y" # c\r\nB= b c # d\r\nC='1\r\n2'\\''3'\r\nD=\r\nE=a#b\r\n`, "utf16le"),
-  "a.properties": Buffer.from("! c\na.b : caf\xe9 \nc\\:d=1,\\\n   2\\u20ac\\t\ne\nf g\\\\\n", "latin1"),
-};
-
-test("an empty cluster shows how to import, and a file is read as confman import reads it", async () => {
+test("an empty cluster shows how to import, and its commands work", async () => {
   const page = await cluster.open("");
   await page.getByRole("heading", { name: "Get started" }).waitFor();
   await inspect(page);
@@ -50,32 +31,61 @@ test("an empty cluster shows how to import, and a file is read as confman import
   const commands = await page.locator(".start pre").allTextContents();
 
   await choose(page, "logo.png", [0x89, 0x50, 0, 0]);
-  await page.getByText("The file logo.png is binary").waitFor();
+  await page.getByRole("alert", { name: "Problems" }).waitFor();
+  assert.equal(await page.locator(".editor").count(), 0);
   await button(page, "Close").click();
 
-  for (const [at, [name, content]] of Object.entries(FILES).entries()) {
-    await page.getByLabel("Namespace", { exact: true }).fill(`web/${at}`);
-    await choose(page, name, content);
-    if (at === 0) {
-      await page.getByText("Line 6: db.mode: read as a string").waitFor();
-      await inspect(page);
-    }
-    await button(page, "Apply").click();
-    await button(page, "Save").click();
-    await page.waitForURL(new RegExp(`entries\\?ns=web/${at}`));
-    await page.goBack();
-    writeFileSync(join(cwd, name), content);
-    await shell(`confman import ${name} --namespace cli/${at} --address ${cluster.nodes[0].url}`);
-    assert.deepEqual(await stored(`web/${at}`), await stored(`cli/${at}`));
-  }
+  const content = `mode: 0644\nmarkup: '${MARKUP}'\n`;
+  await page.getByLabel("Namespace", { exact: true }).fill("first/web");
+  await choose(page, "application.yaml", content);
+  await page.getByText(/Line 1: .*imported as a string/).waitFor();
+  await inspect(page);
+  await button(page, "Apply").click();
+  await button(page, "Save").click();
+  await page.waitForURL(/entries\?ns=first.web/);
 
+  writeFileSync(join(cwd, "application.yaml"), content);
   await shell(commands.join("\n"));
-  const first = await stored("first/cli");
-  assert.deepEqual(
-    first.filter(([key]) => key !== "greeting"),
-    await stored("web/0"),
-  );
-  assert.ok(first.some(([, , value]) => value === "hello"));
+  assert.deepEqual(await stored("first/cli"), [["greeting", "string", "hello"], ...(await stored("first/web"))]);
+});
+
+test("both import dialogs make the override of a secret a secret, unless the user declines", async () => {
+  const secret = { value: "hush-base", secret: true };
+  await cluster.set("heirs/base", { a: secret, b: secret, level: "info" });
+  for (const screen of ["start", "entries"]) {
+    const namespace = `heirs/${screen}`;
+    await cluster.api(`PUT namespaces/${namespace}/-`, { parents: ["heirs/base"] });
+    await cluster.api(`PUT namespaces/${namespace}/eu/-`, { parents: [namespace] });
+    const page = await cluster.open(screen === "start" ? "" : `entries?ns=${namespace}`);
+    if (screen === "start") await page.getByLabel("Namespace", { exact: true }).fill(namespace);
+    else await page.getByText("3 entries").waitFor();
+    await choose(page, "a.env", "a=hush-own\nb=open\nlevel=debug\n");
+    assert.ok(await page.getByLabel("Store a as a secret").isChecked());
+    await page.getByLabel("Store b as a secret").uncheck();
+    await page.getByText("1 warning").waitFor();
+    await button(page, "Apply").click();
+    if (screen === "entries") await button(page, "Review").click();
+    const row = (key) => page.locator(".diff").filter({ has: page.getByText(key, { exact: true }) });
+    await row("b").locator(".notice.warning").waitFor();
+    assert.match(await row("b").innerText(), /secret string → string[^]*open/);
+    assert.ok(!(await row("b").getByRole("checkbox").isChecked()));
+    assert.match(
+      await row("level").innerText(),
+      /changed[^]*entry of heirs.base[^]*Reaches heirs.*eu[^]*info[^]*debug/,
+    );
+    assert.doesNotMatch(await page.evaluate(() => JSON.stringify({ ...sessionStorage }) + location.href), /hush/);
+    await inspect(page);
+    await button(page, "Save").click();
+    await page.getByText("Saved 3 edits.").waitFor();
+    assert.deepEqual(
+      (await list(namespace)).map(({ value, secret = false }) => [value, secret]),
+      [
+        ["hush-own", true],
+        ["open", false],
+        ["debug", false],
+      ],
+    );
+  }
 });
 
 test("the overview leads to namespaces and changes, and imports a dropped file as secrets", async () => {
@@ -122,12 +132,17 @@ test("an edit as text changes only what was typed", async () => {
   await page.getByText("remain unchanged: token").waitFor();
   await page.getByText("5 unchanged").waitFor();
   const editor = page.getByRole("textbox", { name: "Text" });
+  await editor.getByText("80").waitFor();
   const text = (await editor.locator(".cm-line").allTextContents()).join("\n");
   assert.doesNotMatch(text, /hunter2/);
 
-  await retype(editor, `${text.replace("port: 80", "port: 80000")}gone: 2\n`);
+  await retype(editor, text.replace("port: 80", "port: 80000"));
   await page.getByText("Line 7: port: 80000 is greater than 9999").waitFor();
-  await page.getByText("Line 8: gone: duplicate key").waitFor();
+  await retype(editor, text.replace("port: 80", "port: 80\n  gone: 2"));
+  await page
+    .getByText(/Line 8: .*duplicate key/)
+    .first()
+    .waitFor();
   await page.locator(".cm-lintRange-error").first().waitFor();
   await button(page, "Apply").click();
   await page.getByText("Correct line 8 first.").waitFor();
@@ -135,8 +150,18 @@ test("an edit as text changes only what was typed", async () => {
 
   await cluster.set("text", { meanwhile: "1" });
   await page.getByText("meanwhile", { exact: true }).waitFor();
-  await retype(editor, text.replace("port: 80", "port: 81").replace(/gone.*\n/, ""));
+  await retype(editor, text.replace("port: 80", "port: 81").replace(/ *gone.*\n/, ""));
   await button(page, "Apply").click();
+
+  // The text has the unsaved edits. One that is undone there is dropped, and the others remain.
+  await button(page, "Delete markup").click();
+  await page.getByText("3 unsaved edits").waitFor();
+  await button(page, "Edit as text").click();
+  await editor.getByText("81").waitFor();
+  const next = (await editor.locator(".cm-line").allTextContents()).join("\n");
+  await retype(editor, next.replace("  port: 81", `  markup: '${MARKUP}'\n  port: 81`));
+  await button(page, "Apply").click();
+  await page.getByText("2 unsaved edits").waitFor();
   await page.getByRole("button", { name: /^Review/ }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }).click();
   await page.getByText("Saved 2 edits.").waitFor();

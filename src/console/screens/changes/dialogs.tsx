@@ -112,7 +112,7 @@ export function Schedule(props: StepProps): VNode {
 
 async function currentEntry(namespace: string, key: string, signal: AbortSignal): Promise<Entry | undefined> {
   try {
-    return await get<Entry>(pathOf("config", namespace, key), { reveal: false }, signal);
+    return await get<Entry>(pathOf("config", namespace, key), {}, signal);
   } catch (error) {
     if (error instanceof ApiError && error.status === 404) return undefined;
     throw error;

@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import type { Entry, Schemas } from "../../api/client";
+import { replacing } from "../../api/secrets";
 import { Diffs } from "../../save/diff";
 import type { Content } from "../../save/edit";
 import { Age, count } from "../../ui/layout";
@@ -9,7 +10,7 @@ import type { Change } from "./steps";
 
 /** An operation without labels keeps those of the entry, and a secret remains one. */
 export function contentAfter(proposed?: Schemas["Proposed"], before?: Entry): Content | undefined {
-  return proposed && { labels: before?.labels, secret: before?.secret, ...proposed };
+  return proposed && replacing({ labels: before?.labels, ...proposed }, before);
 }
 
 export function Entries({ change }: { change: Change }): VNode {

@@ -1,13 +1,13 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
+import { own } from "../../save/edit";
 import { Button, Checkbox, Field } from "../../ui/controls";
 import { Badge, count, Empty } from "../../ui/layout";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { toast } from "../../ui/toast";
-import type { Candidate } from "./plan";
-import { Promote } from "./promote";
+import { Promote, type Selection } from "./promote";
 import { matches, type Row } from "./rows";
 import { Cell, Values } from "./values";
 
@@ -23,7 +23,7 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
   const to = pick("to", targets);
   // The value says whether the key was selected by itself, which a secret requires.
   const [selected, setSelected] = useState(new Map<string, boolean>());
-  const [candidates, setCandidates] = useState<Candidate[]>();
+  const [selection, setSelection] = useState<Selection>();
   const shown = useMemo(() => {
     const text = filter.toLowerCase();
     return rows.filter((row) => (!onlyDifferences || row.marks.length > 0) && (!text || matches(row, text)));
@@ -45,17 +45,15 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
   const promote = (): void => {
     const [source, target] = [names.indexOf(from), names.indexOf(to)];
     const chosen = rows.filter(({ key }) => selected.has(key));
-    setCandidates(
-      chosen.map(({ key, entries }) => ({
-        key,
-        source: entries[source],
-        target: entries[target],
-        isNamed: selected.get(key) === true,
-      })),
-    );
+    const named = chosen.filter(({ key, entries }) => selected.get(key) && entries.some((entry) => entry?.secret));
+    setSelection({
+      keys: chosen.map(({ key }) => key),
+      secrets: named.map(({ key }) => key),
+      hasExtra: chosen.some(({ entries }) => !own(entries[source]) && own(entries[target])),
+    });
   };
   const close = (): void => {
-    setCandidates(undefined);
+    setSelection(undefined);
     reload();
   };
   const columns: Column<Row>[] = [
@@ -154,10 +152,10 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
         </p>
       )}
       {opened && <Values row={opened} names={names} onClose={() => go(linkWith({ key: null }), true)} />}
-      {candidates && (
+      {selection && (
         <Promote
-          {...{ from, to, candidates }}
-          onClose={() => setCandidates(undefined)}
+          {...{ from, to, selection }}
+          onClose={() => setSelection(undefined)}
           onConflict={() => {
             close();
             toast(`Nothing was written: somebody has changed ${to}. The comparison is refreshed.`);

@@ -22,7 +22,7 @@ export function difference(one?: Content, other?: Content): string | undefined {
 
 async function entriesOf(namespace: string, signal: AbortSignal): Promise<Entry[]> {
   try {
-    return (await getAll<Entry>(pathOf("config", namespace), { effective: true, reveal: false }, signal)).items;
+    return (await getAll<Entry>(pathOf("config", namespace), { effective: true }, signal)).items;
   } catch (error) {
     // A promotion can create the namespace.
     if (error instanceof ApiError && error.slug === "not-found") return [];

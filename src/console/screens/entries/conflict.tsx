@@ -2,11 +2,12 @@
 
 import type { VNode } from "preact";
 import type { Entry } from "../../api/client";
+import { replacing } from "../../api/secrets";
 import { Diffs } from "../../save/diff";
-import type { Content, Edit } from "../../save/edit";
+import { type Content, type Edit, own } from "../../save/edit";
 import { Button } from "../../ui/controls";
 import { count, Notice } from "../../ui/layout";
-import { type Drafts, own } from "./drafts";
+import type { Drafts } from "./drafts";
 import type { EntryMap } from "./live";
 
 interface Props {
@@ -18,8 +19,7 @@ interface Props {
 }
 
 export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
-  // A plain edit of an entry that has become a secret is saved as one.
-  const after = mine && { ...mine, secret: mine.secret || theirs?.secret };
+  const after = mine && replacing(mine, theirs);
   return (
     <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
       <Notice tone="warning">

@@ -3,7 +3,8 @@
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Entry } from "../../api/client";
 import { me } from "../../api/me";
-import { type Content, type Edit, isSame } from "../../save/edit";
+import { replacing } from "../../api/secrets";
+import { type Content, type Edit, isSame, own } from "../../save/edit";
 import type { EntryMap } from "./live";
 
 export interface Row {
@@ -22,11 +23,6 @@ export interface Drafts {
   /** Sets drafts. An edit that changes nothing removes its draft. */
   put: (edits: Omit<Edit, "namespace">[]) => void;
   drop: (keys: Iterable<string>) => void;
-}
-
-/** The entry, unless it is inherited. */
-export function own(entry?: Entry): Entry | undefined {
-  return entry?.from === undefined ? entry : undefined;
 }
 
 /** The entry that a further edit of the row is based on. */
@@ -57,8 +53,8 @@ export function useDrafts(namespace: string, entries?: EntryMap): Drafts {
     setAll((old) => {
       const next = new Map(old);
       for (const { key, before, after: content } of edits) {
-        const secret = before?.secret || content?.secret || undefined;
-        const after = content && { value: content.value, type: content.type, labels: content.labels, secret };
+        const { value, type, labels, secret } = content ?? {};
+        const after = type && replacing({ value, type, labels, secret }, before);
         if (isSame(before, after)) next.delete(key);
         else next.set(key, { namespace, key, before, after });
       }

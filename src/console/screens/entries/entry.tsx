@@ -3,18 +3,18 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
+import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
 import { Editor } from "../../editor/editor";
-import type { Content } from "../../save/edit";
+import { type Content, own } from "../../save/edit";
 import { Button, Checkbox, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
 import { go, linkWith } from "../../ui/route";
 import { Conflict } from "./conflict";
-import { baseOf, type Drafts, isOutdated, own, type Row } from "./drafts";
+import { baseOf, type Drafts, isOutdated, type Row } from "./drafts";
 import { keyProblem, labelLines, parseLabels, valueProblem } from "./fields";
 import type { EntryMap } from "./live";
-import { readSecret, whyNotReveal } from "./value";
 
 const TYPES = ["string", "number", "boolean", "json", "yaml"].map((type) => [type, type] as const);
 
@@ -35,7 +35,7 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
     type: row?.content.type ?? "string",
     labels: labelLines(row?.content).join("\n"),
     /** Missing until the user chooses. */
-    secret: undefined as boolean | undefined,
+    secret: row?.draft?.after?.secret,
   });
   const { values, set, bind } = useForm(initial);
   const [before, setBefore] = useState(baseOf(row));
@@ -45,9 +45,9 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   const { key, value, type } = values;
   const current = entries.get(key);
   const inherited = current?.from === undefined ? undefined : current;
-  const secret = before?.secret || (values.secret ?? (row?.content ?? inherited)?.secret ?? false);
   const { labels, problem: labelProblem } = parseLabels(values.labels);
-  const after = { value, type, labels, secret };
+  const after = replacing({ value, type, labels, secret: values.secret }, before ?? inherited);
+  const secret = after.secret ?? false;
 
   const exists = !row && (own(atOpen.get(key)) || drafts.all.has(key));
   const nameProblem = exists ? "This key exists. Edit it in the table." : keyProblem(key);

@@ -2,11 +2,14 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import type { Content } from "../../save/edit";
+import { replacing } from "../../api/secrets";
+import { own } from "../../save/edit";
+import { contentsOf } from "../../save/plan";
 import { Button } from "../../ui/controls";
 import { toast } from "../../ui/toast";
-import { baseOf, type Drafts, own, type Row } from "./drafts";
-import { TextDialog } from "./text/dialog";
+import { baseOf, type Drafts, type Row } from "./drafts";
+import { type Accepted, TextDialog } from "./text/dialog";
+import { typedPart } from "./text/source";
 
 export interface Source {
   file?: File;
@@ -67,17 +70,24 @@ interface Props extends Source {
 export function TextEdit({ rows, drafts, ...props }: Props): VNode {
   const [{ opened, entries }] = useState(() => {
     const stored = rows.filter(({ entry, draft }) => (draft ? draft.after : own(entry)));
+    const isImport = props.file !== undefined || props.pasted !== undefined;
     return {
       opened: new Map(rows.map((row) => [row.key, row])),
-      entries: new Map(stored.map(({ key, content }) => [key, content])),
+      entries: isImport ? undefined : new Map(stored.map(({ key, content }) => [key, content])),
     };
   });
-  const apply = (changes: Map<string, Content | undefined>): void => {
-    const edits = [...changes].map(([key, after]) => {
+  const apply = ({ plan, choices }: Accepted): void => {
+    const edits = [...contentsOf(entries ? typedPart(plan, entries) : plan)].map(([key, content]) => {
       const row = opened.get(key);
-      // An override of an inherited secret is a secret too.
-      return { key, before: baseOf(row), after: after && { ...after, secret: after.secret || row?.content.secret } };
+      const after = content && replacing({ ...content, secret: content.secret ?? choices.get(key) }, row?.draft?.after);
+      return { key, before: baseOf(row), after };
     });
+    // A draft without a step was undone in the text.
+    const planned = new Set(plan.steps.map(({ key }) => key));
+    const undone = [...opened.values()].filter(
+      ({ key, draft, content }) => draft && !content.secret && !planned.has(key),
+    );
+    if (entries) drafts.drop(undone.map(({ key }) => key));
     drafts.put(edits);
     props.onClose();
   };

@@ -5,7 +5,7 @@ import { useMemo, useState } from "preact/hooks";
 import { ApiError } from "../../api/client";
 import { lacks, me } from "../../api/me";
 import { rulesOf } from "../../api/policies";
-import { SaveDialog } from "../../save/dialog";
+import { SaveEdits } from "../../save/dialog";
 import type { Edit } from "../../save/edit";
 import { Button, Field } from "../../ui/controls";
 import { Badge, count, Empty, NamespaceTabs, Notice, Screen } from "../../ui/layout";
@@ -150,8 +150,9 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
       {open && entries && "entry" in open && <EntryDialog {...shared} row={open.entry} entries={entries} />}
       {open && "text" in open && <TextEdit {...shared} {...open.text} rows={rows} />}
       {open && "review" in open && (
-        <SaveDialog
+        <SaveEdits
           title={`Review the edits of ${namespace}`}
+          namespace={namespace}
           edits={open.review}
           onClose={close}
           onSaved={saved}

@@ -23,7 +23,7 @@ export function useEntries(namespace: string): State & { reload: (consistency?: 
     const { signal } = abort;
     let entries: EntryMap;
     const read = async (): Promise<Page<Entry>["revision"]> => {
-      const query = { effective: true, reveal: false, limit: 1000, ...round };
+      const query = { effective: true, limit: 1000, ...round };
       entries = new Map();
       for (let cursor: string | null | undefined; ;) {
         const page: Page<Entry> = await get(pathOf("config", namespace), { ...query, cursor }, signal);

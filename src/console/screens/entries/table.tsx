@@ -1,13 +1,13 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
-import { labelsText } from "../../save/edit";
+import { labelsText, own } from "../../save/edit";
 import { Button } from "../../ui/controls";
 import { Icon } from "../../ui/icon";
 import { Age, Badge, Empty } from "../../ui/layout";
 import { link, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
-import { type Drafts, own, type Row } from "./drafts";
+import type { Drafts, Row } from "./drafts";
 import { labelLines, valueProblem } from "./fields";
 import { fitsInPlace, InPlace, Preview, Secret } from "./value";
 

@@ -2,8 +2,7 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Entry, pathOf, request } from "../../api/client";
-import { lacksSecrets } from "../../api/me";
+import { readSecret, whyNotReveal } from "../../api/secrets";
 import { Button, CopyButton } from "../../ui/controls";
 import { messageOf, useAction } from "../../ui/load";
 import { toast } from "../../ui/toast";
@@ -20,16 +19,6 @@ export function fitsInPlace({ content }: Row): boolean {
 
 export function Preview({ value = "" }: { value?: string }): VNode {
   return value === "" ? <i class="muted">empty</i> : <>{value.slice(0, SHOWN_MAX)}</>;
-}
-
-export function whyNotReveal(entry: Entry): string | undefined {
-  return lacksSecrets(entry.from ?? entry.namespace);
-}
-
-export async function readSecret(entry: Entry): Promise<string> {
-  // The row may come from a node that is ahead of the one that gets this request.
-  const options = { query: { effective: true }, headers: { "X-Confman-Min-Version": entry.revision } };
-  return (await request<Entry>("GET", pathOf("config", entry.namespace, entry.key), options)).value ?? "";
 }
 
 /** The plain text ends with the component, which is mounted anew for each revision. */

@@ -25,16 +25,12 @@ interface Props {
 }
 
 /** The own entries that differ between `at` and `query.to`, or now. Secrets are masked. */
-export async function readDiff(
+async function readDiff(
   { namespace, key, at }: Target,
   query: Query,
   signal?: AbortSignal,
 ): Promise<Schemas["DiffItem"][]> {
-  const { items } = await getAll<Schemas["DiffItem"]>(
-    pathOf("diff", namespace),
-    { from: at, reveal: false, ...query },
-    signal,
-  );
+  const { items } = await getAll<Schemas["DiffItem"]>(pathOf("diff", namespace), { from: at, ...query }, signal);
   return items.filter((item) => !key || item.key === key);
 }
 
@@ -55,7 +51,7 @@ export function Snapshot({ target, onRestore }: Props): VNode {
   const { namespace, key, at } = target;
   const load = useLoad(
     async (signal) => {
-      const { items } = await getAll<Entry>(pathOf("config", namespace), { at, prefix: key, reveal: false }, signal);
+      const { items } = await getAll<Entry>(pathOf("config", namespace), { at, prefix: key }, signal);
       return items.filter((entry) => !key || entry.key === key);
     },
     [key, at],

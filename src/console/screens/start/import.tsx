@@ -2,21 +2,18 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Entry, getAll, pathOf } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { type Rules, rulesOf } from "../../api/policies";
 import { SaveDialog } from "../../save/dialog";
-import type { Content, Edit } from "../../save/edit";
 import { Button, NamespaceField } from "../../ui/controls";
 import { Failure, useAction } from "../../ui/load";
 import { go, link } from "../../ui/route";
-import { TextDialog } from "../entries/text/dialog";
+import { type Accepted, TextDialog } from "../entries/text/dialog";
 
 interface Job {
   namespace: string;
   file: File;
-  entries: Map<string, Entry>;
   rules: Rules;
 }
 
@@ -24,7 +21,7 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
   const picker = useRef<HTMLInputElement>(null);
   const [file, setFile] = useState<File>();
   const [job, setJob] = useState<Job>();
-  const [edits, setEdits] = useState<Edit[]>();
+  const [accepted, setAccepted] = useState<Accepted>();
   const [target, setTarget] = useState<string>();
   const action = useAction();
   const problem = namespace ? (namespaceProblem(namespace) ?? lacks("writer", namespace)) : undefined;
@@ -33,15 +30,7 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
     if (!file) return;
     setFile(file);
     if (!namespace || problem) return;
-    action.run(async () => {
-      const query = { reveal: false };
-      const [{ items }, rules] = await Promise.all([
-        getAll<Entry>(pathOf("config", namespace), query),
-        rulesOf(namespace),
-      ]);
-      const entries = new Map(items.filter(({ from }) => !from).map((entry) => [entry.key, entry]));
-      setJob({ namespace, file, entries, rules });
-    });
+    action.run(async () => setJob({ namespace, file, rules: await rulesOf(namespace) }));
   };
   useLayoutEffect(() => {
     // The browser would replace the page by the file.
@@ -57,11 +46,9 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
   // Leaves after the dialogs have closed: an open one would ask about its edits.
   useLayoutEffect(() => void (target && go(target)), [target]);
 
-  const review = ({ namespace, entries }: Job, changes: Map<string, Content | undefined>): void =>
-    setEdits([...changes].map(([key, after]) => ({ namespace, key, before: entries.get(key), after })));
   const finish = ({ namespace }: Job, change?: string): void => {
     setJob(undefined);
-    setEdits(undefined);
+    setAccepted(undefined);
     setTarget(change ? link("changes", { id: change }) : link("entries", { ns: namespace }));
   };
   const submit = (event: Event): void => {
@@ -74,7 +61,10 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
       <form class="card stack start-import" onSubmit={submit}>
         <div>
           <h2>Import a file</h2>
-          <p class="muted">Choose or drop a YAML, JSON, .env or .properties file. You review it before it is saved.</p>
+          <p class="muted">
+            Choose or drop a file: YAML, JSON, TOML, INI, .env, .properties, a ConfigMap, or an export of Confman,
+            Consul, etcd or Azure. You review it before it is saved.
+          </p>
         </div>
         <NamespaceField
           label="Namespace"
@@ -107,18 +97,14 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
         }}
       />
       {job && (
-        <TextDialog
-          {...job}
-          schemasOf={job.rules.schemasOf}
-          onApply={(changes) => review(job, changes)}
-          onClose={() => setJob(undefined)}
-        />
+        <TextDialog {...job} schemasOf={job.rules.schemasOf} onApply={setAccepted} onClose={() => setJob(undefined)} />
       )}
-      {job && edits && (
+      {job && accepted && (
         <SaveDialog
           title={`Save to ${job.namespace}`}
-          edits={edits}
-          onClose={() => setEdits(undefined)}
+          wanted={accepted.wanted}
+          choices={accepted.choices}
+          onClose={() => setAccepted(undefined)}
           onSaved={({ change }) => finish(job, change)}
         />
       )}

@@ -93,8 +93,7 @@ function Commands({ namespace }: { namespace: string }): VNode {
       <div>
         <h2>From a terminal</h2>
         <p class="muted">
-          Set <code>CONFMAN_KEY</code> to an API key. The command also reads TOML, INI, ConfigMaps, and exports of
-          Consul and etcd.
+          Set <code>CONFMAN_KEY</code> to an API key.
         </p>
       </div>
       <Loaded of={addresses}>

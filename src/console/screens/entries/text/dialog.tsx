@@ -2,52 +2,60 @@
 
 import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import type { Language } from "../../../editor/check";
 import { Editor } from "../../../editor/editor";
-import type { Format } from "../../../editor/formats";
 import { loadEditor } from "../../../editor/load";
 import type { Content } from "../../../save/edit";
+import { keysText, Notes, noteText, Offer, Skipped } from "../../../save/notes";
+import { type Choices, choicesIn, contentsOf, type Plan, planOf, usePlan, type Wanted } from "../../../save/plan";
 import { Button, Checkbox, Field } from "../../../ui/controls";
 import { Dialog } from "../../../ui/dialog";
 import { Notice, count } from "../../../ui/layout";
-import { Failure, Loading, useLoad } from "../../../ui/load";
+import { Failure, Loading, useAction, useLoad } from "../../../ui/load";
 import { toast } from "../../../ui/toast";
+import { type Source, sourceOf, typedPart, writeNamespace } from "./source";
+
+/** A text that has no problems, and whose warnings the user has seen. */
+export interface Accepted {
+  wanted: Wanted;
+  choices: Choices;
+  plan: Plan;
+}
 
 interface Props {
   namespace: string;
-  /** The namespace's own entries. Those of the moment when the dialog opens count. */
-  entries: Map<string, Content>;
   file?: File;
   pasted?: string;
+  /** Without a file or pasted text, these are edited. They must not change. */
+  entries?: Map<string, Content>;
   schemasOf: (key: string) => unknown[];
-  /** Gets the keys that differ. `undefined` deletes one. */
-  onApply: (changes: Map<string, Content | undefined>) => void;
+  onApply: (accepted: Accepted) => void;
   onClose: () => void;
 }
 
-interface Source {
-  formats: Awaited<ReturnType<typeof loadEditor>>["formats"];
-  text: string;
-  /** Missing for the text of the whole namespace. */
-  format?: Format;
-  note?: string;
-}
-
-const FORMATS = Object.entries({ yaml: "YAML", json: "JSON", env: ".env", properties: ".properties" });
-const [WARNINGS_SHOWN, SECRETS_SHOWN] = [100, 10];
+const FORMATS = Object.entries({
+  yaml: "YAML",
+  json: "JSON",
+  toml: "TOML",
+  env: ".env",
+  properties: ".properties",
+  ini: "INI",
+  entries: "Confman export",
+  kubernetes: "Kubernetes",
+  consul: "Consul",
+  etcd: "etcd",
+  azure: "Azure",
+});
+const OFFERS_SHOWN = 100;
 
 export function TextDialog(props: Props): VNode {
-  const { namespace, file, pasted, onClose } = props;
-  // An entry that somebody adds meanwhile is missing in the text, and must not count as deleted.
-  const [entries] = useState(() => new Map(props.entries));
-  const source = useLoad(async (): Promise<Source> => {
-    const { formats } = await loadEditor();
-    const given = file ? await formats.decodeFile(file) : pasted === undefined ? undefined : { text: pasted };
-    if (!given) return { formats, text: formats.writeNamespace(entries) };
-    return { formats, ...given, format: formats.detectFormat(given.text, file?.name) };
-  }, []);
-  const what = file?.name ?? (pasted === undefined ? undefined : "text");
-  const title = what === undefined ? `Edit ${namespace} as text` : `Import ${what} into ${namespace}`;
-  if (source.data) return <Editing {...props} entries={entries} title={title} source={source.data} />;
+  const { namespace, file, pasted = "", entries, onClose } = props;
+  const source = useLoad(
+    async () => (entries ? writeNamespace(entries) : file ? sourceOf(file) : { text: pasted }),
+    [],
+  );
+  const title = entries ? `Edit ${namespace} as text` : `Import ${file?.name ?? "text"} into ${namespace}`;
+  if (source.data) return <Editing {...props} title={title} source={source.data} />;
   return (
     <Dialog wide title={title} onClose={onClose}>
       {source.error === undefined ? <Loading /> : <Failure error={source.error} />}
@@ -55,106 +63,137 @@ export function TextDialog(props: Props): VNode {
   );
 }
 
-function Editing({
-  title,
-  source,
-  entries,
-  schemasOf,
-  onApply,
-  onClose,
-}: Props & { title: string; source: Source }): VNode {
-  const { formats } = source;
+function Editing(props: Props & { title: string; source: Source }): VNode {
+  const { namespace, title, source, entries, schemasOf, onApply, onClose } = props;
   const [text, setText] = useState(source.text);
-  const [format, setFormat] = useState(source.format);
+  const [format, setFormat] = useState("");
   const [asSecrets, setAsSecrets] = useState(false);
-  // Reading 10,000 entries takes longer than a keystroke may.
+  // The node plans when the typing pauses.
   const [settled, setSettled] = useState(text);
   useEffect(() => {
     const timer = setTimeout(() => setSettled(text), 250);
     return () => clearTimeout(timer);
   }, [text]);
-  const read = (text: string): ReturnType<typeof formats.readImport> =>
-    format ? formats.readImport(text, format, entries, asSecrets) : formats.readNamespace(text, entries);
-  const reading = useMemo(() => read(settled), [settled, format, asSecrets]);
-  const { changes, lines, problems, warnings } = reading;
-  const marked = useMemo(() => [...problems, ...formats.violationsOf(reading, schemasOf)], [reading]);
-
-  const apply = (): void => {
-    const { changes, problems, warnings: latest } = text === settled ? reading : read(text);
-    setSettled(text);
-    const shown = new Set(warnings.map(({ message }) => message));
-    if (problems[0]) toast(`Correct line ${problems[0].line} first.`);
-    else if (latest.some(({ message }) => !shown.has(message))) {
-      toast("Read the new warnings, then apply again.");
-    } else onApply(changes);
+  const wantedBy = (text: string): Wanted => {
+    const { name, base64 } = source;
+    const content = base64 !== undefined && text === source.text ? { base64 } : { text };
+    const options = { format: format || undefined, prune: entries !== undefined, secretKeys: asSecrets ? ["*"] : [] };
+    return { namespace, file: { name, ...content, ...options } };
   };
+  const planning = usePlan(
+    useMemo(() => wantedBy(settled), [settled, format, asSecrets]),
+    useMemo(() => choicesIn(entries ?? []), []),
+  );
+  const partOf = (plan: Plan): Plan => (entries ? typedPart(plan, entries) : plan);
+  const shown = useMemo(() => planning.shown && partOf(planning.shown), [planning.shown]);
+  const { steps = [], problems = [], warnings = [], skipped = [] } = shown ?? {};
 
-  const secrets = [...entries].filter(([key, { secret }]) => secret && (!format || lines.has(key))).map(([key]) => key);
-  const names = secrets.slice(0, SECRETS_SHOWN).join(", ");
-  const more = secrets.length > SECRETS_SHOWN ? ` and ${secrets.length - SECRETS_SHOWN} more` : "";
+  const violationsOf = useLoad(loadEditor, []).data?.violationsOf;
+  const marked = useMemo(() => {
+    const contents = shown && contentsOf(shown);
+    const violations = steps.flatMap(({ key, line = 1 }) => {
+      const messages = violationsOf?.(contents?.get(key), schemasOf(key)) ?? [];
+      return messages.map((message) => ({ line, message: `${key}: ${message}` }));
+    });
+    return [...problems.flatMap((it) => (it.line ? { line: it.line, message: noteText(it) } : [])), ...violations];
+  }, [shown, violationsOf, schemasOf]);
+
+  const action = useAction();
+  const apply = async (signal: AbortSignal): Promise<void> => {
+    const [wanted, { choices }] = [wantedBy(text), planning];
+    const plan = (text === settled && planning.plan) || (await planOf(wanted, choices, signal));
+    const [[problem], seen] = [plan.problems, new Set(warnings.map(noteText))];
+    const { steps, warnings: latest } = partOf(plan);
+    const hasNewOffer = steps.some(({ key }) => plan.offers.has(key) && !shown?.offers.has(key));
+    if (problem) toast(problem.line ? `Correct line ${problem.line} first.` : "Correct the problems first.");
+    else if (hasNewOffer || latest.some((it) => !seen.has(noteText(it)))) {
+      toast("Read the new warnings, then apply again.");
+    } else onApply({ wanted, choices, plan });
+  };
+  // A response must not apply a text that was edited or closed in the meantime.
+  const current = useMemo(() => new AbortController(), [text, format, asSecrets, planning.choices]);
+  useEffect(() => () => current.abort(), [current]);
+  const submit = (): void =>
+    action.run(() =>
+      apply(current.signal).catch((error: unknown) => {
+        if (!current.signal.aborted) throw error;
+      }),
+    );
+
+  const secrets = entries
+    ? [...entries].filter(([, { secret }]) => secret).map(([key]) => key)
+    : steps.filter(({ before }) => before?.secret && !before.from).map(({ key }) => key);
+  const offered = steps.filter(({ key }) => shown?.offers.has(key));
+  const detected = FORMATS.find(([name]) => name === shown?.format)?.[1] ?? shown?.format;
+  const automatic = ["", detected && !format ? `Detected: ${detected}` : "Detect the format"] as const;
+  const isBinary = source.text.includes("\0") && problems.length > 0;
   return (
     <Dialog
       wide
       title={title}
       onClose={onClose}
-      onSubmit={apply}
+      onSubmit={submit}
       hasEdits={text !== source.text}
       actions={
         <>
           <span class="grow muted" role="status">
-            {problems.length > 0 ? count(problems.length, "error") : summary(changes, entries, lines.size)}
+            {shown && (problems.length > 0 ? count(problems.length, "error") : summary(shown))}
             {warnings.length > 0 && ` · ${count(warnings.length, "warning")}`}
           </span>
-          <Button submit kind="primary">
+          <Button submit kind="primary" busy={action.busy || !(shown || planning.error)}>
             Apply
           </Button>
         </>
       }
     >
-      {format ? (
+      {entries ? (
+        <p class="muted">Remove a key, with its type and labels, to delete its entry. Comments are not saved.</p>
+      ) : (
         <div class="row">
           <p class="grow muted">Nested keys are joined with dots. Nothing is deleted.</p>
           <Checkbox label="Store all as secrets" checked={asSecrets} onInput={setAsSecrets} />
-          <Field compact label="Format" options={FORMATS} value={format} onInput={(it) => setFormat(it as Format)} />
+          <Field compact label="Format" options={[automatic, ...FORMATS]} value={format} onInput={setFormat} />
         </div>
-      ) : (
-        <p class="muted">YAML, with one key per entry. Remove a key to delete its entry. Comments are not saved.</p>
       )}
-      {source.note && <Notice>{source.note}</Notice>}
+      <Failure error={planning.error ?? action.error} retry={planning.error ? planning.reload : undefined} />
+      <Notes tone="danger" notes={problems.filter(({ line }) => isBinary || !line)} />
       {secrets.length > 0 && (
         <Notice>
-          {format ? "These entries remain secrets" : "Secrets are left out, and remain unchanged"}: {names + more}
+          {entries ? "Secrets are left out, and remain unchanged" : "These entries remain secrets"}: {keysText(secrets)}
         </Notice>
       )}
-      <Editor
-        tall
-        label="Text"
-        value={text}
-        onInput={setText}
-        // The editor's own check of JSON refuses the comments that an import accepts.
-        language={
-          (format ?? "yaml") === "yaml" ? "yaml" : format === "json" && !/\/[/*]|,\s*[\]}]/.test(text) ? "json" : "text"
-        }
-        problems={marked}
-      />
-      {warnings.length > 0 && (
-        <Notice tone="warning">
-          <div role="status">
-            {warnings.slice(0, WARNINGS_SHOWN).map(({ line, message }) => (
-              <div>{`Line ${line}: ${message}`}</div>
-            ))}
-            {warnings.length > WARNINGS_SHOWN && count(warnings.length - WARNINGS_SHOWN, "more warning")}
-          </div>
-        </Notice>
+      {!isBinary && (
+        <Editor
+          tall
+          unchecked
+          label="Text"
+          value={text}
+          onInput={setText}
+          language={entries ? "yaml" : languageOf(format || shown?.format)}
+          problems={marked}
+        />
       )}
+      <Notes tone="warning" notes={warnings} />
+      {offered.slice(0, OFFERS_SHOWN).map(({ key, before }) => (
+        <div key={key} class="row">
+          <Offer name={key} of={planning} />
+          {before?.secret && <span class="muted">It overrides a secret of {before.from}.</span>}
+        </div>
+      ))}
+      {/* The text of a namespace starts without its settings. */}
+      {(!entries || /^(description|parents):/m.test(settled)) && <Skipped notes={skipped} />}
     </Dialog>
   );
 }
 
-function summary(changes: Map<string, Content | undefined>, entries: Map<string, Content>, keys: number): string {
-  const counts = { added: 0, changed: 0, deleted: 0, unchanged: 0 };
-  for (const [key, content] of changes) counts[!content ? "deleted" : entries.has(key) ? "changed" : "added"] += 1;
-  counts.unchanged = keys - counts.added - counts.changed;
+function languageOf(format = ""): Language {
+  if (["yaml", "pulled", "kubernetes"].includes(format)) return "yaml";
+  return ["json", "consul", "etcd", "azure"].includes(format) ? "json" : "text";
+}
+
+function summary({ steps, unchanged }: Plan): string {
+  const counts = { added: 0, changed: 0, deleted: 0, unchanged };
+  for (const { deletes, before } of steps) counts[deletes ? "deleted" : before ? "changed" : "added"] += 1;
   const parts = Object.entries(counts).filter(([, number]) => number > 0);
   return parts.map(([what, number]) => count(number, what, what)).join(", ") || "No entries";
 }

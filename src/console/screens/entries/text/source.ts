@@ -1,0 +1,84 @@
+// The text that the dialog starts with. Only the node reads it.
+
+import { type Content, isSame } from "../../../save/edit";
+import type { Plan } from "../../../save/plan";
+
+/** In Base64, it fills a request. */
+const FILE_BYTES_MAX = (6 << 20) - 4096;
+
+export interface Source {
+  text: string;
+  name?: string;
+  /** The bytes of a file. They are sent until the text is edited, so that the node decides on their encoding. */
+  base64?: string;
+}
+
+export async function sourceOf(file: File): Promise<Source> {
+  const { name } = file;
+  if (file.size > FILE_BYTES_MAX) throw new Error(`The file ${name} is larger than 6 MiB. Use confman import.`);
+  const buffer = await file.arrayBuffer().catch(() => Promise.reject(new Error(`The file ${name} cannot be read.`)));
+  const bytes = new Uint8Array(buffer);
+  let latin = "";
+  for (let at = 0; at < bytes.length; at += 8192) latin += String.fromCharCode(...bytes.subarray(at, at + 8192));
+  let text = latin;
+  try {
+    text = new TextDecoder({ ÿþ: "utf-16le", þÿ: "utf-16be" }[latin.slice(0, 2)], { fatal: true }).decode(bytes);
+  } catch {
+    // The editor shows a character for each byte.
+  }
+  return { name, base64: btoa(latin), text: text.includes("\n") ? text : text.replaceAll("\r", "\n") };
+}
+
+/** Characters that YAML forbids, or that an editor hides. */
+const INVISIBLE = /[^\P{C}\n]|[\u2028\u2029]/gu;
+/** The numbers and booleans that every parser of YAML reads as they are written. */
+const LITERALS: Record<string, RegExp> = { number: /^(0|-?[1-9]\d*)(\.\d+)?$/, boolean: /^(true|false)$/ };
+
+/** The entries without the secrets, as a file of `confman pull` with flat keys. No route has the unsaved edits. */
+export function writeNamespace(entries: Map<string, Content>): Source {
+  const sections = { entries: "", types: "", labels: "" };
+  for (const [key, { type, value = "", labels = {}, secret }] of entries) {
+    if (secret) continue;
+    const [name, isLiteral] = [`  ${inline(key)}:`, LITERALS[type]?.test(value)];
+    sections.entries += `${name} ${isLiteral ? value : block(value)}\n`;
+    if (!isLiteral && type !== "string") sections.types += `${name} ${type}\n`;
+    const lines = Object.entries(labels).map(([name, value]) => `    ${inline(name)}: ${inline(value)}\n`);
+    if (lines.length > 0) sections.labels += `${name}\n${lines.join("")}`;
+  }
+  const parts = Object.entries(sections).map(([name, lines]) =>
+    lines || name === "entries" ? `${name}:\n${lines}` : "",
+  );
+  return { name: "namespace.yaml", text: `confman: namespace/v1\n${parts.join("")}` };
+}
+
+function block(text: string): string {
+  const isBlock = /^\S.*\n/.test(text) && !/ \n| $|\n\n$/.test(text) && text.search(INVISIBLE) < 0;
+  if (!isBlock) return inline(text);
+  return `|${text.endsWith("\n") ? "" : "-"}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, "    ")}`;
+}
+
+function inline(text: string): string {
+  const isWord = /^(true|false|null|yes|no|on|off|y|n)$/i.test(text);
+  if (/^[\p{L}/$][\p{L}\p{N} -~]*$/u.test(text) && !/: | #|[: ]$/.test(text) && !isWord) return text;
+  if (/["\\]/.test(text) && !/[\p{C}\u2028\u2029]/u.test(text)) return `'${text.replaceAll("'", "''")}'`;
+  const escape = (char: string): string => {
+    const digits = (char.codePointAt(0) ?? 0).toString(16);
+    return digits.length > 4 ? `\\U${digits.padStart(8, "0")}` : `\\u${digits.padStart(4, "0")}`;
+  };
+  return JSON.stringify(text).replace(INVISIBLE, escape);
+}
+
+/**
+ * The part of a plan that the user has typed into the text of these entries. The other steps are earlier unsaved edits,
+ * or would undo what somebody has written since the text was made.
+ */
+export function typedPart(plan: Plan, entries: Map<string, Content>): Plan {
+  const steps = plan.steps.filter(({ key, deletes, after }) => {
+    const old = entries.get(key);
+    return deletes ? old && !old.secret : !isSame(old, after);
+  });
+  const others = new Set<string | undefined>(plan.steps.map(({ key }) => key));
+  for (const { key } of steps) others.delete(key);
+  const unchanged = plan.unchanged + plan.steps.filter(({ key, deletes }) => !deletes && others.has(key)).length;
+  return { ...plan, steps, unchanged, warnings: plan.warnings.filter(({ key }) => !others.has(key)) };
+}
