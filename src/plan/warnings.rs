@@ -15,7 +15,9 @@ impl Plan {
         for namespace in self.settings.keys() {
             found.extend(self.effects_of_parents(namespace).iter().filter_map(type_change));
         }
-        let affected = Vec::from_iter(self.affected().into_iter().filter(|it| self.state.stored.contains_key(*it)));
+        let mut affected = Vec::from_iter(self.affected().into_iter().filter(|it| self.state.stored.contains_key(*it)));
+        // A warning names the first namespace that has its cause, so an heir comes last.
+        affected.sort_by_key(|namespace| !self.changes(namespace));
         let overrides = self.overridden_secrets(&affected);
         // One warning says enough.
         let named = BTreeSet::from_iter(overrides.iter().map(|it| (&it.namespace, &it.key)));
@@ -101,7 +103,7 @@ impl Plan {
                 let Some(other) = keys.iter().find(|other| *other != key) else { continue };
                 let source = self.after(namespace, key).map_or(*namespace, |seen| seen.source);
                 let why = format!(
-                    "it would be one variable with {other}, {}, so `confman run` would start nothing in {namespace}",
+                    "it and the key {other} would both be the variable {}, so `confman run` would fail in {namespace}",
                     rivals[0].0
                 );
                 let line = self.step(source, key).and_then(|step| step.line);

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::state::{State, Stored};
 use super::{Step, Wanted, kind, note};
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::model;
 use crate::wire::{Entry, NewValue, PlanEdit, PlanPromotion, PlanRollback, check_names};
 
 pub(super) fn edits(namespace: &str, edits: Vec<PlanEdit>) -> Wanted {
@@ -30,7 +29,6 @@ pub(super) fn check_new(new: &NewValue) -> Result<(), String> {
     if new.value.len() > VALUE_BYTES_MAX {
         return Err(format!("the value has {} bytes; the limit is {VALUE_BYTES_MAX}", new.value.len()));
     }
-    new.labels.clone().map(model::Labels::try_from).transpose().map_err(|error| error.to_string())?;
     new.value_type.check_new(&new.value).map_err(|error| match new.secret {
         Some(true) => format!("invalid {}", new.value_type.as_str()),
         _ => format!("invalid {}: {error}", new.value_type.as_str()),

@@ -2,7 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::object::{some, some_object, some_objects};
 use super::{DiffChange, Entry, Labels, NewValue, TxnRequest, ValueType};
+
+/// With a pattern of its own, a member does not get the schema that all members of its name share.
+#[cfg(feature = "node")]
+const ANY: &str = "^";
+#[cfg(feature = "node")]
+const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 
 /// What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -11,19 +18,19 @@ use super::{DiffChange, Entry, Labels, NewValue, TxnRequest, ValueType};
 #[non_exhaustive]
 pub struct PlanRequest {
     /// The namespace to change. Only an export of Confman, which names its namespaces, needs none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub namespace: Option<String>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub file: Option<PlanFile>,
     /// Entries to set or delete. Each key at most once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
     pub edits: Option<Vec<PlanEdit>>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub promote: Option<PlanPromotion>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub rollback: Option<PlanRollback>,
 }
 
@@ -34,21 +41,24 @@ pub struct PlanRequest {
 #[non_exhaustive]
 pub struct PlanFile {
     /// The name of the file, which helps to detect its format.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["app.yaml"])))]
     pub name: Option<String>,
     /// Its content.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["timeout: 30"])))]
     pub text: Option<String>,
     /// Its bytes, instead of `text`. The node detects their encoding.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub base64: Option<String>,
     /// A format of `confman import --format`. Absent: it is detected.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub format: Option<String>,
     /// Added to each key.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY)))]
     pub prefix: String,
     /// Between the names of a nested document. Absent: a dot.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub separator: Option<String>,
     /// The Spring profiles whose documents are read, in addition to the general ones.
     pub spring_profiles: Vec<String>,
@@ -64,9 +74,11 @@ pub struct PlanFile {
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PlanEdit {
+    /// An invalid one is a problem of the plan.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["db/url"])))]
     pub key: String,
     /// Absent: the entry is deleted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub set: Option<NewValue>,
 }
 
@@ -77,6 +89,7 @@ pub struct PlanEdit {
 #[non_exhaustive]
 pub struct PlanPromotion {
     /// The namespace to copy from.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = NAMESPACE, "examples" = ["staging"])))]
     pub from: String,
     /// Only these keys. Absent: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -96,6 +109,7 @@ pub struct PlanPromotion {
 #[non_exhaustive]
 pub struct PlanRollback {
     /// A revision or a time.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ".", "examples" = ["5:42"])))]
     pub to: String,
     /// Only these keys. Absent: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -175,7 +189,7 @@ pub struct PlanValue {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub secret: bool,
     /// The namespace that it is inherited from.
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = NAMESPACE, "examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
 }
@@ -197,6 +211,7 @@ pub struct PlanNote {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["db/url"])))]
     pub key: Option<String>,
     /// The line of the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]

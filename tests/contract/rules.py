@@ -184,9 +184,23 @@ def has_no_such_namespaces(sent, kind):
     return sent.body.get("secrets") or sent.body.get("parents") or (is_namespace and is_incomplete)
 
 
+def asks_for_no_plan(sent, kind):
+    """A plan has one wish, and a file one content: which members exclude each other is said in words."""
+    if kind != "invalid-request" or sent.path != "/api/v1/plans" or not isinstance(sent.body, dict):
+        return False
+    body, file = sent.body, sent.body.get("file")
+    if len(body.keys() - {"namespace"}) != 1:
+        return True
+    if file is not None:
+        return "text" not in file or bool({"base64", "format"} & file.keys())
+    # A moment and the name of a namespace have a grammar.
+    return "namespace" not in body or "edits" not in body
+
+
 def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
 RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
-         is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces]
+         is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces,
+         asks_for_no_plan]

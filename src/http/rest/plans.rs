@@ -18,7 +18,7 @@ use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Key, Namespace, Role};
+use crate::model::{Key, Labels, Namespace, Role};
 use crate::plan::{self, File, FileOptions, Listed, Pace, Source, Unplanned, Wish, kind};
 use crate::wire::{self, PlanFile, PlanNote, PlanRequest, Slug};
 
@@ -87,7 +87,12 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
     Ok(Ok(match (file, edits, promote, rollback) {
         (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
         (None, Some(edits), None, None) if edits.len() > ENTRIES_MAX.get() => return Err(too_large()),
-        (None, Some(edits), None, None) => Wish::Edits(target()?, edits),
+        (None, Some(edits), None, None) => {
+            for labels in edits.iter().filter_map(|edit| edit.set.as_ref()?.labels.clone()) {
+                Labels::try_from(labels).map_err(|error| Problem::invalid(error.to_string()))?;
+            }
+            Wish::Edits(target()?, edits)
+        }
         (None, None, Some(promotion), None) if Some(&promotion.from) == namespace.as_ref() => {
             return Err(Problem::invalid("a promotion copies from one namespace to another"));
         }

@@ -18,25 +18,25 @@
 > {"parents":["plan-base"]}
 < 201 Created
 
-> follower reader POST /api/v1/plans
+> leader reader POST /api/v1/plans
 > Content-Type: application/json
 >
 > {"namespace":"plan-prod","file":{"name":"app.yaml","text":"port: http\nbad key: 1\n"}}
 < 200 OK
 
-> follower reader POST /api/v1/plans
+> leader reader POST /api/v1/plans
 > Content-Type: application/json
 >
 > {"namespace":"plan-base","edits":[{"key":"port"},{"key":"token","set":{"value":"changeme","secret":true}}]}
 < 200 OK
 
-> follower reader POST /api/v1/plans
+> leader reader POST /api/v1/plans
 > Content-Type: application/json
 >
 > {"namespace":"plan-prod","promote":{"from":"plan-typo"}}
 < 404 Not Found
 
-> follower reader POST /api/v1/plans
+> leader reader POST /api/v1/plans
 > Content-Type: application/json
 >
 > {"namespace":"plan-prod"}
