@@ -116,9 +116,27 @@ pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
     unknown.map_or(Ok(()), |name| Err(format!("there is no limit {name}")))
 }
 
+/// A limit keeps its name when its module moves, so that saved schedules still run.
+const MOVED: &[(&str, &str)] = &[
+    ("api::bulk", "api::replica::write::bulk"),
+    ("api::cluster", "api::replica::cluster"),
+    ("api::groups::compare", "api::service::compare"),
+    ("api::groups::hooks", "api::service::hooks"),
+    ("api::log_time", "api::replica::write::log_time"),
+    ("api::schemas", "api::replica::prepare::schemas"),
+    ("http::cache", "http::response::cache"),
+];
+
+/// The module of a limit, and its name there. `None` for the shared limits.
+fn place(limit: &str) -> Option<(&str, &str)> {
+    let (module, name) = limit.rsplit_once("::")?;
+    Some((MOVED.iter().find(|(old, _)| *old == module).map_or(module, |(_, new)| new), name))
+}
+
 /// Sets the limits for all nodes in this process.
 pub fn set(limits: &BTreeMap<String, usize>) {
-    let full_name = |name: &String| if name.contains("::") { format!("confman::{name}") } else { name.clone() };
+    let full_name =
+        |name: &String| place(name).map_or(name.clone(), |(module, name)| format!("confman::{module}::{name}"));
     confman::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
 }
 
@@ -130,8 +148,8 @@ mod tests {
 
     #[test]
     fn the_limits_of_modules_exist() {
-        for (path, _) in LOW_OF_MODULES {
-            let (module, name) = path.rsplit_once("::").unwrap();
+        for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES) {
+            let Some((module, name)) = place(path) else { continue };
             let file = format!("{}/../src/{}", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
             let source = [".rs", "/mod.rs"].iter().find_map(|end| std::fs::read_to_string(file.clone() + end).ok());
             assert!(source.unwrap().contains(&format!(" {name}: ")), "{path}");
