@@ -81,6 +81,7 @@
 < GET /api/v1/namespaces/{namespace} (reader): 200 304 307 400 401 403 404 406 408 409 412 429 431 500 503
 < HEAD /api/v1/namespaces/{namespace} (reader): 200 304 307 400 401 403 404 406 408 409 412 429 431 500 503
 < PUT /api/v1/namespaces/{namespace} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
+< POST /api/v1/plans (reader): 200 400 401 403 404 406 408 409 410 413 415 429 431 500 501 503
 < GET /api/v1/policies (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/policies (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < DELETE /api/v1/policies/{namespace} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
