@@ -874,7 +874,11 @@ export interface components {
         };
         /** @description One entry to set or delete. */
         PlanEdit: {
-            key: components["schemas"]["Key"];
+            /**
+             * @description An invalid one is a problem of the plan.
+             * @example db/url
+             */
+            key: string;
             /** @description Absent: the entry is deleted. */
             set?: components["schemas"]["SetRequest"];
         };
@@ -884,13 +888,16 @@ export interface components {
             base64?: string;
             /** @description A format of `confman import --format`. Absent: it is detected. */
             format?: string;
-            /** @description The name of the file, which helps to detect its format. */
-            name?: components["schemas"]["ApiKeyName"];
+            /**
+             * @description The name of the file, which helps to detect its format.
+             * @example app.yaml
+             */
+            name?: string;
             /**
              * @description Added to each key. By default "".
              * @example
              */
-            prefix?: components["schemas"]["NamespacePath"];
+            prefix?: string;
             /**
              * @description Delete the entries with the prefix that the file does not have, except secrets. By default false.
              * @example false
@@ -908,24 +915,37 @@ export interface components {
              * @example []
              */
             springProfiles?: string[];
-            /** @description Its content. */
+            /**
+             * @description Its content.
+             * @example timeout: 30
+             */
             text?: string;
         };
         /** @description A warning, a problem, or the reason why an entry is skipped. */
         PlanNote: {
-            key?: components["schemas"]["Key"];
-            /** @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds. */
+            /** @example db/url */
+            key?: string;
+            /**
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @example type-change
+             */
             kind: string;
             /** @description The line of the file. */
             line?: number;
-            /** @description A sentence for people. It names neither the entry nor the line, unless `kind` is `file`. */
+            /**
+             * @description A sentence for people. It repeats neither `key` nor `line`.
+             * @example the type changes from number to string
+             */
             message: string;
             namespace?: components["schemas"]["NamespacePath"];
         };
         /** @description A promotion, with the options of `confman promote`. */
         PlanPromotion: {
-            /** @description The namespace to copy from. */
-            from: components["schemas"]["Revision"];
+            /**
+             * @description The namespace to copy from.
+             * @example staging
+             */
+            from: string;
             /** @description Only these keys. Absent: all. */
             keys?: string[];
             /**
@@ -955,8 +975,11 @@ export interface components {
             keepSecrets?: boolean;
             /** @description Only these keys. Absent: all. */
             keys?: string[];
-            /** @description A revision or a time. */
-            to: components["schemas"]["Revision"];
+            /**
+             * @description A revision or a time.
+             * @example 5:42
+             */
+            to: string;
         };
         /** @description The change of one entry. It has no value of a secret. */
         PlanStep: {
@@ -978,7 +1001,7 @@ export interface components {
         /** @description An entry after a plan. */
         PlanValue: {
             /** @description The namespace that it is inherited from. */
-            from?: components["schemas"]["Revision"];
+            from?: string;
             /** @description Absent if there are none. */
             labels?: {
                 [key: string]: string;
