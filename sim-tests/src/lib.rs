@@ -11,6 +11,7 @@
 
 pub mod clients;
 pub mod cluster;
+pub mod commands;
 pub mod coverage;
 pub mod explain;
 pub mod history;

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
-use sim_tests::explain::{explain, tells_only_consequences};
+
+use crate::explain::{explain, tells_only_consequences};
 
 /// The input of the page, and its output file.
 #[derive(Args)]

@@ -1,6 +1,6 @@
 use std::path::PathBuf;
 
-use sim_tests::schedule::{Schedule, generate};
+use crate::schedule::{Schedule, generate};
 
 /// The source of a schedule: either a seed or a file.
 #[derive(Clone, Debug, PartialEq, clap::Args)]

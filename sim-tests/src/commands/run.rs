@@ -7,18 +7,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use sim_tests::laws::AfterViolation;
-use sim_tests::logs::record_logs;
-use sim_tests::nodes::RealNodes;
-use sim_tests::run::{Report, Verdict, run};
-use sim_tests::schedule::Schedule;
-use sim_tests::trace::{Trace, moment};
 use tracing::level_filters::LevelFilter;
 
-use crate::command::{EXIT_CODES, failed};
-use crate::origin::Origin;
-use crate::schedule::commit;
-use crate::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::origin::Origin;
+use super::schedule::commit;
+use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::{EXIT_CODES, failed};
+use crate::laws::AfterViolation;
+use crate::logs::record_logs;
+use crate::nodes::RealNodes;
+use crate::run::{Report, Verdict, run};
+use crate::schedule::Schedule;
+use crate::trace::{Trace, moment};
 
 /// The time that a run that did not end has to write its trace.
 const LAST_WORDS: Duration = Duration::from_secs(5);

@@ -1,10 +1,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use sim_tests::coverage::Point;
-use sim_tests::coverage::sites::Site;
 
-use crate::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::commands::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::coverage::Point;
+use crate::coverage::sites::Site;
 
 /// The prefixes of the counts of client operations.
 const OPERATIONS: [&str; 2] = ["writes ", "reads "];

@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use compare::{Parting, first_difference, part};
 
-use crate::child::Apart;
-use crate::command::failed;
-use crate::origin::Origin;
-use crate::summary::Summary;
+use super::child::Apart;
+use super::failed;
+use super::origin::Origin;
+use super::summary::Summary;
 
 /// The maximum number of pairs to run until the traces show a difference.
 const ATTEMPTS: u32 = 5;

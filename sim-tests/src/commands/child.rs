@@ -6,8 +6,8 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
-use crate::origin::Origin;
-use crate::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::origin::Origin;
+use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 
 /// The additional time that a process has to stop after its limit, before it is killed.
 const GRACE: Duration = Duration::from_secs(15);

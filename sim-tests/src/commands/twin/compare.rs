@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::summary::Summary;
+use crate::commands::summary::Summary;
 
 /// The number of equal events to print before the first different one.
 const CONTEXT: usize = 5;
@@ -80,7 +80,7 @@ fn number(line: &str, member: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::summary::Mark;
+    use crate::commands::summary::Mark;
 
     fn run(hashes: &[&str], events: u64, hash: &str) -> Summary {
         let mark = |(at, hash): (usize, &&str)| Mark { events: at as u64 * 4_096, hash: (*hash).to_owned() };

@@ -2,10 +2,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sim_tests::coverage::sites::{self, Site};
-pub use sim_tests::run::HARNESS_FAILED;
-use sim_tests::run::Report;
-use sim_tests::trace::Checkpoint;
+
+use crate::coverage::sites::{self, Site};
+pub use crate::run::HARNESS_FAILED;
+use crate::run::Report;
+use crate::trace::Checkpoint;
 
 /// The verdict for a run that its watchdog stopped, because it reached its limit of real time.
 pub const DID_NOT_END: &str = "did not end";

@@ -13,15 +13,15 @@ use std::time::{Duration, Instant};
 use progress::{Progress, line, span};
 use seeds::{Plan, first_of, today};
 use serde::Serialize;
-use sim_tests::coverage::sites;
-use sim_tests::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule, generate};
 use tally::Tally;
 
-use crate::child::Apart;
-use crate::command::failed;
-use crate::origin::Origin;
-use crate::schedule::commit;
-use crate::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::child::Apart;
+use super::failed;
+use super::origin::Origin;
+use super::schedule::commit;
+use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::coverage::sites;
+use crate::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule, generate};
 
 /// The maximum number of seeds to keep as files for each law or other failure.
 const KEPT_EACH: u64 = 3;

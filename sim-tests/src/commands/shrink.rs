@@ -3,15 +3,14 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use sim_tests::schedule::Schedule;
-use sim_tests::shrink::{Failure, Limits, Shrunk, Size, Trial, report, shrink};
-
-use crate::child::Apart;
-use crate::command::failed;
-use crate::origin::Origin;
-use crate::schedule::commit;
-use crate::summary::Summary;
-use crate::swarm::progress::{Progress, span};
+use super::child::Apart;
+use super::failed;
+use super::origin::Origin;
+use super::schedule::commit;
+use super::summary::Summary;
+use super::swarm::progress::{Progress, span};
+use crate::schedule::Schedule;
+use crate::shrink::{Failure, Limits, Shrunk, Size, Trial, report, shrink};
 
 const EXIT_CODES: &str = "\
 Exit codes:

@@ -1,12 +1,24 @@
+//! The commands of the program `sim`. They are in the library, because cargo builds an example either as a program or with
+//! its unit tests, and the integration tests need the program.
+
+mod child;
+mod explain;
+mod origin;
+mod run;
+mod schedule;
+mod shrink;
+mod summary;
+mod swarm;
+mod twin;
+
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use crate::explain::Explain;
-use crate::{run, schedule, shrink, swarm, twin};
+use self::explain::Explain;
 
 /// The exit codes of all commands.
-pub const EXIT_CODES: &str = "\
+const EXIT_CODES: &str = "\
 Exit codes:
   0  all laws held
   1  a law was violated
@@ -32,6 +44,7 @@ enum Command {
     Schedule(schedule::Arguments),
 }
 
+/// Runs the command of the command line.
 pub fn main() -> ExitCode {
     // Ends without a panic if the output goes to `head`.
     // SAFETY: the default action runs no code of this process.
@@ -47,7 +60,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Reports a failure of the simulator.
-pub fn failed(why: &str) -> ExitCode {
+fn failed(why: &str) -> ExitCode {
     eprintln!("the harness failed: {why}");
     ExitCode::from(2)
 }

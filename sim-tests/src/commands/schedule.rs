@@ -1,14 +1,13 @@
 use std::process::{Command, ExitCode};
 use std::sync::Arc;
 
-use sim_tests::laws::AfterViolation;
-use sim_tests::nodes::RealNodes;
-use sim_tests::run::run;
-use sim_tests::schedule::Schedule;
-use sim_tests::trace::Trace;
-
-use crate::command::failed;
-use crate::origin::Origin;
+use super::failed;
+use super::origin::Origin;
+use crate::laws::AfterViolation;
+use crate::nodes::RealNodes;
+use crate::run::run;
+use crate::schedule::Schedule;
+use crate::trace::Trace;
 
 /// Print a schedule that can be edited.
 #[derive(clap::Args)]
