@@ -16,6 +16,9 @@ pub(super) const DEPTH_MAX: usize = 400;
 /// Maximum size of the keys and values that aliases add to a file.
 pub(super) const ALIAS_BYTES_MAX: usize = 16 << 20;
 
+/// It does not quote the tag, which may be a password.
+pub(super) const UNSUPPORTED_TAG: &str = "unsupported tag: quote a text that begins with !";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Dialect {
     /// The core schema of YAML 1.2.2, section 10.3. A list is one value.
@@ -50,7 +53,7 @@ impl Dialect {
             Some("!!bool") => ValueType::Boolean,
             Some("!!null") => ValueType::Json,
             Some(tag) if self == Dialect::Plain && !matches!(tag, "!" | "!!str" | "!!timestamp") => {
-                return Err(format!("unsupported tag {tag:?}"));
+                return Err(UNSUPPORTED_TAG.to_owned());
             }
             _ => return Ok((ValueType::String, text.clone())),
         };
@@ -81,7 +84,7 @@ impl Dialect {
                 }
                 json.push('}');
             }
-            (_, Some(tag)) => return Err(format!("unsupported tag {tag:?}")),
+            (_, Some(_)) => return Err(UNSUPPORTED_TAG.to_owned()),
         }
         Ok(())
     }

@@ -102,8 +102,8 @@ impl<'a> Walk<'a> {
 
     pub fn document(&mut self, root: &Node, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
         let Kind::Map(members) = &root.kind else { return Err(refuse(root.line, "the document is not a mapping")) };
-        if let Some(tag) = unknown_tag(root) {
-            return Err(refuse(root.line, format!("unsupported tag {tag:?}")));
+        if unknown_tag(root).is_some() {
+            return Err(refuse(root.line, super::dialect::UNSUPPORTED_TAG));
         }
         self.members(members, false)?;
         parsed.is_nested |= self.is_nested;

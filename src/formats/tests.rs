@@ -117,7 +117,7 @@ fn yaml_and_json_documents() {
         db.answer String "yes"
         db.empty Json "{}"
         db.ssl Boolean "true"
-        line 13: "db.secret": unsupported tag "!vault""#]],
+        line 13: "db.secret": unsupported tag: quote a text that begins with !"#]],
     );
     check(
         "tags.yaml",

@@ -81,7 +81,7 @@ pub(super) fn evidence(key: &str, value_type: ValueType, value: &str) -> Option<
     if value.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).any(is_token) {
         return Some("it has the form of a token");
     }
-    has_assignment(value_type, value).then_some("a part of it has such a name")
+    (has_assignment(value_type, value) || has_variable(value)).then_some("a part of it has such a name")
 }
 
 fn is_content(value: &str) -> bool {
@@ -125,6 +125,16 @@ fn has_assignment(value_type: ValueType, value: &str) -> bool {
     })
 }
 
+/// Finds an item like `{"name":"DB_PASSWORD","value":"..."}`, as containers have them.
+fn has_variable(value: &str) -> bool {
+    let words =
+        Vec::from_iter(value.split(|c: char| c.is_whitespace() || "\"',:".contains(c)).filter(|it| !it.is_empty()));
+    words.windows(4).any(|words| {
+        let is_item = matches!(words, ["name", name, "value", _] if is_credential_name(name));
+        is_item && !words[3].starts_with(['}', '-', '{']) && is_content(words[3])
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -147,6 +157,7 @@ mod tests {
             ("db.url", Text, "jdbc:mysql://db/shop?user=a&password=b"),
             ("connection", Text, "Server=db;Pwd=hunter2;"),
             ("users", Json, r#"[{"name":"a","password":"b"}]"#),
+            ("env", Json, r#"[{"name":"DB_PASSWORD","value":"b"}]"#),
             ("users", Yaml, "- name: a\n  token: b\n"),
         ] {
             assert!(evidence(key, value_type, value).is_some(), "{key} {value}");
@@ -166,6 +177,7 @@ mod tests {
             ("db.url", Text, "postgres://shop:${PASSWORD}@db/shop"),
             ("prompt", Text, "Forgot your password: ask us"),
             ("region", Text, "ASIA-PACIFIC-SOUTHEAST"),
+            ("env", Json, r#"[{"name":"DB_PASSWORD","value":""},{"name":"TOKEN","valueFrom":{}}]"#),
             ("form", Json, r#"{"password":{"min":8},"token":"","secret":false}"#),
         ] {
             assert_eq!(evidence(key, value_type, value), None, "{key} {value}");

@@ -150,15 +150,15 @@ impl Plan {
         stored.chain(self.steps_of(namespace).map(|step| step.key.as_str()))
     }
 
-    /// The heirs in which a step shows, in byte order. Of many, only the first ones.
-    pub fn reaches<'a>(&'a self, step: &'a Step) -> Vec<&'a str> {
-        let Step { namespace, key, new, .. } = step;
-        let shows = |heir: &&str| {
-            let seen = if new.is_some() { self.after(heir, key) } else { self.before(heir, key) };
-            seen.is_some_and(|seen| seen.source == namespace)
+    /// The heirs in which an effect shows, in byte order. Of many, only the first ones.
+    pub fn reaches(&self, effect: &Effect<'_>) -> Vec<&str> {
+        let Effect { namespace, key, .. } = *effect;
+        let shows = |heir: &&str| match effect.step {
+            Some(Step { new: Some(_), .. }) => self.after(heir, key) == effect.after,
+            Some(_) => self.before(heir, key) == effect.before,
+            None => self.after(heir, key) == effect.after && self.before(heir, key) != effect.after,
         };
-        let (heirs, max) =
-            (&self.heirs[namespace][usize::from(new.is_some())], (REACHED_NAMED_MAX / self.steps.len()).max(10));
+        let (heirs, max) = (&self.heirs[namespace], (REACHED_NAMED_MAX / (self.steps.len() + 1)).max(10));
         // That also limits the search for overrides.
         let reached = heirs.iter().map(String::as_str).enumerate().filter(|(n, heir)| *n >= max || shows(heir));
         reached.map(|(_, heir)| heir).take(max).collect()
@@ -180,7 +180,8 @@ impl Plan {
         let is_suspect = |seen: &Seen<'_>| {
             seen.value.is_none_or(|value| credentials::evidence(effect.key, seen.value_type, value).is_some())
         };
-        self.notes.has_credentials || effect.before.iter().chain(&effect.after).any(is_suspect)
+        self.notes.with_credentials.contains(effect.namespace)
+            || effect.before.iter().chain(&effect.after).any(is_suspect)
     }
 
     /// The plan as `POST /api/v1/plans` returns it.
@@ -194,7 +195,7 @@ impl Plan {
                 deletes: effect.deletes(),
                 before: effect.before.map(|seen| effect.entry(seen)),
                 after: effect.after.map(|seen| effect.value(seen)),
-                reaches: self.reaches(step).into_iter().map(str::to_owned).collect(),
+                reaches: self.reaches(&effect).into_iter().map(str::to_owned).collect(),
                 line: step.line,
             }
         };

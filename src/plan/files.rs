@@ -24,6 +24,8 @@ pub struct FileOptions {
     pub profiles: Vec<String>,
     /// Delete the entries with the prefix that the file lacks, except secrets.
     pub prune: bool,
+    /// With `prune`, accept a plain file without entries.
+    pub allow_empty: bool,
     /// Patterns of the keys that become secrets.
     pub secret_keys: Vec<String>,
     /// The file is kept in a repository: it sets the description and the parents, and has no value of a secret.
@@ -81,6 +83,10 @@ impl File {
     pub fn problems(&self) -> Vec<PlanNote> {
         let mut all = self.notes(&self.parsed.problems);
         all.extend((self.parsed.is_partial && self.options.prune).then(|| self.partial()));
+        let is_empty = all.is_empty() && self.parsed.lines.is_empty() && self.parsed.settings.is_none();
+        if is_empty && self.options.prune && !self.options.allow_empty {
+            all.push(PlanNote { kind: kind::EMPTY.to_owned(), ..self.note(None, "the file has no entries") });
+        }
         all
     }
 
@@ -180,11 +186,12 @@ impl File {
             }
             // A pulled file may have an old value that is not valid as a new one.
             let is_new = self.parsed.settings.is_some() && !old.is_some_and(|old| is_unchanged(old, &new));
-            let problem = if old.is_some_and(|old| old.secret) && !self.may_set_secret(&key) {
-                Some((kind::SECRET, "it is a secret. Remove its value from the file".to_owned()))
-            } else {
-                is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
-            };
+            let problem =
+                if (old.is_some_and(|old| old.secret) || new.secret == Some(true)) && !self.may_set_secret(&key) {
+                    Some((kind::SECRET, "it is a secret. Remove its value from the file".to_owned()))
+                } else {
+                    is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
+                };
             let step = Step { namespace, key, new: Some(new), line: Some(number), origin: None };
             match problem {
                 Some((kind, why)) => wanted.notes.problems.push(step.note(kind, why)),
@@ -238,7 +245,7 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
         wanted.notes.problems.extend(file.problems());
         wanted.notes.warnings.extend(file.warnings());
         wanted.notes.remedies.extend(file.parsed.problems.remedies.union(&file.parsed.warnings.remedies));
-        wanted.notes.has_credentials |= file.parsed.has_secrets;
+        wanted.notes.with_credentials.extend(options.namespace.clone().filter(|_| file.parsed.has_secrets));
         wanted.notes.format = file.parsed.source.map(Source::name);
         file.want_settings(state, &mut wanted);
         if options.settings_only {

@@ -61,6 +61,8 @@ pub enum Wish {
     Rollback(String, PlanRollback),
     /// No entries.
     Emptiness(String),
+    /// The same, for a caller that deletes the namespace afterwards.
+    Removal(String),
 }
 
 /// Why there is no plan.
@@ -93,6 +95,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
         true => Ok(()),
         false => Err(Unplanned::NoNamespace(namespace.clone())),
     };
+    let removed = if let Wish::Removal(namespace) = &wish { Some(namespace.clone()) } else { None };
     let (mut state, wanted) = match wish {
         #[cfg(feature = "node")]
         Wish::Files(files) => return Ok(want_files(source, state, files).await?),
@@ -121,7 +124,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
             copy_secrets(source, &mut wanted, &at).await?;
             (state, wanted)
         }
-        Wish::Emptiness(namespace) => {
+        Wish::Emptiness(namespace) | Wish::Removal(namespace) => {
             load(source, &mut state, vec![namespace.clone()]).await?;
             must_exist(&state, &namespace)?;
             with(source, state, move |state| wishes::emptiness(state, &namespace)).await
@@ -130,7 +133,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
     let sets = wanted.steps.iter().filter(|step| step.new.is_some());
     let secrets = masked(&state, sets.map(|step| (step.namespace.as_str(), step.key.as_str())));
     reveal(source, &mut state, secrets).await?;
-    Ok((state, wanted))
+    Ok((state, Wanted { removed, ..wanted }))
 }
 
 #[cfg(feature = "node")]

@@ -30,7 +30,7 @@ pub(crate) mod tests;
 mod warnings;
 mod wishes;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::effects::{Effect, Seen};
 use self::family::Family;
@@ -45,6 +45,7 @@ use crate::wire::{Entry, Namespace, NewValue, PlanNote, Settings};
 /// The values of [`PlanNote::kind`].
 pub mod kind {
     pub const FILE: &str = "file";
+    pub const EMPTY: &str = "empty";
     pub const INVALID: &str = "invalid";
     pub const MISSING: &str = "missing";
     pub const SECRET: &str = "secret";
@@ -76,8 +77,8 @@ pub struct Plan {
     pub steps: Vec<Step>,
     /// The indexes of the steps of each namespace, in the order of their keys.
     by_key: BTreeMap<String, Vec<usize>>,
-    /// The heirs of each of those namespaces, before and afterwards.
-    heirs: BTreeMap<String, [Vec<String>; 2]>,
+    /// The heirs that each changed namespace has afterwards.
+    heirs: BTreeMap<String, Vec<String>>,
     /// The settings that change, or that create their namespace.
     pub settings: BTreeMap<String, Settings>,
     pub notes: Notes,
@@ -107,13 +108,13 @@ pub struct Notes {
     pub unchanged: usize,
     /// The number of entries that files lack, and that are kept.
     pub unlisted: usize,
-    /// Whether a file says that it has credentials.
-    pub has_credentials: bool,
+    /// The namespaces whose files have Kubernetes Secrets.
+    pub with_credentials: BTreeSet<String>,
     /// The format of the last file.
     pub format: Option<&'static str>,
     /// The options that would help with the files.
     #[cfg(feature = "node")]
-    pub(crate) remedies: std::collections::BTreeSet<crate::formats::Remedy>,
+    pub(crate) remedies: BTreeSet<crate::formats::Remedy>,
 }
 
 /// What a wish wants, before it is compared with what is.
@@ -121,6 +122,8 @@ pub struct Notes {
 struct Wanted {
     steps: Vec<Step>,
     settings: BTreeMap<String, Settings>,
+    /// The namespace that is deleted after the plan, and then inherits nothing.
+    removed: Option<String>,
     notes: Notes,
 }
 
@@ -148,7 +151,7 @@ pub(crate) fn is_unchanged(old: &Entry, new: &NewValue) -> bool {
 
 impl Plan {
     /// Keeps what changes something. The warnings follow when the heirs are read.
-    fn new(state: State, Wanted { steps: wanted, mut settings, mut notes }: Wanted, pace: Pace) -> Plan {
+    fn new(state: State, Wanted { steps: wanted, mut settings, removed, mut notes }: Wanted, pace: Pace) -> Plan {
         let (mut steps, mut deletes) = (Vec::with_capacity(wanted.len()), Vec::new());
         for mut step in wanted {
             let old = state.own(&step.namespace, &step.key);
@@ -185,9 +188,9 @@ impl Plan {
         });
         let mut family = state.family.clone();
         settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
-        let heirs_of =
-            |namespace| [&state.family, &family].map(|it| it.heirs(namespace).into_iter().map(str::to_owned).collect());
-        let heirs = by_key.keys().map(|namespace| (namespace.clone(), heirs_of(namespace))).collect();
+        removed.iter().for_each(|namespace| family.set(namespace, Vec::new()));
+        let heirs_of = |namespace| family.heirs(namespace).into_iter().map(str::to_owned).collect();
+        let heirs = by_key.keys().chain(settings.keys()).chain(&removed).map(|it| (it.clone(), heirs_of(it))).collect();
         let mut plan = Plan { state, family, steps, by_key, heirs, settings, notes, pace };
         plan.notes.problems.extend(plan.refused_parents());
         plan

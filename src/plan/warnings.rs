@@ -23,6 +23,17 @@ impl Plan {
         let named = BTreeSet::from_iter(overrides.iter().map(|it| (&it.namespace, &it.key)));
         found.retain(|it| it.kind != kind::CREDENTIAL || !named.contains(&(&it.namespace, &it.key)));
         found.extend(overrides);
+        found.extend(self.types_of_heirs(&affected));
+        for namespace in &self.notes.with_credentials {
+            if self.steps_of(namespace).any(|step| step.new.as_ref().is_some_and(|new| new.secret != Some(true))) {
+                found.push(note(
+                    kind::CREDENTIAL,
+                    namespace,
+                    None,
+                    "the file has Kubernetes Secrets, and entries of it stay plain",
+                ));
+            }
+        }
         found.extend(self.variable_clashes(&affected));
         found.extend(self.unknown_parents());
         if !self.state.is_listed {
@@ -56,6 +67,31 @@ impl Plan {
             step.note(kind::OLD_VALUES, why)
         });
         doubt.into_iter().chain(old_values).collect()
+    }
+
+    /// The types that change only for an heir, because it has the key from another parent before or afterwards.
+    fn types_of_heirs(&self, affected: &[&str]) -> Vec<PlanNote> {
+        let mut found = BTreeMap::new();
+        for heir in affected {
+            let lineage = self.family.lineage(heir);
+            if lineage.iter().all(|namespace| self.family.parents(namespace).len() < 2) {
+                continue;
+            }
+            for step in lineage[1..].iter().flat_map(|source| self.steps_of(source)) {
+                let (key, own) = (&step.key, self.effect(step));
+                let effect =
+                    Effect { namespace: heir, before: self.before(heir, key), after: self.after(heir, key), ..own };
+                let shows = effect.before.iter().chain(&effect.after).any(|seen| seen.source == step.namespace);
+                if let Some(PlanNote { message, .. }) =
+                    type_change(&effect).filter(|_| shows && type_change(&own).is_none())
+                {
+                    found
+                        .entry((&step.namespace, key))
+                        .or_insert(step.note(kind::TYPE_CHANGE, format!("{message} for {heir}")));
+                }
+            }
+        }
+        found.into_values().collect()
     }
 
     /// The plain entries that take the place of a secret which a namespace inherits.

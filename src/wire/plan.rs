@@ -64,6 +64,8 @@ pub struct PlanFile {
     pub spring_profiles: Vec<String>,
     /// Delete the entries with the prefix that the file does not have, except secrets.
     pub prune: bool,
+    /// With `prune`, accept a file without entries. A pulled file does not need it.
+    pub allow_empty: bool,
     /// Patterns of the keys that become secrets. `*` stands for any text.
     pub secret_keys: Vec<String>,
 }
@@ -201,7 +203,7 @@ pub struct PlanValue {
 #[non_exhaustive]
 pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
-    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped:
+    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
     pub kind: String,

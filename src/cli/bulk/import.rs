@@ -89,11 +89,10 @@ unknown, 130 and 143 interrupted.";
 pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
     let Import { dry_run, review, connection, .. } = arguments;
     let (format, file) = (connection.format()?, read(arguments)?);
-    let is_empty = file.parsed.lines.is_empty() && file.parsed.secrets.is_empty();
     let remedies = &file.parsed.problems.remedies | &file.parsed.warnings.remedies;
     let early = Notes { problems: file.problems(), warnings: file.warnings(), remedies, ..Notes::default() };
     // An invalid name within a mapping is valid if the cluster has that mapping as one entry.
-    let mut refusal = match check(&early, is_empty, file.parsed.is_partial, arguments) {
+    let mut refusal = match check(&early, file.parsed.is_partial, arguments) {
         Err(failure) if !file.may_differ() => return Err(failure),
         checked => checked.err(),
     };
@@ -101,7 +100,7 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
         let is_partial = file.parsed.is_partial;
         let plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
-        check(&plan.notes, is_empty && early.problems.is_empty(), is_partial, arguments)?;
+        check(&plan.notes, is_partial, arguments)?;
         tell(&plan, arguments)?;
         let (writer, mut report) = (review.writer(client.clone()), ProgressLines::new());
         if *dry_run {
@@ -138,6 +137,7 @@ fn read(arguments: &Import) -> Result<File, Failure> {
         separator: Some(arguments.separator.clone()),
         profiles: arguments.spring_profiles.clone(),
         prune: arguments.prune,
+        allow_empty: arguments.allow_empty && arguments.namespace.is_some(),
         secret_keys: if arguments.secret { vec!["*".to_owned()] } else { arguments.secret_keys.clone() },
         ..FileOptions::default()
     };
@@ -146,7 +146,7 @@ fn read(arguments: &Import) -> Result<File, Failure> {
 }
 
 /// Refuses a file that the options do not allow.
-fn check(notes: &Notes, is_empty: bool, is_partial: bool, arguments: &Import) -> Result<(), Failure> {
+fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Failure> {
     let remedies = String::from_iter(notes.remedies.iter().flat_map(|it| [". ", it.advice()]));
     let refuse = |what: Vec<String>, advice: &str| match what.is_empty() {
         true => Ok(()),
@@ -166,10 +166,7 @@ fn check(notes: &Notes, is_empty: bool, is_partial: bool, arguments: &Import) ->
     if arguments.strict {
         refuse(of(&notes.warnings, &[kind::FILE, kind::SOPS]), "Correct the file, or omit --strict")?;
     }
-    if is_empty && arguments.prune && !(arguments.allow_empty && arguments.namespace.is_some()) {
-        let what = vec!["the file has no entries".to_owned()];
-        refuse(what, "To delete all entries, use --allow-empty with --namespace")?;
-    }
+    refuse(of(&notes.problems, &[kind::EMPTY]), "To delete all entries, use --allow-empty with --namespace")?;
     notes::refuse_problems(notes.problems.iter().filter(|it| it.kind != kind::FILE), &Files::new())
 }
 
@@ -178,12 +175,11 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
     notes::lines(&plan.notes.problems, &Files::new()).iter().for_each(|line| output::note(line));
     let told = arguments.warnings.tell(plan, &Files::new());
     plan.notes.remedies.iter().for_each(|remedy| output::note(remedy.advice()));
-    if plan.notes.has_credentials && !arguments.secret && arguments.secret_keys.is_empty() {
-        output::note(
-            "the file has Kubernetes Secrets, which become plain entries: add --secret to store them encrypted",
-        );
-    } else if plan.notes.warnings.iter().any(|it| [kind::CREDENTIAL, kind::OVERRIDES_SECRET].contains(&&*it.kind)) {
-        output::note("add --secret-keys PATTERN to store such entries as secrets");
+    if plan.notes.warnings.iter().any(|it| [kind::CREDENTIAL, kind::OVERRIDES_SECRET].contains(&&*it.kind)) {
+        output::note(match arguments.secret_keys.is_empty() {
+            true => "add --secret-keys PATTERN to store some entries as secrets, or add --secret for all",
+            false => "no pattern of --secret-keys matches these entries. It must match the whole key, in the same case",
+        });
     }
     told
 }
@@ -226,7 +222,7 @@ fn planned_line(format: Format, plan: &Plan, step: &Step) -> String {
             let shown = effect.value(seen);
             PlanValue { value: shown.value.filter(|_| !plan.may_be_secret(&effect)), ..shown }
         };
-        more = json!({ "before": effect.before.map(value), "after": effect.after.map(value), "reaches": plan.reaches(step) });
+        more = json!({ "before": effect.before.map(value), "after": effect.after.map(value), "reaches": plan.reaches(&effect) });
     }
     line(format, action(format, outcome).expect("a step does something"), (&step.namespace, &step.key), more)
 }

@@ -140,14 +140,25 @@ async fn empty(
     namespace: &str,
     options: (&PlanOptions, &ReviewOptions, Format),
 ) -> Result<bool, Failure> {
-    let plan = plan::make(client, Wish::Emptiness(namespace.to_owned()), Pace::Atomic).await?;
+    client.namespace(namespace).await?.ok_or_else(|| not_found(namespace))?;
     // A parent must keep its entries, and so must a namespace that this key may not delete.
-    if let Err(error) = options.1.writer(client.clone()).may_delete_namespace(namespace).await {
-        match error.slug() {
-            Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed) => {}
-            Some(Slug::ChangeRequired) if !plan.is_empty() => {}
-            _ => return Err(needs_override(error)),
+    let needs_review = match options.1.writer(client.clone()).may_delete_namespace(namespace).await {
+        Err(error) if error.slug() == Some(Slug::ChangeRequired) => Some(error),
+        Err(error) if !matches!(error.slug(), Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed)) => {
+            return Err(error.into());
         }
+        _ => None,
+    };
+    let wish = if needs_review.is_some() || options.1.propose.is_some() { Wish::Emptiness } else { Wish::Removal };
+    let plan = plan::make(client, wish(namespace.to_owned()), Pace::Atomic).await?;
+    if let Some(error) = needs_review.filter(|_| plan.is_empty()) {
+        return Err(needs_override(error));
+    }
+    if let inherited @ 1.. = plan.effects_of_parents(namespace).len() {
+        output::note(&format!(
+            "{namespace} also loses {}",
+            output::count(inherited, "inherited entry", "inherited entries")
+        ));
     }
     let made = plan::carry_out(client, &plan, options, &format!("Delete all entries of {namespace}")).await?;
     if let Made::Proposed(_) = made {

@@ -9,6 +9,10 @@
 mod execution;
 mod rehearsal;
 
+use std::pin::pin;
+use std::time::Duration;
+
+use futures_util::future::{Either, select};
 use http::Method;
 
 pub use self::execution::{Event, Execution};
@@ -17,7 +21,10 @@ use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, path};
 use crate::plan::{Listed, Source};
-use crate::wire::{Entry, FailedCompare, Namespace, NamespaceSettings, SetNamespaceRequest, Settings, Slug};
+use crate::wire::{Entry, FailedCompare, Group, Namespace, NamespaceSettings, SetNamespaceRequest, Settings, Slug};
+
+/// How long a list over groups may take before the client asks whether all of them work.
+const GROUPS_CHECK_EVERY: Duration = Duration::from_millis(300);
 
 /// Why a plan cannot be written.
 #[derive(Debug)]
@@ -33,11 +40,7 @@ impl Source for Client {
     type Error = Error;
 
     async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Error> {
-        match Client::namespaces(self, "").all().await {
-            // Only a cluster of several groups can serve a namespace, and not their list.
-            Err(Error::Unavailable { .. }) if self.has_response().await => Ok(None),
-            listed => listed.map(Some),
-        }
+        self.across_groups(Client::namespaces(self, "").all()).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {
@@ -68,9 +71,25 @@ impl Source for Client {
 }
 
 impl Client {
-    /// Whether a node responds within a short time.
-    async fn has_response(&self) -> bool {
-        Client { timeout: self.timeout / 8, ..self.clone() }.health().await.is_ok()
+    /// Reads a list that covers all Raft groups. `None` if one of them has no majority: that must not hold up the others.
+    #[doc(hidden)]
+    pub async fn across_groups<T>(&self, list: impl Future<Output = Result<T, Error>>) -> Result<Option<T>, Error> {
+        let lacks_majority = |it: &Group| it.group != 0 && it.leader.is_none() && it.down.len() * 2 > it.voters.len();
+        let watch = async {
+            let clock = &self.inner.host.clock;
+            loop {
+                clock.sleep_until(clock.now().after(GROUPS_CHECK_EVERY)).await;
+                match self.groups().await {
+                    Ok(groups) if groups.iter().any(lacks_majority) => return,
+                    Ok(groups) if groups.len() > 1 => {}
+                    _ => std::future::pending().await,
+                }
+            }
+        };
+        match select(pin!(list), pin!(watch)).await {
+            Either::Left((listed, _)) => listed.map(Some),
+            Either::Right(_) => Ok(None),
+        }
     }
 
     /// Sets the settings of a namespace, unless it has changed since it was `current`.

@@ -104,7 +104,8 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
 }
 
 fn read(file: PlanFile, namespace: Option<String>) -> Result<Result<File, Unreadable>, Problem> {
-    let PlanFile { name, text, base64, format, prefix, separator, spring_profiles, prune, secret_keys } = file;
+    let PlanFile { name, text, base64, format, prefix, separator, spring_profiles, prune, allow_empty, secret_keys } =
+        file;
     let bytes = match (text, base64) {
         (Some(text), None) => text.into_bytes(),
         (None, Some(text)) => BASE64.decode(text).map_err(|_| Problem::invalid("invalid base64"))?,
@@ -133,6 +134,7 @@ fn read(file: PlanFile, namespace: Option<String>) -> Result<Result<File, Unread
         separator,
         profiles: spring_profiles,
         prune,
+        allow_empty,
         secret_keys,
         ..Default::default()
     };

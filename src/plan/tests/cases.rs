@@ -42,6 +42,17 @@ fn each_mistake_has_a_warning_without_its_value() {
 }
 
 #[test]
+fn a_type_can_change_for_an_heir_alone() {
+    let mut model = Model::default();
+    model.inherit("child", &["first", "second"]).put("second:n", "5");
+    let warnings = model.plan(import("first", "n: five", &[])).notes.warnings;
+    assert_eq!(
+        Vec::from_iter(warnings.iter().map(|it| &it.message)),
+        ["the type changes from number to string for child"]
+    );
+}
+
+#[test]
 fn a_new_parent_warns_of_what_it_brings() {
     let mut model = Model::default();
     model.inherit("prod", &["base"]).put("base:key", "!s").put("base:port", "80").put("prod:db.host", "h");

@@ -57,7 +57,8 @@ impl Choice {
         match self.kind {
             0 => {
                 let text = String::from_iter(wanted(target).map(|it| format!("{}: {}\n", it.key, it.value)));
-                let options = FileOptions { prune: self.flag, secret_keys: keys, ..FileOptions::default() };
+                let options =
+                    FileOptions { prune: self.flag, allow_empty: true, secret_keys: keys, ..FileOptions::default() };
                 Wish::Files(vec![file(target, &text, options)])
             }
             1 | 2 => {
@@ -122,11 +123,13 @@ proptest! {
             shown.insert((effect.namespace, effect.key));
             let Some(step) = effect.step else { continue };
             let state = if effect.deletes() { &model } else { end };
+            let reached = plan.reaches(&effect);
             let shows = |heir: &&str| {
-                *heir != step.namespace && state.effective(heir).get(&step.key).is_some_and(|it| it.namespace == step.namespace)
+                plan.family.lineage(heir)[1..].contains(&effect.namespace)
+                    && state.effective(heir).get(&step.key).is_some_and(|it| it.namespace == step.namespace)
             };
-            prop_assert_eq!(plan.reaches(step), Vec::from_iter(BTreeSet::from(NAMESPACES).into_iter().filter(shows)));
-            shown.extend(plan.reaches(step).into_iter().map(|heir| (heir, effect.key)));
+            prop_assert_eq!(&reached, &Vec::from_iter(BTreeSet::from(NAMESPACES).into_iter().filter(shows)));
+            shown.extend(reached.into_iter().map(|heir| (heir, effect.key)));
         }
         for (namespace, key) in NAMESPACES.into_iter().flat_map(|it| KEYS.map(|key| (it, key))) {
             // The heirs of a namespace with new parents follow it.

@@ -30,8 +30,11 @@ fn commands_show_effective_values_and_can_deny_warnings() {
     admin.says("promote staging prod --dry-run", 0, "changed\ttimeout\t30 [from base]\t60\treaches eu\n");
     narrow.says("promote staging prod", 0, "skipped prod/host: it has the label promote:never in base");
     assert_eq!(admin.pairs("eu?effective=true"), "host=prod password=of-prod timeout=60");
-    admin.says("namespaces delete eu --recursive --dry-run", 0, "nothing to change");
-    admin.says("promote eu prod --prune --dry-run", 0, "changed\ttimeout\t60\t30 [from base]");
+    admin.says("namespaces delete eu --recursive --dry-run", 0, "eu also loses 3 inherited entries");
+    admin.put("eu/timeout", "90");
+    admin.says("namespaces delete eu --recursive --dry-run", 0, "removed\ttimeout\t90\t\n");
+    admin.ask("DELETE config/eu/timeout").expect(204);
+    admin.says("promote eu prod --prune --dry-run", 0, "removed\ttimeout\t60\t30 [from base]");
 
     let import =
         |options: &str| admin.run(&format!("import -n prod --format env {options}"), "password=hunter2\nnew=n\n");
@@ -102,6 +105,30 @@ fn a_check_refuses_what_the_cluster_would_refuse() {
 }
 
 #[test]
+fn a_kubernetes_secret_is_neither_printed_nor_stored_without_a_warning() {
+    let (cluster, folder) = (with_keys(1), Folder::new());
+    folder.write("app.yaml", "apiVersion: v1\nkind: Secret\nstringData:\n  dsn: hunter2\n");
+    for options in ["", "-o markdown"] {
+        let printed =
+            User::admin(&cluster).says(&folder.with(&format!("apply --deny-warnings {options}")), 3, "+ dsn: (hidden)");
+        assert!(!printed.contains("hunter2"), "{printed}");
+    }
+}
+
+#[test]
+fn a_group_without_a_majority_does_not_hold_up_plans_for_the_others() {
+    let (mut cluster, folder) = (with_keys(5), Folder::new());
+    run(&cluster, "group split far");
+    run(&cluster, "group move 1 3 4 5");
+    cluster.node(4).kill();
+    cluster.node(5).kill();
+    folder.write("near.yaml", "a: 1\n");
+    let admin = User::admin(&cluster);
+    admin.says(&folder.with("apply"), 0, "a Raft group does not respond");
+    admin.says("export near", 0, r#""key":"a""#);
+}
+
+#[test]
 fn a_named_change_belongs_to_its_folder() {
     let (cluster, shop, billing) = (with_keys(1), Folder::new(), Folder::new());
     let admin = User::admin(&cluster);
@@ -166,6 +193,9 @@ fn a_node_makes_plans_with_the_rights_of_the_caller() {
     assert_eq!(rollback["skipped"][0]["key"], "password");
     let broken = plan(&reader, json!({ "namespace": "prod", "file": { "name": "a.yaml", "text": "a: 1\nb: [" } }));
     assert_eq!((&broken["problems"][0]["kind"], &broken["steps"]), (&json!("file"), &json!([])));
+
+    let empty = plan(&reader, json!({ "namespace": "prod", "file": { "name": "a.env", "text": "", "prune": true } }));
+    assert_eq!((&empty["problems"][0]["kind"], &empty["steps"]), (&json!("empty"), &json!([])));
 
     let narrow = writer(&cluster, "prod");
     refused(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::cli::bulk::plan::write::or_none;
+use crate::cli::bulk::plan::write;
 use crate::cli::output;
 use crate::client::Client;
 use crate::formats::{self, Destination, Line, Source, existing};
@@ -18,9 +18,12 @@ pub(super) async fn note_settings(client: &Client, namespaces: &[Namespace]) {
     let having =
         |has: fn(&Namespace) -> bool| Vec::from_iter(namespaces.iter().filter(|it| has(it)).map(|it| it.path.clone()));
     let applies = |prefix: &String| namespaces.iter().any(|it| is_within(&it.path, prefix));
-    let policies = or_none(client.resources::<Policy>().all().await)
+    let policies = write::rules(client, "policies", client.resources::<Policy>().all())
+        .await
         .map(|all| Vec::from_iter(all.into_iter().map(|it| it.prefix)));
-    let quotas = or_none(client.quotas().await).map(|all| Vec::from_iter(all.into_iter().map(|it| it.path)));
+    let quotas = write::rules(client, "quotas", client.quotas())
+        .await
+        .map(|all| Vec::from_iter(all.into_iter().map(|it| it.path)));
     let rules = |found: Result<Vec<String>, _>| found.map(|all| Vec::from_iter(all.into_iter().filter(applies)));
     for (what, found, advice) in [
         ("parents", Ok(having(|it| !it.parents.is_empty())), ", and what is inherited. `confman pull` writes them"),

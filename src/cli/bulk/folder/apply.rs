@@ -15,7 +15,7 @@ use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::{Failure, output};
 use crate::client::Client;
 use crate::client::plans::Review;
-use crate::plan::{File, FileOptions, Pace, Plan, Route, Wish, is_within};
+use crate::plan::{File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
 
 /// Exit code of `--check`: the cluster differs from the files.
 const DIFFERS: u8 = 7;
@@ -127,6 +127,7 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
             fallback: Some(source),
             namespace: Some(namespace.clone()),
             prune: arguments.prune,
+            allow_empty: arguments.allow_empty,
             is_tracked: true,
             settings_only: arguments.settings_only,
             ..FileOptions::default()
@@ -138,10 +139,9 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
                 continue;
             }
         };
-        let is_empty =
-            file.parsed.settings.is_none() && file.parsed.lines.is_empty() && file.parsed.problems.is_empty();
-        if is_empty && arguments.prune && !arguments.allow_empty {
+        if file.problems().iter().any(|problem| problem.kind == kind::EMPTY) {
             problems.push(format!("{name} is empty: add --allow-empty to delete all entries of {namespace}"));
+            continue;
         }
         problems.extend(notes::lines(file.problems().iter().filter(|_| !file.may_differ()), &names));
         files.push(file);

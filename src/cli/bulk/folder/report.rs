@@ -44,7 +44,8 @@ impl<'a> Report<'a> {
             notes.push(format!("one change for review holds {}", count(route.draft.len(), "entry", "entries")));
         }
         if txns + usize::from(!route.draft.is_empty()) > 1 {
-            let txns = count(txns, "transaction", "transactions");
+            let txns =
+                count(txns, "transaction", "transactions") + if route.draft.is_empty() { "" } else { " and a change" };
             notes.push(format!("the plan is not atomic: it takes {txns}, and readers see the states in between"));
         }
         if !plan.settings.is_empty() {

@@ -1,4 +1,5 @@
 //! The steps of a plan for people and for programs. All forms show effective entries, and none the value of a secret.
+//! Texts end up in logs and comments, so they also hide values that look like credentials.
 
 use serde_json::{Value, json};
 
@@ -7,12 +8,14 @@ use crate::cli::output::{Screen, Tone, count, plain};
 use crate::cli::terminal::diff;
 use crate::formats::pulled;
 use crate::plan::{Effect, Plan, Seen};
-use crate::wire::{DiffItem, Settings, ValueType};
+use crate::wire::{DiffChange, DiffItem, Settings, ValueType};
 
 /// The number of reached namespaces that a text names.
 const REACHED_SHOWN: usize = 10;
 /// The number of steps that a preview shows.
 const PREVIEW_STEPS_MAX: usize = 200;
+
+const HIDDEN: &str = "(hidden)";
 
 /// `+`, `-` or a space, and a text.
 type Line = (char, String);
@@ -44,14 +47,14 @@ pub(in crate::cli) fn text(plan: &Plan, screen: Screen) -> String {
     text
 }
 
-/// The diff of the first steps, for a log. It has no value that may be a secret.
+/// The diff of the first steps.
 pub(in crate::cli) fn preview(plan: &Plan) -> String {
     let (mut text, mut last) = (String::new(), None);
     for effect in effects(plan).take(PREVIEW_STEPS_MAX) {
         if last.replace(effect.namespace) != Some(effect.namespace) {
             text += &format!("{}{}\n", effect.namespace, novelty(plan, effect.namespace));
         }
-        let lines = of_effect(plan, &effect, plan.may_be_secret(&effect));
+        let lines = of_effect(plan, &effect);
         text.extend(lines.iter().map(|(sign, line)| format!("{sign} {line}\n")));
     }
     if let more @ 1.. = plan.steps.len().saturating_sub(PREVIEW_STEPS_MAX) {
@@ -83,7 +86,9 @@ pub(in crate::cli) fn rows(plan: &Plan, screen: Screen) -> String {
         let lines = values.and_then(|(old, new)| diff::of_long(old, new));
         for (entry, seen, other) in [(&mut item.before, effect.before, '+'), (&mut item.after, effect.after, '-')] {
             let (Some(entry), Some(seen)) = (entry, seen) else { continue };
-            if let Some(lines) = &lines {
+            if plan.may_be_secret(&effect) {
+                entry.value = HIDDEN.to_owned();
+            } else if let Some(lines) = &lines {
                 entry.value = Vec::from_iter(lines.iter().filter(|it| it.0 != other).map(|it| it.1)).join("\n");
             }
             entry.from = effect.from(seen).map(str::to_owned);
@@ -101,14 +106,15 @@ pub(in crate::cli) fn rows(plan: &Plan, screen: Screen) -> String {
 
 fn diff_item(effect: &Effect<'_>) -> DiffItem {
     let [before, after] = [effect.before, effect.after].map(|seen| seen.map(|seen| effect.entry(seen)));
-    DiffItem { key: effect.key.to_owned(), change: effect.change(), before, after, patch: None }
+    // Scripts find the deletes by this word, also those that uncover an inherited entry.
+    let change = if effect.deletes() { DiffChange::Removed } else { effect.change() };
+    DiffItem { key: effect.key.to_owned(), change, before, after, patch: None }
 }
 
 /// An item of `confman diff`, with what a step has besides.
 pub(in crate::cli) fn item(plan: &Plan, effect: &Effect<'_>) -> Value {
     let mut item = json!(diff_item(effect));
-    item["deletes"] = effect.deletes().into();
-    item["reaches"] = effect.step.map(|step| plan.reaches(step)).unwrap_or_default().into();
+    item["reaches"] = plan.reaches(effect).into();
     item
 }
 
@@ -129,11 +135,12 @@ fn lines(plan: &Plan, namespace: &str) -> Vec<Line> {
         }
     }
     let effects = plan.steps_of(namespace).map(|step| plan.effect(step)).chain(plan.effects_of_parents(namespace));
-    lines.extend(effects.flat_map(|effect| of_effect(plan, &effect, false)));
+    lines.extend(effects.flat_map(|effect| of_effect(plan, &effect)));
     lines
 }
 
-fn of_effect(plan: &Plan, effect: &Effect<'_>, hides: bool) -> Vec<Line> {
+fn of_effect(plan: &Plan, effect: &Effect<'_>) -> Vec<Line> {
+    let hides = plan.may_be_secret(effect);
     let [old, new] = [effect.before, effect.after].map(|seen| seen.map(|seen| entry(effect, seen, hides)));
     let mut lines = compare(old, new);
     lines.extend(reached(plan, effect).map(|names| (' ', format!("  (reaches {names})"))));
@@ -141,7 +148,7 @@ fn of_effect(plan: &Plan, effect: &Effect<'_>, hides: bool) -> Vec<Line> {
 }
 
 fn reached(plan: &Plan, effect: &Effect<'_>) -> Option<String> {
-    let names = plan.reaches(effect.step?);
+    let names = plan.reaches(effect);
     let more = if names.len() > REACHED_SHOWN { " and others" } else { "" };
     (!names.is_empty()).then(|| names[..names.len().min(REACHED_SHOWN)].join(", ") + more)
 }
@@ -156,7 +163,7 @@ fn entry(effect: &Effect<'_>, seen: Seen<'_>, hides: bool) -> String {
     let details = String::from_iter(kind.into_iter().chain(labels).chain(from).map(|detail| format!(" [{detail}]")));
     let value = match seen.value {
         None => "(secret)".to_owned(),
-        Some(_) if hides => "(hidden)".to_owned(),
+        Some(_) if hides => HIDDEN.to_owned(),
         Some(value) => pulled::value(seen.value_type, value, 0),
     };
     format!("{}{details}: {value}", effect.key)

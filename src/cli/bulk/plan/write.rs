@@ -26,12 +26,15 @@ pub(in crate::cli) async fn rehearse(
         return Ok(Route::default());
     }
     if let Some(files) = files {
-        notes::refuse_problems(&plan.violations(&or_none(client.resources::<Policy>().all().await)?), files)?;
+        notes::refuse_problems(
+            &plan.violations(&rules(client, "schemas", client.resources::<Policy>().all()).await?),
+            files,
+        )?;
     }
     let mut rehearsal = Rehearsal::new(client, plan, is_check);
     let route = rehearsal.route(review).await.map_err(|refused| failure(plan, refused).nothing_written())?;
     if files.is_some() || (route.batches().count() > 1 && !rehearsal.is_of_reader()) {
-        notes::refuse_any(plan.exceeded(&or_none(client.quotas().await)?, &route), Failure::refused)?;
+        notes::refuse_any(plan.exceeded(&rules(client, "quotas", client.quotas()).await?, &route), Failure::refused)?;
     }
     for what in rehearsal.unchecked.iter().filter(|_| is_check) {
         output::note(&format!("could not check {what}"));
@@ -39,13 +42,19 @@ pub(in crate::cli) async fn rehearse(
     Ok(route)
 }
 
-/// A cluster of an earlier release has none.
-pub(in crate::cli) fn or_none<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, Error> {
-    match listed {
-        Err(Error::Refused(refusal)) if refusal.status == 404 => Ok(Vec::new()),
-        Err(error) if error.slug() == Some(Slug::UpgradeInProgress) => Ok(Vec::new()),
-        listed => listed,
+/// Policies or quotas. A cluster of an earlier release has none.
+pub(in crate::cli) async fn rules<T>(
+    client: &Client,
+    what: &str,
+    list: impl Future<Output = Result<Vec<T>, Error>>,
+) -> Result<Vec<T>, Error> {
+    match client.across_groups(list).await {
+        Err(Error::Refused(refusal)) if refusal.status == 404 => {}
+        Err(error) if error.slug() == Some(Slug::UpgradeInProgress) => {}
+        Ok(None) => output::note(&format!("could not list the {what}: a Raft group does not respond")),
+        listed => return listed.map(Option::unwrap_or_default),
     }
+    Ok(Vec::new())
 }
 
 /// Makes these writes. The first signal stops it after the current request, and a second one at once.
