@@ -174,7 +174,7 @@ fn configuration_in_git_as_the_page_says() {
         cluster.url(1)
     );
     let Some(tried) = Tried::pages_after(&prelude, &["src/docs/git.md"], false) else { return };
-    tried.says("checked only the schemas and quotas that your key may read");
+    tried.says("could not check what only a write to shop/prod would show");
     tried.says("```diff\n+ timeout: 60\n```");
     tried.says("created change");
     tried.says("oidc:repo:example/config:ref:refs/heads/main");
