@@ -884,6 +884,11 @@ export interface components {
         };
         /** @description A file, with the options of `confman import`. */
         PlanFile: {
+            /**
+             * @description With `prune`, accept a file without entries. A pulled file does not need it. By default false.
+             * @example false
+             */
+            allowEmpty?: boolean;
             /** @description Its bytes, instead of `text`. The node detects their encoding. */
             base64?: string;
             /** @description A format of `confman import --format`. Absent: it is detected. */
@@ -926,7 +931,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
