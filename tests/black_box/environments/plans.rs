@@ -108,7 +108,7 @@ fn a_check_refuses_what_the_cluster_would_refuse() {
 fn a_kubernetes_secret_is_neither_printed_nor_stored_without_a_warning() {
     let (cluster, folder) = (with_keys(1), Folder::new());
     folder.write("app.yaml", "apiVersion: v1\nkind: Secret\nstringData:\n  dsn: hunter2\n");
-    for options in ["", "-o markdown"] {
+    for options in ["-o text", "-o markdown"] {
         let printed =
             User::admin(&cluster).says(&folder.with(&format!("apply --deny-warnings {options}")), 3, "+ dsn: (hidden)");
         assert!(!printed.contains("hunter2"), "{printed}");
