@@ -1,4 +1,4 @@
-//! `POST /api/v1/plans`: makes a [plan](crate::plan) with the rights of the caller, and writes nothing.
+//! `POST /api/v1/plans`: makes a [plan] with the rights of the caller, and writes nothing.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

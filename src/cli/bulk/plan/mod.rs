@@ -1,4 +1,4 @@
-//! What the commands do with a [plan](crate::plan): make it, show it, check it, and write it.
+//! What the commands do with a [plan]: make it, show it, check it, and write it.
 //!
 //! | file | contents |
 //! |---|---|
