@@ -26,6 +26,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
+    ("it only combines reads that clients draw, and src/plan/tests checks the result", &["/api/v1/plans"]),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),
@@ -40,6 +41,8 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
     ("duplicates", "only imports use it"),
+    ("dryRun of POST /api/v1/changes", "only the checks of plans use it; clients draw the dry runs of entries"),
+    ("dryRun of PUT /api/v1/namespaces/{namespace}", "the same"),
 ];
 
 fn openapi_document() -> Value {
@@ -106,9 +109,10 @@ fn every_operation_and_parameter_of_the_rest_api_is_drawn_or_exempt() {
                     plain.path.split(['?', '&']).any(|part| part.starts_with(&format!("{name}=")))
                         || plain.headers.iter().any(|(header, _)| header.eq_ignore_ascii_case(name))
                 };
-                let is_exempt = PARAMETERS_EXEMPT.iter().any(|(exempt, _)| *exempt == name);
+                let full_name = format!("{name} of {method} {template}");
+                let is_exempt = PARAMETERS_EXEMPT.iter().any(|(exempt, _)| [name, &full_name].contains(exempt));
                 if parameter["in"] != "path" && !is_exempt && !sent.iter().any(has) {
-                    missing.insert(format!("{name} of {method} {template}"));
+                    missing.insert(full_name);
                 }
             }
         }
