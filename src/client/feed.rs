@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::start::{Source, Start};
+pub use self::start::{Source, Start};
 use super::cache::{Cached, Provenance};
 use super::call::Confirmation;
 use super::staleness::age_text;
@@ -57,14 +57,16 @@ pub enum LiveError {
 
 /// The entries to follow.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Selection {
+#[doc(hidden)]
+pub struct Selection {
     pub namespace: String,
     pub prefix: String,
     /// Whether inherited entries are left out.
     pub own: bool,
 }
 
-pub(crate) struct Feed {
+#[doc(hidden)]
+pub struct Feed {
     client: Client,
     selection: Selection,
     cache: Option<Arc<dyn CacheFile>>,

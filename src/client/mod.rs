@@ -105,8 +105,8 @@ use crate::host::{ClientHost, Rng};
 
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
-#[cfg(feature = "program")]
-pub(crate) use feed::{Feed, Selection, Source, Start};
+#[doc(hidden)]
+pub use feed::{Feed, Selection, Source, Start};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};

@@ -15,13 +15,15 @@ const PROBE_DIVISOR: u32 = 15;
 const LONG_PROBE_EVERY: u32 = 4;
 
 /// The first entries of a feed.
-pub(crate) struct Start {
+#[doc(hidden)]
+pub struct Start {
     pub entries: Vec<Entry>,
     pub source: Source,
 }
 
 /// Where the first entries are from.
-pub(crate) enum Source {
+#[doc(hidden)]
+pub enum Source {
     CurrentNode,
     StaleNode(Staleness),
     Cache { age: Duration },
