@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .PHONY: help check fix test contract deny dist fuzz chaos dev bench profile
-.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-budgets sim-night
+.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-search sim-corpus sim-night
 
 SEED ?= 1
 SEEDS ?= 200
@@ -10,6 +10,8 @@ SEEDS ?= 200
 PROFILE = sim
 fuzz: TIME ?= 60
 chaos: TIME ?= 5m
+sim-search: TIME ?= 10m
+sim-corpus: RUNS ?= 2000
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
@@ -68,7 +70,7 @@ profile: ## Where a leader under load spends its time, as a flame graph: make pr
 	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
 	@scripts/profile --binary target/profile/full/confman $(ARGS)
 
-sim: ## One simulated disaster: make sim SEED=42, or SCHEDULE=FILE; more with ARGS="--logs --all-laws --trace FILE"
+sim: ## One simulated run: make sim SEED=42, or SCHEDULE=FILE; more with ARGS="--logs --all-laws --trace FILE"
 	@$(SIM_BUILD)
 	@$(SIM) run $(ORIGIN) $(ARGS)
 
@@ -79,6 +81,14 @@ sim-twin: ## One seed in two processes, traces compared byte for byte: make sim-
 sim-swarm: ## Many seeds, a process each, on all cores: make sim-swarm SEEDS=200 [ARGS="--fresh --time-budget 10m"]
 	@$(SIM_BUILD)
 	@$(SIM) swarm --seeds $(SEEDS) $(ARGS)
+
+sim-search: ## Keep and vary the schedules that reach something new: make sim-search [TIME=10m or RUNS=500] [SEED=42]
+	@$(SIM_BUILD)
+	@$(SIM) search --corpus sim-tests/corpus.jsonl --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
+
+sim-corpus: ## Make the corpus of make test again, with a search from nothing: make sim-corpus [RUNS=2000]
+	@$(SIM_BUILD)
+	@$(SIM) search --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
 
 sim-shrink: ## The smallest schedule that still breaks the same law: make sim-shrink SEED=42, or SCHEDULE=FILE
 	@$(SIM_BUILD)
@@ -97,10 +107,6 @@ sim-score: ## The share of mechanical mutants that seeds detect: make sim-score 
 sim-coverage: ## The lines of the product that no seed runs (needs llvm-tools): make sim-coverage [ARGS="--seeds 100"]
 	@scripts/sim-coverage $(ARGS)
 
-sim-budgets: ## Measure the loads of the drills, and write their budgets
-	@$(SIM_BUILD)
-	@scripts/sim-budgets $(SIM) $(ARGS)
-
-sim-night: ## Fresh seeds for as long as said, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
+sim-night: ## A search with a fresh seed, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
 	@$(SIM_BUILD)
 	@SIM=$(SIM) scripts/sim-night $(TIME)

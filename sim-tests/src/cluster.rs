@@ -337,6 +337,10 @@ impl Cluster {
         self.0.outages.lock().expect("no panic under this lock")
     }
 
+    pub fn schedule(&self) -> &Schedule {
+        &self.0.schedule
+    }
+
     pub fn history(&self) -> &History {
         &self.0.history
     }

@@ -6,10 +6,12 @@ use std::time::Duration;
 use axum::http::{Response, StatusCode};
 use bytes::Bytes;
 use confman::base::{GroupId, LogId};
+use flate2::bufread::GzDecoder;
 use serde_json::{Value, json};
 
 use crate::laws::Laws;
-use crate::model::{Op, Request, Write};
+use crate::laws::applications::Late;
+use crate::model::{Life, Op, Request, Write};
 use crate::runtime::elapsed;
 
 /// One request to one node.
@@ -51,6 +53,8 @@ struct Inner {
     exchanges: Vec<Exchange>,
     acknowledged: Vec<LogId>,
     not_executed: Vec<String>,
+    lives: Vec<Life>,
+    late: Option<Late>,
 }
 
 impl History {
@@ -94,6 +98,20 @@ impl History {
         self.lock().not_executed.push(operation.to_owned());
     }
 
+    /// Adds the processes of an application.
+    pub fn add_lives(&self, lives: Vec<Life>) {
+        self.lock().lives.extend(lives);
+    }
+
+    pub fn add_late(&self, late: Late) {
+        self.lock().late = Some(late);
+    }
+
+    pub fn applications(&self) -> (Vec<Life>, Option<Late>) {
+        let inner = self.lock();
+        (inner.lives.clone(), inner.late.clone())
+    }
+
     /// The revisions of all acknowledged writes.
     pub fn acknowledged(&self) -> Vec<LogId> {
         self.lock().acknowledged.clone()
@@ -132,6 +150,8 @@ pub struct Answered {
     /// The header `X-Confman-Session`.
     pub session: Option<String>,
     pub etag: Option<String>,
+    /// The header `X-Consul-Index`.
+    pub index: Option<u64>,
     /// JSON, or plain text as a string. A stream is like the response to a long poll, with the further members `start`,
     /// `reset` and `invalid`. Any other body is `Null`.
     pub body: Value,
@@ -140,14 +160,17 @@ pub struct Answered {
 impl Answered {
     pub fn of(node: u64, response: &Response<Bytes>) -> Answered {
         let header = |name: &str| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
-        let text = || String::from_utf8_lossy(response.body());
+        let is_compressed = header("content-encoding").is_some() && !response.body().is_empty();
+        let bytes = if is_compressed { decompressed(response.body()) } else { response.body().clone() };
+        let text = || String::from_utf8_lossy(&bytes);
         let body = match header("content-type").unwrap_or_default().split(';').next() {
-            Some("text/plain") => text().into(),
+            Some("text/plain" | "text/x-java-properties" | "application/yaml") => text().into(),
             Some("text/event-stream") => of_stream(&text()),
-            _ => serde_json::from_slice(response.body()).unwrap_or_default(),
+            _ => serde_json::from_slice(&bytes).unwrap_or_default(),
         };
         let (status, version) = (response.status(), version_of(response));
-        Answered { node, status, version, session: header("x-confman-session"), etag: header("etag"), body }
+        let index = header("x-consul-index").and_then(|index| index.parse().ok());
+        Answered { node, status, version, index, session: header("x-confman-session"), etag: header("etag"), body }
     }
 
     /// The last segment of the type of a problem. Empty for a success.
@@ -173,6 +196,14 @@ impl Answered {
 
     pub fn next_cursor(&self) -> Option<&str> {
         self.body["pagination"]["nextCursor"].as_str()
+    }
+}
+
+/// An invalid body becomes a text that the model expects nowhere.
+fn decompressed(mut body: &[u8]) -> Bytes {
+    match std::io::read_to_string(GzDecoder::new(&mut body)) {
+        Ok(text) if body.is_empty() => text.into(),
+        read => json!(format!("invalid gzip: {:?}", read.err())).to_string().into(),
     }
 }
 

@@ -24,6 +24,7 @@ pub mod nodes;
 pub mod run;
 pub mod runtime;
 pub mod schedule;
+pub mod search;
 pub mod seed;
 pub mod shrink;
 pub mod trace;

@@ -4,7 +4,7 @@
 //! none for the run itself), `kind`, `cause` (the number of the event that caused it, see [`cause`]), the members of
 //! its kind, and `detail`. `src/docs/simulation.md` lists the kinds.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
@@ -75,6 +75,7 @@ struct Inner {
     file_failed: Option<io::Error>,
     counts: BTreeMap<&'static str, u64>,
     warm: BTreeMap<Point, u64>,
+    outcomes: BTreeSet<u64>,
     last_of_node: BTreeMap<u64, u64>,
 }
 
@@ -171,6 +172,15 @@ impl Trace {
     /// The coverage points that were reached, and how often.
     pub fn warm(&self) -> BTreeMap<Point, u64> {
         self.lock().warm.clone()
+    }
+
+    /// Notes the number of an outcome, for the search. Not part of the hash.
+    pub fn reach(&self, outcome: u64) {
+        self.lock().outcomes.insert(outcome);
+    }
+
+    pub fn outcomes(&self) -> BTreeSet<u64> {
+        self.lock().outcomes.clone()
     }
 
     /// Counts something for the summary. Not part of the hash.

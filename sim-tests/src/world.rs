@@ -21,7 +21,6 @@ use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::entropy::SimEntropy;
 use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
 use crate::host::lifeline::SimLifeline;
-use crate::host::meter::Cost;
 use crate::host::net::{Net, NetSettings, SimNet};
 use crate::host::points::Points;
 use crate::host::receivers::Inbox;
@@ -466,7 +465,6 @@ pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
         process.exposes("a log line", what.as_bytes());
-        Cost::Warnings.add(usize::from(level != "info"));
         if let Some(world) = process.world.upgrade() {
             world.lines.lock().expect("no panic under this lock").push(what.to_owned());
         }
@@ -475,9 +473,6 @@ pub fn log_for_current_node(level: &'static str, what: &str) {
         }
         if let Some(world) = process.world.upgrade().filter(|_| what.contains("made the replica of a new group")) {
             world.births.lock().expect("no panic under this lock").push((process.node, what.to_owned()));
-        }
-        if let (Some(point), Some(world)) = (coverage::of_log_line(what), process.world.upgrade()) {
-            world.trace.sometimes(point);
         }
     }
 }

@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Requests verifications of the audit log from random nodes, during writes.
 pub async fn verify_audits(cluster: Cluster, laws: Laws, mut rng: StdRng, until: Duration) {
     while elapsed() < until {
-        sleep(Duration::from_millis(rng.random_range(200..4_000))).await;
+        sleep(cluster.schedule().pause(rng.random_range(200..4_000))).await;
         let nodes = cluster.in_service();
         let node = nodes[rng.random_range(0..nodes.len())];
         let request = HttpRequest::get("/api/v1/audit/verify").header("x-api-key", ADMIN_KEY).body(Bytes::new());

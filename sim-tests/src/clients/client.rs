@@ -12,15 +12,16 @@ use serde_json::{Value, json};
 
 use super::Plain;
 use super::library::Library;
+use super::looks::Looks;
 use super::plain::Silence;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::{Laws, clients};
 use crate::runtime::{elapsed, sleep, sleep_until};
-use crate::schedule::{NAMESPACES, Operation, Share, Workload};
+use crate::schedule::{FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
-use crate::workload::{Draw, Drawn, Memory, REVIEWER, Session, WATCH, key_name};
+use crate::workload::{Draw, Drawn, Memory, PLAN, REVIEWER, Session, WATCH, key_name};
 
 /// A write with an idempotency key is sent at most this often, each time after a pause up to `AGAIN_WITHIN_MS`.
 const ATTEMPTS_MAX: usize = 4;
@@ -37,6 +38,7 @@ pub struct Team {
     pub(super) laws: Laws,
     pub(super) workload: Workload,
     memory: Mutex<Memory>,
+    looks: Mutex<Looks>,
     /// The operations that have begun, which makes drawn ones available as data.
     issued: Arc<Mutex<Vec<Operation>>>,
     is_over: AtomicBool,
@@ -55,7 +57,8 @@ pub struct Client {
 
 impl Team {
     pub fn new(cluster: Cluster, laws: Laws, workload: Workload, issued: Arc<Mutex<Vec<Operation>>>) -> Arc<Team> {
-        Arc::new(Team { cluster, laws, workload, memory: Mutex::default(), issued, is_over: AtomicBool::new(false) })
+        let (memory, looks, is_over) = Default::default();
+        Arc::new(Team { cluster, laws, workload, memory, looks, issued, is_over })
     }
 
     /// The clients finish their operations, and draw no more.
@@ -71,11 +74,15 @@ impl Team {
         self.memory.lock().expect("no panic under this lock")
     }
 
+    fn looks(&self) -> MutexGuard<'_, Looks> {
+        self.looks.lock().expect("no panic under this lock")
+    }
+
     pub(super) fn rng(&self, of: &str) -> StdRng {
         stream(self.cluster.world().seed, &format!("client/{of}"))
     }
 
-    /// Creates the entries and API keys that exist before the clients begin. The entries need no new format.
+    /// Creates the entries, parents and API keys that exist before the clients begin. The entries need no new format.
     pub async fn creates_first_state(&self, node: u64) {
         let Workload { namespaces, keys, first_entries, .. } = self.workload;
         let names =
@@ -85,6 +92,14 @@ impl Team {
         for ops in ops.chunks(100) {
             let txn = Plain::post("/api/v1/txn", Some(json!({ "ops": Value::from(ops) })));
             txn.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
+        }
+        let mut parents = Vec::new();
+        for namespace in NAMESPACES[..namespaces.min(3)].iter().rev().filter(|_| self.workload.first_parents) {
+            let path = format!("/api/v1/namespaces/{}", namespace.replace('/', "%2F"));
+            Plain::put(path, json!({ "parents": parents }))
+                .send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY)
+                .await;
+            parents = vec![namespace];
         }
         let (workload, rng) = (&self.workload, &mut self.rng("first"));
         for namespace in NAMESPACES[..namespaces.min(3)].iter().filter(|_| workload.shares.contains_key(&Share::Secret))
@@ -128,7 +143,8 @@ impl Client {
     pub async fn works(mut self) -> Client {
         if let Some(listed) = self.listed(true) {
             for operation in listed {
-                sleep_until(self.began + Duration::from_millis(operation.at_ms.unwrap_or(0))).await;
+                let at = Duration::from_millis(operation.at_ms.unwrap_or(0)) + Duration::from_nanos(operation.and_ns);
+                sleep_until(self.began + at).await;
                 self.carry_out(operation).await;
             }
             return self;
@@ -136,12 +152,14 @@ impl Client {
         for count in 1.. {
             let (mut operation, pause) =
                 self.draw(format!("c{}-{count}", self.number), &self.team.cluster.in_service());
+            let at = elapsed() + pause - self.began;
             sleep(pause).await;
             if self.team.is_over() {
                 break;
             }
-            operation.at_ms = Some((elapsed() - self.began).as_millis() as u64);
-            self.carry_out(operation).await;
+            (operation.at_ms, operation.and_ns) =
+                (Some(at.as_millis() as u64), u64::from(at.subsec_nanos() % 1_000_000));
+            self.carry_out(self.or_look(operation)).await;
         }
         self
     }
@@ -151,7 +169,7 @@ impl Client {
         let listed = self.listed(false);
         for count in 1..=if listed.is_none() { self.team.workload.calm_operations } else { 0 } {
             let operation = self.draw(format!("c{}-calm{count}", self.number), &self.team.cluster.members()).0;
-            self.carry_out(operation).await;
+            self.carry_out(self.or_look(operation)).await;
         }
         for operation in listed.into_iter().flatten() {
             self.carry_out(operation).await;
@@ -176,8 +194,11 @@ impl Client {
         let (hurries, is_together) = (workload.has(Share::Hurry, rng), workload.has(Share::Together, rng));
         let (keeps_name, keeps_node) =
             (rng.random_bool(if hurries { 0.6 } else { 0.2 }), !hurries && rng.random_bool(0.8));
-        let most_ms =
-            if workload.pause_ms <= 100 && rng.random_ratio(1, 16) { LONG_PAUSE_MS } else { workload.pause_ms };
+        let most_ms = if workload.pause_ms <= FAST_PAUSE_MS && rng.random_ratio(1, 16) {
+            LONG_PAUSE_MS
+        } else {
+            workload.pause_ms
+        };
         let most_us = (most_ms * 1_000).max(200);
         let pause_us = match rng.random_range(200..=most_us) {
             _ if hurries => 200,
@@ -185,7 +206,8 @@ impl Client {
             pause_us => pause_us,
         };
         let (client, node) = (self.number, *nodes.choose(rng).expect("a cluster has nodes"));
-        let mut operation = Operation { id, client, at_ms: None, node, kind, namespace: namespace.to_owned(), key };
+        let mut operation =
+            Operation { id, client, at_ms: None, and_ns: 0, node, kind, namespace: namespace.to_owned(), key };
         if let Some(last) = self.last.clone() {
             operation.node = if keeps_node && nodes.contains(&last.node) { last.node } else { node };
             if keeps_name {
@@ -195,9 +217,21 @@ impl Client {
         (operation, Duration::from_micros(pause_us))
     }
 
+    /// Sometimes replaces an operation with a look at the last rare event.
+    fn or_look(&self, drawn: Operation) -> Operation {
+        let (team, rng) = (&self.team, &mut self.team.rng(&format!("{}/look", drawn.id)));
+        let look = team.workload.has_option(Share::Look, rng).then(|| team.looks().next(&team.cluster));
+        let Some(look) = look.flatten() else { return drawn };
+        let kinds = Vec::from_iter(look.kinds.iter().filter(|kind| team.workload.mix.contains_key(**kind)));
+        let kind = kinds.choose(rng).map_or(look.kinds[0], |kind| kind).to_owned();
+        let (namespace, key) = look.name.unwrap_or((drawn.namespace, drawn.key));
+        Operation { node: look.node, kind, namespace, key, ..drawn }
+    }
+
     async fn carry_out(&mut self, operation: Operation) {
         let (team, Operation { id, node, kind, .. }) = (self.team.clone(), &operation);
         team.issued.lock().expect("no panic under this lock").push(operation.clone());
+        team.cluster.world().points.begin_operation(kind);
         let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
         let (drawn, plain) = {
             let mut draw = Draw { rng, workload: &team.workload, memory: &team.memory(), id, name };
@@ -205,19 +239,28 @@ impl Client {
             let plain = draw.complete(&drawn, &self.session).with("x-request-id", id);
             (drawn, if kind == WATCH { plain } else { plain.within(Duration::from_millis(team.workload.patience_ms)) })
         };
+        let (is_write, manages) = (drawn.plain.method != Method::GET, team.workload.has_option(Share::Managed, rng));
         let by_library = match &mut self.library {
-            Some(library) => library.perform(*node, id, &drawn.plain).await,
+            _ if kind == PLAN => {
+                let mut command = Library::new(&team, self.number, plain.patience);
+                command.executes(*node, id, &drawn.plain, rng.random()).await;
+                Some(None)
+            }
+            Some(library) => library.perform(*node, id, &drawn.plain, manages).await,
             None => None,
         };
-        match by_library {
-            Some(told) => told.iter().for_each(|told| team.memory().learn(&drawn.name, told)),
+        let told = match by_library {
+            Some(told) => told.inspect(|told| team.memory().learn(&drawn.name, told)),
             None => self.sends(*node, drawn, plain, rng).await,
+        };
+        if is_write && told.as_ref().is_none_or(|told| told.status.is_success()) {
+            team.looks().after_write(&operation, told.map(|told| told.node));
         }
         self.last = Some(operation);
     }
 
     /// Repeats a write until it has an outcome, if that is safe. Reads the pages of a list, also from other nodes.
-    async fn sends(&mut self, mut node: u64, drawn: Drawn, plain: Plain, rng: &mut StdRng) {
+    async fn sends(&mut self, mut node: u64, drawn: Drawn, plain: Plain, rng: &mut StdRng) -> Option<Answered> {
         let (team, mut next) = (self.team.clone(), plain.clone());
         if drawn.idempotency_key.is_some() {
             team.memory().repeatable.push(drawn.clone());
@@ -245,12 +288,13 @@ impl Client {
                     next = plain.clone().asking("cursor", [cursor]);
                     TURNS_PAGE_WITHIN_MS
                 }
-                _ => return,
+                _ => return told,
             };
             sleep(Duration::from_millis(rng.random_range(0..=pause_ms) * rng.random_range(0..=1))).await;
             if told.is_none() || rng.random_bool(0.5) {
                 node = *team.cluster.in_service().choose(rng).expect("a cluster has nodes");
             }
         }
+        None
     }
 }

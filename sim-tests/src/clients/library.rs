@@ -9,19 +9,20 @@ use std::time::Duration;
 use axum::http::Response;
 use bytes::Bytes;
 use confman::base::RequestId;
-use confman::client::{Client, ClientConfig, Error, Pages, Watch};
+use confman::client::{ChangeStep, Client, ClientConfig, Error, Pages, Watch};
+use confman::plan::Pace;
 use confman::wire::{self, Slug};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::library_host::{Wire, client_host};
-use super::{Plain, Team};
+use super::{Plain, Team, planner};
 use crate::cluster::{ADMIN_KEY, node_of_url, url};
 use crate::history::{Answered, Exchange};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::clients;
-use crate::model::{self, Moment, Op, Read, Write};
+use crate::model::{self, Moment, Op, Read, Step, Write};
 use crate::runtime::{elapsed, within};
 
 /// The precision of the timeout of an operation.
@@ -71,14 +72,17 @@ impl Library {
     }
 
     /// Does what a request asks for, with the options that the library has. Returns the last response, if it has led to
-    /// a result. `None` if the library has no such operation.
-    pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain) -> Option<Option<Answered>> {
+    /// a result. `None` if the library has no such operation, or if that needs `manages`.
+    pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain, manages: bool) -> Option<Option<Answered>> {
         let request = model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).filter(model::Request::is_valid)?;
         if request.is_dry_run || request.override_reason.is_some() || request.is_effective {
             return None;
         }
         let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
         Some(match &request.op {
+            Op::Write(write) if manages && let Some(told) = Box::pin(self.manage(&client, id, write, plain)).await => {
+                told
+            }
             Op::Write(write) => self.write(&client, id, write, plain).await?,
             Op::Read(read) => self.read(&client, id, read, request.limit).await?,
         })
@@ -105,6 +109,43 @@ impl Library {
             Write::DeleteNamespace(path, _) => self.ask(id, true, client.delete_namespace(path), |_| None).await,
             _ => return None,
         })
+    }
+
+    /// Most of these writes have no idempotency key. A second attempt would fail where the first one has succeeded.
+    async fn manage(&self, client: &Client, id: &str, write: &Write, plain: &Plain) -> Option<Option<Answered>> {
+        fn body<T: DeserializeOwned>(plain: &Plain) -> Option<T> {
+            serde_json::from_value(plain.body.clone()?).ok()
+        }
+        let call = async {
+            Some(match write {
+                Write::SetQuota { path, .. } => client.set_quota(path, &body(plain)?).await.map(drop),
+                Write::DeleteQuota(path) => client.delete_quota(path).await.map(drop),
+                Write::CreateKey { .. } => client.create_api_key(&body(plain)?).await.map(drop),
+                Write::RotateKey { name, .. } => client.rotate_api_key(name, None).await.map(drop),
+                Write::RevokeKey(name) => client.revoke_api_key(name).await.map(drop),
+                Write::SetPolicy { path, is_forced, .. } => {
+                    client.set_policy(path, &body(plain)?, *is_forced).await.map(drop)
+                }
+                Write::DeletePolicy(path) => client.delete_resource::<wire::Policy>(path).await.map(drop),
+                Write::Propose(_) => client.propose(&body(plain)?).await.map(drop),
+                Write::Step(id, Step::Publish(digest)) => {
+                    client.review(id, ChangeStep::Publish(digest.clone())).await.map(drop)
+                }
+                Write::Step(id, Step::Confirm) => client.review(id, ChangeStep::Confirm).await.map(drop),
+                Write::Step(id, Step::Revert) => client.review(id, ChangeStep::Revert).await.map(drop),
+                _ => return None,
+            })
+        };
+        Some(self.ask(id, true, std::future::ready(call.await?), |()| None).await)
+    }
+
+    /// Makes the plan for the wish in a request, and executes it.
+    pub async fn executes(&mut self, first: u64, id: &str, wish: &Plain, is_atomic: bool) {
+        let (client, pace) = (self.client(first), if is_atomic { Pace::Atomic } else { Pace::Stream });
+        let (wish, trace) = (wish.body.clone().unwrap_or_default(), &self.team.cluster.world().trace);
+        if let Err(what) = Box::pin(planner::carry_out(&client, &wish, pace, trace)).await {
+            self.violate(model::shorten(&format!("the plan of {id}: {what}\n  {wish}")));
+        }
     }
 
     async fn read(&self, client: &Client, id: &str, read: &Read, limit: usize) -> Option<Option<Answered>> {
@@ -167,7 +208,10 @@ impl Library {
         if elapsed() - began > self.patience + LATE {
             self.violate(format!("{id} has taken {:?}, with a timeout of {:?}", elapsed() - began, self.patience));
         }
-        if is_write && matches!(result, Err(Error::Refused(_) | Error::Unavailable { .. } | Error::Invalid(_))) {
+        let is_absent = result.is_ok() && told.as_ref().is_some_and(|told| told.status == 404);
+        if is_write
+            && (is_absent || matches!(result, Err(Error::Refused(_) | Error::Unavailable { .. } | Error::Invalid(_))))
+        {
             self.team.cluster.history().not_executed(id);
         }
         let is_shown = |shown: &Value, body: &Value| shown == body.get("items").unwrap_or(body);

@@ -1,12 +1,14 @@
 //! The clients of a run. All their requests go through [`call`], which records them for the model.
 
+mod application;
 mod attempt;
 mod auditor;
 mod client;
-mod consul;
 mod library;
 mod library_host;
+mod looks;
 mod plain;
+mod planner;
 mod reader;
 mod regular;
 mod reports;
@@ -14,9 +16,9 @@ mod scan;
 mod transport;
 mod watcher;
 
+pub use application::Program;
 pub use auditor::verify_audits;
 pub use client::{Client, Team};
-pub use consul::Consul;
 pub use library_host::admin_client;
 pub use plain::{Plain, probe};
 pub use reader::IndexReader;

@@ -39,7 +39,7 @@ impl IndexReader {
                 let reader = self.clone();
                 madsim::task::spawn(Caused::new(async move { reader.read(node, patience).await }));
             }
-            sleep(Duration::from_millis(rng.random_range(1..=600))).await;
+            sleep(self.cluster.schedule().pause(rng.random_range(1..=600))).await;
         }
     }
 

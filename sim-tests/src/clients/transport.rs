@@ -79,6 +79,8 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     let serving_actor = Actor::Node { node, incarnation: process.number };
     sent.received(serving_actor, client);
     let (request, number) = attempt.arrives();
+    // A dense run does not wait for the end of abandoned polls.
+    let notices = cluster.schedule().checks.is_some() && request.method().is_safe();
     let (answer, answered) = oneshot::channel();
     let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {
@@ -97,7 +99,7 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
         }
     }));
     // A server may or may not notice that its client has disconnected.
-    let hang_up = HangUp(net.chance(client, node, Lot::HangUp, 0.5).then(|| serving.abort_handle()));
+    let hang_up = HangUp((net.chance(client, node, Lot::HangUp, 0.5) || notices).then(|| serving.abort_handle()));
     let Ok(Some(response)) = answered.await else {
         trace.sometimes(Point::ConnectionBroke);
         return Reply::Broken;

@@ -67,7 +67,7 @@ impl Watcher {
             }
             // A poll sometimes finds several changes, or has missed a whole split.
             let most_ms = *[20, 600, 600, 2_000].choose(&mut self.rng).expect("there are choices");
-            sleep(Duration::from_millis(self.rng.random_range(1..=most_ms))).await;
+            sleep(self.team.cluster.schedule().pause(self.rng.random_range(1..=most_ms))).await;
         }
         self
     }
@@ -102,7 +102,7 @@ impl Watcher {
             Err(error) => return self.from = self.from.take().filter(|_| library.may_resume(&error)),
         };
         while !self.team.is_over() && !self.rng.random_ratio(1, 20) {
-            let patience = Duration::from_millis(self.rng.random_range(1..5_000));
+            let patience = self.team.cluster.schedule().pause(self.rng.random_range(1..5_000));
             if let Err(error) = library.hear(&mut watch, self.request(), patience).await {
                 return self.from = library.may_resume(&error).then(|| watch.position().to_owned());
             }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::origin::Origin;
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::schedule::Schedule;
 
 /// The additional time that a process has to stop after its limit, before it is killed.
 const GRACE: Duration = Duration::from_secs(15);
@@ -23,11 +24,12 @@ pub struct Apart<'a> {
     pub limit: Duration,
     pub all_laws: bool,
     pub checkpoints: bool,
+    pub coverage: bool,
 }
 
 impl<'a> Apart<'a> {
     pub fn new(origin: &'a Origin, limit: Duration) -> Apart<'a> {
-        Apart { origin, trace: None, listed: None, limit, all_laws: false, checkpoints: false }
+        Apart { origin, trace: None, listed: None, limit, all_laws: false, checkpoints: false, coverage: false }
     }
 
     /// Runs the process, and returns its result. Kills it if neither the run nor its watchdog stops it.
@@ -51,12 +53,7 @@ impl<'a> Apart<'a> {
     fn command(&self) -> io::Result<Command> {
         let mut command = Command::new(std::env::current_exe()?);
         command.args(["run", "--json", "--limit-s", &self.limit.as_secs().max(1).to_string()]);
-        if let Some(seed) = self.origin.seed {
-            command.args(["--seed", &seed.to_string()]);
-        }
-        if let Some(path) = &self.origin.schedule {
-            command.arg("--schedule").arg(path);
-        }
+        command.args(self.origin.arguments()).args(self.coverage.then_some("--coverage"));
         if let Some((path, events)) = &self.trace {
             command.arg("--trace").arg(path).args(["--events", &format!("{}..{}", events.start, events.end)]);
         }
@@ -71,6 +68,13 @@ impl<'a> Apart<'a> {
         }
         Ok(command)
     }
+}
+
+/// Calls `run` with a temporary file for the schedule.
+pub fn with_file<T>(schedule: &Schedule, run: impl FnOnce(&Origin) -> T) -> io::Result<T> {
+    let file = tempfile::NamedTempFile::new()?;
+    std::fs::write(&file, schedule.print())?;
+    Ok(run(&Origin::of_file(file.path())))
 }
 
 struct Said {

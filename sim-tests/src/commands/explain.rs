@@ -5,6 +5,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
 
+use super::origin::{Forced, Origin};
 use crate::explain::{explain, tells_only_consequences};
 
 /// The input of the page, and its output file.
@@ -19,6 +20,8 @@ pub struct Explain {
     /// Run this schedule first.
     #[arg(long)]
     schedule: Option<PathBuf>,
+    #[command(flatten)]
+    forced: Forced,
     /// The file of the page.
     #[arg(long, default_value = "explain.html")]
     out: PathBuf,
@@ -63,10 +66,8 @@ impl Explain {
         if all_laws {
             command.arg("--all-laws").stdout(Stdio::null());
         }
-        match (&self.schedule, self.seed) {
-            (Some(schedule), _) => command.arg("--schedule").arg(schedule),
-            (None, seed) => command.arg("--seed").arg(seed.unwrap_or_default().to_string()),
-        };
+        command
+            .args(Origin { seed: self.seed, schedule: self.schedule.clone(), forced: self.forced.clone() }.arguments());
         let status = command.status().map_err(|error| format!("the run: {error}"))?;
         // The page is mainly for violations. A run that failed or was stopped may also have written a trace.
         if trace.exists() { Ok(trace) } else { Err(format!("the run left no trace ({status})")) }

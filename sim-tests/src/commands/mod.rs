@@ -6,6 +6,7 @@ mod explain;
 mod origin;
 mod run;
 mod schedule;
+mod search;
 mod shrink;
 mod summary;
 mod swarm;
@@ -37,6 +38,7 @@ struct Arguments {
 enum Command {
     Run(run::Arguments),
     Swarm(swarm::Arguments),
+    Search(search::Arguments),
     Twin(twin::Arguments),
     Shrink(shrink::Arguments),
     /// Write a page that shows a run in the browser.
@@ -52,6 +54,7 @@ pub fn main() -> ExitCode {
     match Arguments::parse().command {
         Command::Run(arguments) => arguments.run(),
         Command::Swarm(arguments) => arguments.run(),
+        Command::Search(arguments) => arguments.run(),
         Command::Twin(arguments) => arguments.run(),
         Command::Shrink(arguments) => arguments.run(),
         Command::Explain(explain) => explain.write(),

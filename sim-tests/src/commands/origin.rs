@@ -1,35 +1,69 @@
+use std::ffi::OsString;
 use std::path::PathBuf;
 
-use crate::schedule::{Schedule, generate};
+use crate::schedule::{Feature, Schedule, generate_with};
 
 /// The source of a schedule: either a seed or a file.
 #[derive(Clone, Debug, PartialEq, clap::Args)]
-#[group(required = true, multiple = false)]
 pub struct Origin {
     /// The seed of the run.
-    #[arg(long)]
+    #[arg(long, required_unless_present = "schedule")]
     pub seed: Option<u64>,
     /// Use this schedule file.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "with"])]
     pub schedule: Option<PathBuf>,
+    #[command(flatten)]
+    pub forced: Forced,
+}
+
+/// The features that each seed gets.
+#[derive(Clone, Debug, Default, PartialEq, clap::Args)]
+pub struct Forced {
+    /// Add this feature to those that a seed draws. Can be repeated
+    #[arg(long, value_name = "FEATURE", value_delimiter = ',')]
+    pub with: Vec<Feature>,
+}
+
+impl Forced {
+    pub fn check(&self) -> Result<(), String> {
+        let mut pairs = self.with.iter().flat_map(|one| self.with.iter().map(move |other| (one, other)));
+        match pairs.find(|(one, other)| one.excludes(**other)) {
+            Some((one, other)) => Err(format!("no run has both {} and {}", one.name(), other.name())),
+            None => Ok(()),
+        }
+    }
+
+    pub fn seed(&self, seed: u64) -> Origin {
+        Origin { seed: Some(seed), schedule: None, forced: self.clone() }
+    }
+
+    fn argument(&self) -> Option<String> {
+        let names = Vec::from_iter(self.with.iter().map(|feature| feature.name()));
+        (!names.is_empty()).then(|| format!("--with={}", names.join(",")))
+    }
 }
 
 impl Origin {
-    pub fn of_seed(seed: u64) -> Origin {
-        Origin { seed: Some(seed), schedule: None }
-    }
-
     pub fn of_file(path: impl Into<PathBuf>) -> Origin {
-        Origin { seed: None, schedule: Some(path.into()) }
+        Origin { seed: None, schedule: Some(path.into()), forced: Forced::default() }
     }
 
     /// Generates or reads the schedule.
     pub fn read(&self) -> Result<Schedule, String> {
         match (self.seed, &self.schedule) {
-            (Some(seed), None) => Ok(generate(seed)),
+            (Some(seed), None) => self.forced.check().map(|()| generate_with(seed, &self.forced.with)),
             (None, Some(path)) => Schedule::read(path),
             _ => Err("either a seed or a schedule".to_owned()),
         }
+    }
+
+    /// For another process.
+    pub fn arguments(&self) -> Vec<OsString> {
+        let of_seed = self.seed.map(|seed| format!("--seed={seed}")).into_iter().chain(self.forced.argument());
+        of_seed
+            .map(Into::into)
+            .chain(self.schedule.iter().flat_map(|path| ["--schedule".into(), path.into()]))
+            .collect()
     }
 
     /// The name in messages.
@@ -44,6 +78,9 @@ impl Origin {
     /// The command that runs it with a target of make, such as `make sim SEED=42`.
     pub fn make(&self, target: &str) -> String {
         match (self.seed, &self.schedule) {
+            (Some(seed), _) if let Some(with) = self.forced.argument() => {
+                format!("make {target} SEED={seed} ARGS={with}")
+            }
             (Some(seed), _) => format!("make {target} SEED={seed}"),
             (None, Some(path)) => format!("make {target} SCHEDULE={}", path.display()),
             (None, None) => format!("make {target}"),

@@ -44,6 +44,9 @@ pub struct Arguments {
     /// With --json, also print the hash of the trace at regular intervals.
     #[arg(long, hide = true, requires = "json")]
     checkpoints: bool,
+    /// With --json, also print the branches and outcomes that were reached.
+    #[arg(long, hide = true, requires = "json")]
+    coverage: bool,
     /// Print the log lines of nodes and libraries from this level on: error, warn, info, debug or trace.
     #[arg(long, value_name = "LEVEL", num_args = 0..=1, default_missing_value = "info")]
     logs: Option<LevelFilter>,
@@ -125,7 +128,8 @@ impl Arguments {
 
     fn tell(&self, report: &Report, repeat: &str) -> ExitCode {
         if self.json {
-            let mut summary = Summary::of(report, repeat);
+            let coverage = if self.coverage { report.coverage() } else { Vec::new() };
+            let mut summary = Summary { coverage, ..Summary::of(report, repeat) };
             if self.checkpoints {
                 summary.checkpoints = report.trace.checkpoints().into_iter().map(Into::into).collect();
             }

@@ -1,13 +1,11 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use super::child::Apart;
+use super::child::{Apart, with_file};
 use super::failed;
 use super::origin::Origin;
 use super::schedule::commit;
-use super::summary::Summary;
 use super::swarm::progress::{Progress, span};
 use crate::schedule::Schedule;
 use crate::shrink::{Failure, Limits, Shrunk, Size, Trial, report, shrink};
@@ -58,7 +56,7 @@ impl Arguments {
         let limit = Duration::from_secs(self.limit_s);
         let first = Apart::new(&self.origin, limit).run();
         println!("{}: {}", self.origin.name(), first.conclusion);
-        let Some(broken) = broken(&first) else {
+        let Some(broken) = first.broken() else {
             println!("nothing to shrink");
             return Ok(ExitCode::from(3));
         };
@@ -66,15 +64,14 @@ impl Arguments {
         if let Some(folder) = out.parent().filter(|folder| !folder.as_os_str().is_empty()) {
             std::fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         }
-        let folder = std::env::temp_dir().join(format!("sim-shrink-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-        let trials = Trials { broken: &broken, folder: &folder, limit, files: AtomicU64::new(0) };
+        let trials = Trials { broken: &broken, limit };
         let violated_s = first.law.as_ref().and_then(|law| first.laws.get(law));
-        let failure =
-            violated_s.map(|s| Failure { at_ms: ((s - first.began_s) * 1_000.0) as u64, fired: first.fired.clone() });
+        let failure = violated_s.map(|s| Failure {
+            at_ms: ((s - first.began_s) * 1_000.0) as u64,
+            fired: first.fired.clone(),
+            causes: first.causes.clone(),
+        });
         let shrunk = self.search(from.clone(), failure.as_ref(), &trials, began);
-        // A failure only leaves temporary files.
-        let _ = std::fs::remove_dir_all(&folder);
 
         let small = Schedule { commit: commit(), ..shrunk.schedule.clone() };
         std::fs::write(&out, small.print()).map_err(|error| format!("{}: {error}", out.display()))?;
@@ -85,7 +82,7 @@ impl Arguments {
         println!("  from  {}\n  to    {}", Size::of(&from), Size::of(&small));
         report(&from, &small).iter().for_each(|line| println!("  {line}"));
         println!("\n{}: {}\n  explain: {}", result.name(), last.conclusion, result.make("sim-explain"));
-        if self::broken(&last).as_ref() != Some(&broken) {
+        if last.broken().as_ref() != Some(&broken) {
             return Err(
                 "what is written does not break the law again: the run is not a function of its schedule".to_owned()
             );
@@ -110,14 +107,6 @@ impl Arguments {
     }
 }
 
-/// The name of the violated law, or the verdict if the simulator failed.
-fn broken(summary: &Summary) -> Option<String> {
-    match summary.verdict.as_str() {
-        "holds" | "inconclusive" => None,
-        verdict => Some(summary.law.clone().unwrap_or_else(|| verdict.to_owned())),
-    }
-}
-
 fn default_out(origin: &Origin) -> PathBuf {
     let name = match (&origin.schedule, origin.seed) {
         (Some(path), _) => path.file_stem().unwrap_or_default().to_string_lossy().into_owned(),
@@ -129,33 +118,18 @@ fn default_out(origin: &Origin) -> PathBuf {
 /// Runs each schedule in its own process.
 struct Trials<'a> {
     broken: &'a str,
-    folder: &'a Path,
     limit: Duration,
-    files: AtomicU64,
-}
-
-impl Trials<'_> {
-    /// Calls `run` with a temporary file for the schedule.
-    fn with_file<T>(&self, schedule: &Schedule, run: impl FnOnce(&Origin) -> T) -> Option<T> {
-        let number = self.files.fetch_add(1, Ordering::Relaxed);
-        let path = self.folder.join(format!("{number}.json"));
-        std::fs::write(&path, schedule.print()).ok()?;
-        let result = run(&Origin::of_file(&path));
-        // A failure only leaves a file in the temporary folder.
-        let _ = std::fs::remove_file(&path);
-        Some(result)
-    }
 }
 
 impl Trial for Trials<'_> {
     fn breaks(&self, schedule: &Schedule) -> bool {
-        let summary = self.with_file(schedule, |origin| Apart::new(origin, self.limit).run());
-        summary.is_some_and(|summary| broken(&summary).as_deref() == Some(self.broken))
+        let summary = with_file(schedule, |origin| Apart::new(origin, self.limit).run());
+        summary.is_ok_and(|summary| summary.broken().as_deref() == Some(self.broken))
     }
 
     fn listed(&self, schedule: &Schedule) -> Option<Schedule> {
-        let path = self.folder.join("listed.json");
-        self.with_file(schedule, |origin| Apart { listed: Some(&path), ..Apart::new(origin, self.limit) }.run())?;
+        let path = tempfile::NamedTempFile::new().ok()?.into_temp_path();
+        with_file(schedule, |origin| Apart { listed: Some(&path), ..Apart::new(origin, self.limit) }.run()).ok()?;
         let listed = Schedule::read(&path).ok()?;
         // Keep the commit, so that schedules with the same content are equal.
         Some(Schedule { commit: schedule.commit.clone(), ..listed })
@@ -164,12 +138,14 @@ impl Trial for Trials<'_> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::origin::Forced;
+    use super::super::summary::Summary;
     use super::*;
 
     #[test]
     fn what_is_broken_is_the_law_or_else_the_simulator() {
         let with = |verdict: &str, law: Option<&str>| {
-            broken(&Summary { verdict: verdict.to_owned(), law: law.map(str::to_owned), ..Summary::default() })
+            Summary { verdict: verdict.to_owned(), law: law.map(str::to_owned), ..Summary::default() }.broken()
         };
         assert_eq!(with("holds", None), None);
         assert_eq!(with("inconclusive", None), None);
@@ -181,7 +157,7 @@ mod tests {
     #[test]
     fn what_is_found_has_the_name_of_where_it_comes_from() {
         let out = |origin| default_out(&origin).display().to_string();
-        assert_eq!(out(Origin::of_seed(42)), "target/sim-shrunk/seed-42-small.json");
+        assert_eq!(out(Forced::default().seed(42)), "target/sim-shrunk/seed-42-small.json");
         assert_eq!(out(Origin::of_file("some/where/name.json")), "target/sim-shrunk/name-small.json");
     }
 }

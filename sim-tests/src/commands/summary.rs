@@ -1,15 +1,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::sites::{self, Site};
+use crate::host::meter::Cost;
 pub use crate::run::HARNESS_FAILED;
 use crate::run::Report;
+use crate::schedule::Feature;
 use crate::trace::Checkpoint;
 
 /// The verdict for a run that its watchdog stopped, because it reached its limit of real time.
 pub const DID_NOT_END: &str = "did not end";
+
+/// So many written bytes cost about as much processor time as one poll of a task.
+const BYTES_PER_POLL: u64 = 300;
 
 /// The result of a run in its own process, printed as one line of JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -25,6 +31,15 @@ pub struct Summary {
     /// The start of the faults in seconds of virtual time, and those that have started.
     pub began_s: f64,
     pub fired: BTreeSet<u64>,
+    /// See [`Violation::causes`](crate::laws::Violation::causes).
+    pub causes: Vec<String>,
+    /// The names of its features, and of its splits and moves.
+    pub features: BTreeSet<String>,
+    /// A measure of its processor time that is the same in each process.
+    pub work: u64,
+    /// Only with `--coverage`: the numbers of the branches and outcomes that it has reached.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub coverage: Vec<u64>,
     pub conclusion: String,
     pub nodes: u64,
     pub simulated_s: f64,
@@ -68,6 +83,8 @@ impl Summary {
         let counted = report.trace.counts().into_iter().map(|(name, count)| (name.to_owned(), count));
         let (faults, counts) = counted.partition(|(name, _)| scheduled.contains(name.as_str()));
         let warm = report.trace.warm().into_iter().map(|(point, count)| (point.name().to_owned(), count));
+        let features = Feature::value_variants().iter().filter(|feature| feature.is_in(&report.schedule));
+        let steps = report.schedule.groups.iter().flat_map(|plan| &plan.steps);
         Summary {
             seed: report.schedule.seed,
             verdict: report.verdict.name().to_owned(),
@@ -75,6 +92,13 @@ impl Summary {
             laws: report.violations.iter().map(|v| (v.law.to_owned(), v.at.as_secs_f64())).collect(),
             began_s: report.played.began.as_secs_f64(),
             fired: report.played.faults.clone(),
+            causes: report.violations.first().map(|violation| violation.causes.clone()).unwrap_or_default(),
+            features: features
+                .map(|feature| feature.name())
+                .chain(steps.map(|step| step.change.name().to_owned()))
+                .collect(),
+            work: Cost::Polls.total() + Cost::FileBytes.total() / BYTES_PER_POLL,
+            coverage: Vec::new(),
             conclusion: report.conclusion(repeat),
             nodes: report.schedule.nodes,
             simulated_s: report.simulated.as_secs_f64(),
@@ -97,6 +121,14 @@ impl Summary {
             verdict: verdict.to_owned(),
             conclusion: format!("{verdict}: {}\n  repeat: {repeat}", why.trim()),
             ..Summary::default()
+        }
+    }
+
+    /// The name of the violated law, or the verdict if the simulator failed.
+    pub fn broken(&self) -> Option<String> {
+        match self.verdict.as_str() {
+            "holds" | "inconclusive" => None,
+            verdict => Some(self.law.clone().unwrap_or_else(|| verdict.to_owned())),
         }
     }
 

@@ -3,16 +3,17 @@
 //!
 //! The idea is from the `sometimes` assertions of FoundationDB and Antithesis. The code of the nodes has no hooks for
 //! them. They are derived from the calls to the host ([`Trace::sometimes`](crate::trace::Trace::sometimes)), the
-//! reports of the nodes ([`Watcher`]), their log lines ([`of_log_line`], [`sites`]), and the responses to clients
-//! ([`of_exchange`]).
+//! reports of the nodes ([`Watcher`]), their log lines ([`sites`]), and the responses to clients
+//! ([`of_exchange`]). The search also follows the [`branches`] of the product, and the outcomes of requests.
 
+pub mod branches;
 mod history;
-mod lines;
+mod outcomes;
 pub mod sites;
 mod watcher;
 
 pub use history::{of_exchange, of_reviews};
-pub use lines::of_log_line;
+pub use outcomes::{FaultSpan, is_branch, number_of, of_outcome};
 pub use watcher::Watcher;
 
 macro_rules! points {
@@ -55,14 +56,8 @@ points! {
     RequestLost = "a client's request was lost",
     /// A node's response to a client was lost.
     AnswerLost = "an answer to a client was lost",
-    /// A store had no disk space for its next table, and accepted no more commits.
-    StoreStuck = "a store took no more commits",
-    /// A store that accepted no more commits was opened again, and the log replayed, while the node continued.
-    StoreCaughtUp = "a store was opened again and caught up",
     /// A client followed a redirect.
     RedirectFollowed = "a client followed a redirect",
-    /// A link between nodes ended, and was replaced by a new one.
-    LinkEnded = "a link between nodes ended",
     /// A power loss removed unsynced data of a file.
     UnsyncedBytesLost = "a power loss took unsynced bytes",
     /// Unsynced data remained after a power loss.
@@ -79,18 +74,6 @@ points! {
     StoreCameBackEmpty = "a store came back empty after a power loss",
     /// A power loss removed the whole folder of a store.
     StoreVanished = "a store was gone after a power loss",
-    /// The recovery found incomplete records after a power loss, and removed them.
-    TornTailCut = "recovery cut a torn tail off the log",
-    /// An unreliable store was set aside, and rebuilt from snapshot and log.
-    StoreSetAside = "a store was set aside and rebuilt",
-    /// The current store of the node was missing.
-    StoreMissing = "a store was missing and rebuilt",
-    /// The log, a snapshot or a commit waited for disk space.
-    DiskFullWaited = "something waited for disk space",
-    /// A node accepted no more writes because its disk was nearly full.
-    WritesStoppedForSpace = "a node took no more writes for want of disk space",
-    /// A node accepted writes again after its disk had space.
-    WritesWentOn = "a node took writes again once its disk had room",
     /// A process stopped before it served requests, possibly during its recovery.
     StoppedWhileStarting = "a process died while it was starting",
     /// A node stopped itself, as required after a failed sync.
@@ -125,8 +108,6 @@ points! {
     FollowerFarBehind = "a node was fifty entries behind",
     /// A node had 10 committed entries that it had not applied.
     AppliedLagsCommitted = "a node had ten committed entries to apply",
-    /// A leader with a clock far ahead limited its log times.
-    LogTimeCapped = "a leader capped its stamps",
     /// A learner received the log.
     LearnerFollowed = "a learner followed",
     /// The old and the new voters decided together, in a joint membership.
@@ -139,10 +120,6 @@ points! {
     SnapshotBuilt = "a node built a snapshot",
     /// A log was purged to its last applied entry.
     PurgedToTheTip = "a log was purged to its tip",
-    /// A follower started to receive a snapshot.
-    SnapshotTransferBegun = "a snapshot's transfer began",
-    /// A follower installed a snapshot.
-    SnapshotInstalled = "a snapshot was installed",
     /// A snapshot was installed on a node whose log was longer.
     SnapshotOverLongerLog = "a snapshot was installed over a log that reached further",
     /// A write took effect, and its node did not report that.

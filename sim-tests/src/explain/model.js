@@ -255,6 +255,8 @@ Model.handlers = {
   violation(e, lane, get, t) {
     const about = this.about(e, get("about") || [], get("detail"), get("expected"), get("seen"));
     this.violations.push({
+      // A wrong response is found only at the end of the run.
+      happened: get("atUs") / 1e6 || t, writes: get("writes") || [], own: get("about") || [],
       e, t, law: get("law"), isConsequence: get("consequence") === true, about,
       expected: get("expected"), seen: get("seen"), detail: get("detail"),
     });

@@ -39,7 +39,7 @@ class Panels {
     const { cluster, violation, verdict, seed } = this.story.summary();
     const badge = violation ? ["", "VIOLATED"] : verdict === "holds" ? [" holds", "HOLDS"]
       : [" unsure", (verdict || "no verdict").toUpperCase()];
-    const rest = violation ? `${violation.law}, at ${moment(violation.t)}` : "no law was violated";
+    const rest = violation ? `${violation.law}, at ${moment(violation.happened)}` : "no law was violated";
     byId("headline").replaceChildren(element("span", { class: "badge" + badge[0] }, badge[1]), `Seed ${seed}: ${rest}`);
     byId("cluster").textContent = cluster;
     byId("cut-short").hidden = !this.events.cutShort;

@@ -50,6 +50,11 @@ class Story {
   }
 
   partsOf(violation) {
+    const writes = violation.writes.filter((e) => !violation.own.includes(e));
+    if (writes.length) {
+      const first = { target: writes.at(-1), title: "The writes that it depends on", steps: writes.map((e) => this.step(e)) };
+      return [first, ...this.partsOf({ ...violation, about: violation.own, writes: [] })];
+    }
     const about = new Set(violation.about);
     const requests = [...this.model.asked.values()].filter(({ e, told }) => about.has(e) || about.has(told));
     const parts = requests.sort((a, b) => a.e - b.e).slice(-WAYS_MAX).map((operation) => this.request(operation));

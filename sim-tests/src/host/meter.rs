@@ -7,34 +7,19 @@ use std::cell::Cell;
 pub enum Cost {
     /// Of all tasks.
     Polls,
-    /// For worker threads.
-    Jobs,
     /// Between nodes.
     Frames,
-    FrameBytes,
     FileReads,
-    FileWrites,
+    /// That are written.
     FileBytes,
-    /// Calls that open, list or name files.
-    FileCalls,
     Syncs,
-    /// Gets and scans of stores, and the rows that scans return.
+    /// Gets and scans of stores.
     Searches,
-    Rows,
-    Commits,
     LogLines,
-    /// Log lines of that level, or a higher one.
-    Warnings,
 }
 
 impl Cost {
-    pub const ALL: [Cost; 14] = {
-        use Cost::*;
-        [
-            Polls, Jobs, Frames, FrameBytes, FileReads, FileWrites, FileBytes, FileCalls, Syncs, Searches, Rows,
-            Commits, LogLines, Warnings,
-        ]
-    };
+    const COUNT: usize = Cost::LogLines as usize + 1;
 
     pub fn add(self, count: usize) {
         TOTALS.with(|totals| totals[self as usize].update(|total| total + count as u64));
@@ -50,16 +35,13 @@ impl Cost {
         Some(match kind {
             "send" => Cost::Frames,
             "read" => Cost::FileReads,
-            "write" => Cost::FileWrites,
-            "create" | "create-dir" | "list" | "open" | "remove" | "rename" => Cost::FileCalls,
             "log" => Cost::LogLines,
             "sync" => Cost::Syncs,
-            "commit-batch" => Cost::Commits,
             _ => return None,
         })
     }
 }
 
 thread_local! {
-    static TOTALS: [Cell<u64>; Cost::ALL.len()] = const { [const { Cell::new(0) }; Cost::ALL.len()] };
+    static TOTALS: [Cell<u64>; Cost::COUNT] = const { [const { Cell::new(0) }; Cost::COUNT] };
 }

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use confman::peer::{FrameKind, FrameRole};
+use tokio::sync::oneshot;
 
 use crate::schedule::{Point, Where, Whose};
 
@@ -22,6 +23,8 @@ struct Inner {
     armed: BTreeMap<u64, Armed>,
     next: u64,
     leader: Option<u64>,
+    /// The faults that wait for a kind of operation.
+    aimed: Vec<(String, oneshot::Sender<()>)>,
 }
 
 struct Armed {
@@ -45,6 +48,21 @@ impl Points {
         let number = inner.next;
         inner.armed.insert(number, Armed { point, node, left: nth.max(1), strike });
         number
+    }
+
+    /// Completes when the next operation of this kind begins.
+    pub fn next_operation(&self, kind: String) -> oneshot::Receiver<()> {
+        let (tell, told) = oneshot::channel();
+        self.lock().aimed.push((kind, tell));
+        told
+    }
+
+    /// A client or an operator begins an operation.
+    pub fn begin_operation(&self, kind: &str) {
+        for (_, tell) in self.lock().aimed.extract_if(.., |(wanted, _)| wanted == kind) {
+            // The time of the faults may be over.
+            let _ = tell.send(());
+        }
     }
 
     /// Removes an armed point.

@@ -472,7 +472,6 @@ impl StoreView for SimView {
 
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
         let rows = scan(self.rows()?, range, limit, direction);
-        Cost::Rows.add(rows.len());
         Ok(rows)
     }
 }

@@ -8,7 +8,6 @@ use confman::host::{Spawn, Work, Workers};
 
 use super::spawn::SimSpawn;
 use super::store::Shelf;
-use crate::host::meter::Cost;
 use crate::runtime::{sleep, sleep_until};
 use crate::world::Incarnation;
 
@@ -33,7 +32,6 @@ impl SimWorkers {
 
 impl Workers for SimWorkers {
     fn submit(&self, work: Work, job: Box<dyn FnOnce() + Send>) {
-        Cost::Jobs.add(1);
         let shelf = self.shelf.clone();
         let worker = async move {
             // A read may wait for the disk.

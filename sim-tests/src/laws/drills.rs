@@ -8,8 +8,6 @@ pub const MEMBERS: &str = "a change of members or groups has exactly its effect"
 pub const LIMITS: &str = "a limit admits its value, and no more";
 /// Confman's own law. It detects a cache that is not used, work that is not shared, and a loop without a pause.
 pub const COSTS: &str = "a load stays within its budget";
-/// Source: the guides on groups, backups and monitoring.
-pub const PROMISES: &str = "what has begun goes on across splits, moves and restores";
 /// Source: "Alarms", "Full disk" and "Damaged data" in the guide on failures.
 pub const REPAIRS: &str = "a node with a broken disk says so, and recovers";
 /// Source: "Health checks" and "Move a node to another address" in the guide on operation.

@@ -1,13 +1,16 @@
 use super::{
-    audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, handover, hooks,
-    leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum, read_index,
-    renames, reports, rest, restored, rows, secrets, served, sessions, sizes, state, stopped, storage, strangers,
-    tickets, timers, traces, upgrade, votes, waiting,
+    applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover,
+    handover, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum,
+    read_index, renames, reports, rest, restored, rows, secrets, served, sessions, sizes, state, stopped, storage,
+    strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
 pub fn expected(law: &'static str) -> &'static str {
     match law {
+        applications::HOLDS => "An application holds the effective state of some revision, and never goes back.",
+        applications::CURRENT => "An application becomes current once it can reach the cluster.",
+        undisturbed::NAME => "Without faults, a step of an operator succeeds at once, and each group keeps a leader.",
         audit::NAME => "A valid audit log is reported as valid.",
         clients::LIBRARY => "The client library reports what the nodes have responded, within its timeout.",
         clients::REDIRECTS => "A request reaches a node that answers it after at most three redirects.",
@@ -19,7 +22,6 @@ pub fn expected(law: &'static str) -> &'static str {
         drills::LIMITS => "A request at a documented limit succeeds, and one beyond it is refused.",
         drills::MEETINGS => "A new cluster waits for its members, and members with new addresses are found.",
         drills::MEMBERS => "Members, groups and routes are those that the accepted changes lead to.",
-        drills::PROMISES => "Watches, hooks, cursors and backups go on across splits, moves and restores.",
         drills::REPAIRS => "A node reports damage and a lack of space, serves no damaged data, and recovers.",
         drills::SETTINGS => "Alarms and the use of secrets follow the clocks, the settings and the keys of the nodes.",
         emptied::NAME => "A member whose data was deleted is refused by the others.",

@@ -10,11 +10,13 @@ use confman::model::Registry;
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
-use super::{Laws, clients, hooks, restored};
-use crate::coverage;
+use super::{Laws, Violation, applications, clients, hooks, restored};
+use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
+use crate::coverage::{self, FaultSpan};
 use crate::history::{Answered, Exchange, History};
 use crate::host::receivers::Message;
-use crate::model::{self, Audited, Logs, Model, Restored};
+use crate::model::{self, Audited, Logs, Model, Request, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
@@ -40,6 +42,7 @@ pub struct Ending {
     pub timeline: Timeline,
     pub abilities: Abilities,
     pub restored: Option<Restored>,
+    pub faults: Vec<FaultSpan>,
 }
 
 impl Broken {
@@ -52,10 +55,12 @@ impl Broken {
 impl Laws {
     pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) {
         let (exchanges, not_executed) = history.end();
-        let mut violations = Vec::new();
-        let mut note = |law, exchange, judged: Result<(), String>| {
-            let new = judged.err().filter(|_| violations.iter().all(|(other, _)| *other != law));
-            violations.extend(new.map(|what| (law, Broken::by(exchange, what))));
+        let mut violations: Vec<(_, _, _)> = Vec::new();
+        let mut note = |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
+            let new = judged.err().filter(|_| violations.iter().all(|(other, ..)| *other != law));
+            violations.extend(new.map(|what| {
+                (law, Broken::by(exchange, what), exchange.map(|it| (it.request.clone(), it.operation.clone())))
+            }));
         };
         let entries = ending
             .heads
@@ -79,6 +84,7 @@ impl Laws {
                 let waits = ending.abilities.check(model, exchange, told);
                 note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
             }
+            coverage::of_outcome(trace, exchange, told.as_ref(), &ending.faults);
             coverage::of_exchange(trace, exchange, told.as_ref(), model.took_effect(exchange));
         }
         if let Some(model) = &mut model {
@@ -91,13 +97,47 @@ impl Laws {
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
             coverage::of_reviews(trace, model.actions(), &ending.messages);
+            model.situations(&exchanges).for_each(|situation| trace.reach(coverage::number_of(situation)));
+            let (lives, late) = history.applications();
+            lives.iter().flat_map(|life| &life.values).for_each(|_| trace.count("values of applications checked"));
+            let wrong =
+                lives.iter().find_map(|it| Some((applications::HOLDS, it.follows.path(), model.judge_life(it).err()?)));
+            for (law, path, (at, what)) in
+                wrong.into_iter().chain(late.map(|it| (applications::CURRENT, it.path, (it.at, it.what))))
+            {
+                let read = model::parse(&Plain::get("").to_http(&path, ADMIN_KEY)).map(|read| (read, String::new()));
+                violations.push((law, Broken { at: Some(at), what, about: Vec::new() }, read));
+            }
         }
         match registers.check() {
             Ok(searched) => searched.into_iter().for_each(|searched| trace.count(searched.count())),
-            Err(broken) => violations.push((linearizable::NAME, broken)),
+            Err(broken) => violations.push((linearizable::NAME, broken, None)),
         }
-        for (law, broken) in violations {
-            self.lock().note(broken.at.unwrap_or_else(elapsed), Err((law, broken.what)), &broken.about);
+        for (law, Broken { at, what, about }, of) in violations {
+            let mut violation = Violation { law, at: at.unwrap_or_else(elapsed), what, causes: Vec::new() };
+            let writes = model.as_ref().zip(of).map(|(model, of)| add_causes(&mut violation, model, of, &exchanges));
+            self.lock().record(violation, &about, &writes.unwrap_or_default());
         }
     }
+}
+
+/// Adds the writes on which the request of an operation depends. Returns the events of those that the text names.
+fn add_causes(
+    violation: &mut Violation,
+    model: &Model,
+    (request, own): (Request, String),
+    all: &[Exchange],
+) -> Vec<u64> {
+    let (mut events, mut heading) = (Vec::new(), "\n  the writes that it depends on:");
+    for cause in model.causes(&request, violation.at, violation.what.lines().next().unwrap_or_default()) {
+        let exchange = all.iter().find(|exchange| exchange.id == cause.request);
+        violation.causes.extend(exchange.map(|it| it.operation.clone()));
+        if let Some(line) = cause.line {
+            violation.what += &format!("{}\n    {line}", std::mem::take(&mut heading));
+            events.extend(exchange.and_then(|it| it.events.first()));
+        }
+    }
+    violation.causes.push(own);
+    events.dedup();
+    events
 }

@@ -1,10 +1,10 @@
 //! The laws: properties that must hold in every run. Each file has one law and its source.
 
 pub mod addresses;
+pub mod applications;
 pub mod audit;
 pub mod clients;
 pub mod clocks;
-pub mod consul;
 pub mod cut_off;
 pub mod damage;
 pub mod deaths;
@@ -50,6 +50,7 @@ pub mod strangers;
 pub mod tickets;
 pub mod timers;
 pub mod traces;
+pub mod undisturbed;
 pub mod upgrade;
 pub mod votes;
 pub mod waiting;
@@ -77,6 +78,8 @@ pub struct Violation {
     pub at: Duration,
     /// The observed behavior, with the nodes and operations.
     pub what: String,
+    /// The operations on which a wrong response depends, and then its own.
+    pub causes: Vec<String>,
 }
 
 /// The laws that are checked during a run.
@@ -195,6 +198,12 @@ impl Inner {
     /// Records a violation. The events `about` of the trace show it.
     fn note(&mut self, at: Duration, checked: Result<(), (&'static str, String)>, about: &[u64]) {
         let Err((law, what)) = checked else { return };
+        self.record(Violation { law, at, what, causes: Vec::new() }, about, &[]);
+    }
+
+    /// `writes` are the requests in its story, as events.
+    fn record(&mut self, violation: Violation, about: &[u64], writes: &[u64]) {
+        let Violation { law, at, ref what, .. } = violation;
         if self.violations.iter().any(|violation| violation.law == law) {
             return;
         }
@@ -202,11 +211,13 @@ impl Inner {
             ("law", Member::Text(law)),
             ("about", Member::Events(about)),
             ("expected", Member::Text(expected::expected(law))),
-            ("seen", Member::Text(&what)),
+            ("seen", Member::Text(what)),
+            ("writes", Member::Events(writes)),
+            ("atUs", Member::Number(at.as_micros() as u64)),
             ("consequence", Member::Flag(true)),
         ];
-        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..4] };
+        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..6] };
         self.trace.of_run("violation", told, format_args!(""));
-        self.violations.push(Violation { law, at, what });
+        self.violations.push(violation);
     }
 }

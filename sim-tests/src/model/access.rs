@@ -206,7 +206,7 @@ impl Model {
     }
 
     /// Whether every node that can have led during a request knew the newest format level.
-    fn is_upgraded(&self, exchange: &Exchange) -> bool {
+    pub(super) fn is_upgraded(&self, exchange: &Exchange) -> bool {
         let Some(raised) = self.executions.level_raised else { return false };
         let knows = |node| self.shown.before(Some(node), exchange.began).any(|version| version >= raised);
         self.shown.nodes().all(knows) && exchange.node.is_some_and(knows)

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use confman::base::{GroupId, LogId, WallTime};
 use confman::model::{Namespace, Registry};
 
-use super::request::Name;
+use super::request::{Content, Name};
 use super::state::Cut;
 
 /// What the model takes from a log entry. What a request means, it takes from the request.
@@ -21,6 +21,8 @@ pub struct Logged {
     pub checked: Option<Box<Checked>>,
     /// The entries whose values a node has encrypted.
     pub sealed: Vec<Name>,
+    /// The first content of a transaction, without its value. For a write of Consul, a node has chosen it.
+    pub form: Option<Box<Content>>,
 }
 
 /// What the leader says that it has checked against schemas. The model finds the violations itself.

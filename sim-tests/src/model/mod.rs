@@ -15,13 +15,19 @@
 //! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `environments.rs` | parents and secrets |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
+//! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
+//! | `applications.rs` | what live views and feeds may hold |
+//! | `causes.rs` | the writes on which a response depends |
 //! | `reviews/` | change requests, policies and hooks |
 
 mod access;
+mod applications;
 mod audit;
+mod causes;
 mod consul;
 mod diffs;
 mod environments;
+mod files;
 mod logs;
 mod needs;
 mod pages;
@@ -34,6 +40,7 @@ mod request;
 mod reviews;
 mod rules;
 mod search;
+mod spring;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -42,8 +49,11 @@ mod watch;
 mod writes;
 
 use std::collections::BTreeSet;
+use std::hash::Hash;
+use std::mem::discriminant;
 
 use access::Secrets;
+pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 pub use logs::{Checked, Does, Logged, Logs};
 pub use needs::Needs;
@@ -59,13 +69,12 @@ use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
 use serde_json::{Value, json};
 use state::{Cut, State};
+pub use tree::consul_name;
 
 use crate::history::{Answered, Exchange};
 use crate::lookup::Lookup;
 
 pub const NAME: &str = "each response is one that the model allows";
-/// The number of writes that a violation names.
-const WRITES_NAMED: usize = 4;
 
 /// All states of a cluster, and what its responses have shown so far.
 pub struct Model {
@@ -85,6 +94,8 @@ struct Learned {
     /// The versions of the first response with each cursor.
     issued: Lookup<String, Vec<LogId>>,
     copies: Copies,
+    /// By the query and its credential.
+    trees: Lookup<String, Vec<tree::ReadTree>>,
     /// The audit events whose hashes were checked.
     hashed: BTreeSet<usize>,
 }
@@ -171,8 +182,7 @@ impl Model {
             let version = told.version.map(|version| format!(" at {version}")).unwrap_or_default();
             let by = exchange.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
             let (status, body) = (told.status.as_u16(), brief(&told.body));
-            let writes = self.last_writes(exchange, told);
-            format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}{writes}", exchange.id, exchange.text)
+            format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}", exchange.id, exchange.text)
         });
         if let Some(cursor) = told.next_cursor() {
             self.learned.issued.entry(cursor.to_owned()).or_insert_with(|| needs::shown(told));
@@ -194,6 +204,22 @@ impl Model {
     /// The actions of all audit events, each with its actor.
     pub fn actions(&self) -> impl Iterator<Item = (&str, &str)> {
         self.state.changes.iter().map(|change| (change.action, change.stamp.actor.as_str()))
+    }
+
+    /// For each change of an entry, which features have met in it: the kind of its request, and whether the old, the new
+    /// and an inherited entry exist, and are secrets.
+    pub fn situations(&self, exchanges: &[Exchange]) -> impl Iterator<Item: Hash> {
+        let by_id = Lookup::from_iter(exchanges.iter().map(|it| (it.id.as_str(), &it.request)));
+        self.state.changes.iter().filter_map(move |state::Change { id, stamp, before, after, .. }| {
+            let (state::Id::Entry((namespace, key)), at) = (id, stamp.at) else { return None };
+            let kind = by_id.get(&*stamp.request).and_then(|it| match &it.op {
+                Op::Write(write) => Some((discriminant(write), it.consul.is_some())),
+                Op::Read(_) => None,
+            });
+            let cut = self.logs.cut(at.group(), at.index.0);
+            let inherited = self.state.winner(&self.state.sources(namespace, &cut)[1..], key, &cut);
+            Some((kind, [before.as_deref(), after.as_deref(), inherited].map(|row| row.map(environments::is_secret))))
+        })
     }
 
     /// Checks that no attempt of an operation has changed anything.
@@ -232,11 +258,13 @@ impl Model {
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
-        if request.consul.is_some() {
-            return consul::check_response(request, told, self.executions.effect_of(&exchange.id));
-        }
-        if let Op::Read(Read::Tree(tree)) = &request.op {
-            return self.check_tree(exchange, tree, told);
+        match (&request.op, request.consul) {
+            (_, Some(consul)) => return self.check_consul(exchange, consul, told),
+            (Op::Read(Read::Tree(tree)), _) => {
+                return self.check_tree(exchange, tree, told).and(self.check_index(exchange, tree, told));
+            }
+            (Op::Read(Read::Spring(spring)), _) => return self.check_spring(exchange, spring, told),
+            _ => {}
         }
         if told.status == 504 && request.op.is_write() {
             return Ok(());
@@ -271,26 +299,5 @@ impl Model {
         };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)
-    }
-
-    /// The writes that explain a response best.
-    fn last_writes(&self, exchange: &Exchange, told: &Answered) -> String {
-        let (namespaces, names) = (exchange.request.op.namespaces(), exchange.request.op.names());
-        let is_own = |change: &&state::Change| match &change.id {
-            state::Id::Entry(name) if !names.is_empty() => names.contains(&name),
-            _ => namespaces.is_empty() || namespaces.contains(&change.namespace.as_str()),
-        };
-        let until = Cut::from_iter(self.shown.before(None, exchange.ended()).chain(told.version));
-        let earlier =
-            self.state.by_time.iter().map(|number| &self.state.changes[*number]).filter(|it| until.has(it.stamp.at));
-        let named = earlier.filter(is_own).rev().take(WRITES_NAMED).map(|change| {
-            let value = change.after.as_ref().and_then(|row| row.get("value")).map(brief).unwrap_or_default();
-            let state::Stamp { at, request, .. } = &change.stamp;
-            format!("\n    {at} by {request}: {} {} {value:.40}", change.action, change.id)
-        });
-        match String::from_iter(named) {
-            writes if writes.is_empty() => writes,
-            writes => format!("\n  the last writes there:{writes}"),
-        }
     }
 }

@@ -193,7 +193,7 @@ impl Scope {
 /// Whether the request takes a number of steps that the model does not know.
 fn has_many_steps(op: &Op, is_logged: bool) -> bool {
     match op {
-        Op::Read(Read::Tree(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
+        Op::Read(Read::Tree(_) | Read::Spring(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
         // A check of current values asks the leader again for each namespace.
         Op::Read(Read::Violations(_)) => true,
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,

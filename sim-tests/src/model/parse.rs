@@ -26,6 +26,9 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     if let Some(name) = request.uri().path().strip_prefix("/v1/kv/") {
         return super::consul::parse_request(request, &decoded(name));
     }
+    if let Some(path) = request.uri().path().strip_prefix("/spring/") {
+        return translated(request, Op::Read(Read::Spring(super::spring::parse_path(path)?)));
+    }
     let path = request.uri().path().strip_prefix("/api/v1/")?;
     let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
     let parts = match (rest.split_once("/-/"), rest.strip_suffix("/-")) {
@@ -69,6 +72,14 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         is_masked: http.parameter("reveal") == Some("false"),
         consul: None,
     })
+}
+
+/// A linearizable request of another protocol, which has none of the options of the REST API.
+pub(super) fn translated(request: &HttpRequest<Bytes>, op: Op) -> Option<Request> {
+    let header = |name: &str| request.headers().get(name)?.to_str().ok();
+    let secret = ["x-consul-token", "x-api-key", "authorization"].into_iter().find_map(header)?;
+    let any = HttpRequest::get("/api/v1/keys").header("x-api-key", secret.trim_start_matches("Bearer "));
+    Some(Request { op, is_linearizable: true, is_effective: true, ..parse(&any.body(Bytes::new()).ok()?)? })
 }
 
 impl Http<'_> {
@@ -172,8 +183,7 @@ impl Http<'_> {
                 let filter = Filter { namespace, prefix, value_type, labels, at };
                 match format {
                     None => Read::List { filter, fields: string("fields") },
-                    Some("json") => Read::File(filter),
-                    Some(_) => return None,
+                    Some(format) => Read::File(filter, format.to_owned()),
                 }
             }
             ("config", [namespace, key, "history"]) => Read::History(named(namespace, key)),

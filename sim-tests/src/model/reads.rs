@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use confman::base::{GroupId, LogId};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::access::Caller;
 use super::environments::{is_secret, shown};
@@ -15,9 +15,6 @@ use super::request::{Filter, Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
 use crate::history::{Answered, Exchange, versions};
-
-/// A file may be refused if its values have this many bytes.
-const LARGE_FILE_BYTES: usize = 7 << 20;
 
 /// A response, and all that is needed to check it.
 pub struct Reading<'a> {
@@ -217,7 +214,9 @@ impl Reading<'_> {
                 let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
                 self.check_page(position, entries.into_iter().enumerate().skip(*next).map(item))
             }
-            Read::File(filter) => self.check_file(selected(state, filter, &self.sources(&filter.namespace, cut), cut)),
+            Read::File(filter, format) => {
+                self.check_file(format, selected(state, filter, &self.sources(&filter.namespace, cut), cut))
+            }
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
             Read::Diff { namespace, .. } => self.check_differences([namespace, namespace], position),
             _ => unreachable!("{read:?}"),
@@ -267,7 +266,7 @@ impl Reading<'_> {
     }
 
     /// Checks the status against the ETag of the response.
-    fn check_condition(&self) -> Result<(), String> {
+    pub(super) fn check_condition(&self) -> Result<(), String> {
         let etag = self.told.etag.as_deref().ok_or("it must have an ETag")?;
         match self.request.tags.holds(Some(&parse::opaque(etag).to_owned())) {
             (false, _) => self.check_status(412),
@@ -301,31 +300,6 @@ impl Reading<'_> {
             _ => whole,
         })?;
         self.check_condition()
-    }
-
-    fn check_file(&mut self, entries: Vec<&Value>) -> Result<(), String> {
-        if self.told.status == 413
-            && entries.iter().map(|it| text(&it["value"]).len()).sum::<usize>() > LARGE_FILE_BYTES
-        {
-            return Ok(());
-        }
-        match entries.iter().find(|entry| is_secret(entry) && (self.request.is_masked || !self.caller.may_see(entry))) {
-            Some(_) => return self.check_status(if self.request.is_masked { 400 } else { 403 }),
-            None => self.check_condition()?,
-        }
-        let members = entries.into_iter().map(|entry| {
-            let is_typed = entry["type"] != "string" && entry["type"] != "yaml";
-            let typed = is_typed.then(|| serde_json::from_str(text(&entry["value"])).ok()).flatten();
-            (text(&entry["key"]).to_owned(), typed.unwrap_or_else(|| entry["value"].clone()))
-        });
-        let (file, told) = (Map::from_iter(members).into(), self.told);
-        match told.status.as_u16() {
-            200 if !self.request.is_head => {
-                self.learned.variables.check("the file", &file, &told.body).and(self.keep_copy(&file))
-            }
-            304 if let Some(copy) = self.copy() => self.learned.variables.check("the unmodified file", &file, &copy),
-            _ => Ok(()),
-        }
     }
 
     fn check_history(&mut self, id: &Id, position: Position, group: GroupId, applied: u64) -> Result<(), String> {

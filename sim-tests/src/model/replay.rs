@@ -6,7 +6,7 @@ use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
 use super::access::{Caller, Secrets};
-use super::logs::{Checked, Does, Logs};
+use super::logs::{Checked, Does, Logged, Logs};
 use super::pattern::Variables;
 use super::request::{Op, Request, Step, Write, is_within};
 use super::state::{Id, Stamp, State, text};
@@ -118,7 +118,7 @@ impl Model {
                         let exchange =
                             *by_id.get(id.as_str()).ok_or((None, format!("nobody has sent {id}, at {at}")))?;
                         let failed = |what| (Some(exchange), format!("{what}\n  {id}: {}", exchange.text));
-                        replay.execute(exchange, stamp(id), checked).map_err(failed)?;
+                        replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
                     Does::Keyring if audited.contains_key(at) => {
@@ -140,21 +140,22 @@ impl Model {
 }
 
 impl<'a> Replay<'a> {
-    fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, checked: Option<&Checked>) -> Result<(), String> {
+    fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, logged: &Logged) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
         // A node chooses the comparisons of a write of Consul, and tries again if they fail.
         if request.consul.is_some() && !self.audited.contains_key(&at) {
             return Ok(());
         }
-        consul::check_cas(&self.state, request, at)?;
+        let completed = request.consul.map(|_| consul::completed(write, logged));
         if request.level() > 1 && self.executions.level_raised.is_none() {
             return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }
         if request.is_dry_run {
             return Err(format!("a dry run is in the log, at {at}"));
         }
-        let response = self.respond(exchange, write, &mut stamp, checked);
+        let response =
+            self.respond(exchange, completed.as_ref().unwrap_or(write), &mut stamp, logged.checked.as_deref());
         self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
         if self.state.changes.len() == changes {
             return Ok(());
@@ -199,7 +200,7 @@ impl<'a> Replay<'a> {
     fn respond(
         &mut self,
         exchange: &'a Exchange,
-        write: &'a Write,
+        write: &Write,
         stamp: &mut Stamp,
         checked: Option<&Checked>,
     ) -> Option<(LogId, Expected)> {

@@ -141,7 +141,8 @@ pub enum Read {
         filter: Filter,
         fields: Option<String>,
     },
-    File(Filter),
+    /// With the name of its format.
+    File(Filter, String),
     History(Name),
     Diff {
         namespace: String,
@@ -153,6 +154,7 @@ pub enum Read {
     Search(String),
     /// A read of Consul's KV API.
     Tree(Tree),
+    Spring(Spring),
     /// Without a position, it begins now.
     Watch {
         namespace: Option<String>,
@@ -191,6 +193,17 @@ pub struct Tree {
     pub is_of_keys: bool,
 }
 
+/// What a client of Spring Cloud Config reads.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Spring {
+    /// The namespaces of the profile and of the application, each with the name of its source.
+    pub named: [(String, String); 2],
+    /// Empty for the current state.
+    pub label: Vec<LogId>,
+    /// The extension of a file. Empty for the property sources.
+    pub format: String,
+}
+
 /// A state of the past.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Moment {
@@ -205,7 +218,7 @@ pub type Ops = Vec<(Name, Option<Content>)>;
 /// Namespace and key.
 pub type Name = (String, String);
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Content {
     pub value: String,
     pub value_type: String,

@@ -28,9 +28,9 @@ impl Read {
     /// The states of the past that it names.
     pub fn moments(&self) -> Vec<&Moment> {
         match self {
-            Read::Entry { at, .. } | Read::List { filter: Filter { at, .. }, .. } | Read::File(Filter { at, .. }) => {
-                at.iter().collect()
-            }
+            Read::Entry { at, .. }
+            | Read::List { filter: Filter { at, .. }, .. }
+            | Read::File(Filter { at, .. }, _) => at.iter().collect(),
             Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
             _ => Vec::new(),
         }
@@ -106,7 +106,8 @@ impl Op {
             )
             | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
             | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
-            Op::Read(R::List { filter, .. } | R::File(filter)) => vec![&filter.namespace],
+            Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
+            Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),
             Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
             Op::Write(W::SetHook(_, hook)) => hook["namespace"].as_str().into_iter().collect(),

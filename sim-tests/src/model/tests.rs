@@ -1,3 +1,4 @@
+mod applications;
 mod environments;
 mod needs;
 mod reviews;
@@ -134,10 +135,9 @@ fn problem(status: u16, slug: &str) -> Value {
 }
 
 #[test]
-fn a_violation_names_the_difference_and_the_last_writes() {
+fn a_violation_names_the_difference() {
     let what = Run::new().holds().writes(set("c"), at(9), 200, entry("c", 2, at(9))).judge().unwrap_err();
     assert!(what.starts_with("the body: .version must be 3, and is 2\n"), "{what}");
-    assert!(what.contains("1:7 by r1: config.set n/-/k \"b\""), "{what}");
 }
 
 #[test]

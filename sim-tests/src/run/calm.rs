@@ -113,9 +113,9 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Whether the run has the longer checks. A schedule without watchers is for a few things at a time.
+    /// Whether the run can have the longer checks. A long one without watchers is for a few things at a time.
     pub(super) fn checks_all(&self) -> bool {
-        self.schedule.workload.watchers > 0
+        self.schedule.checks.is_some() || self.schedule.workload.watchers > 0
     }
 }
 

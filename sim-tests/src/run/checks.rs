@@ -31,5 +31,8 @@ pub(super) async fn guarded(patience: Duration, check: impl Future<Output = Chec
 }
 
 pub(super) fn with_steps(what: &str, steps: &[String]) -> String {
+    if steps.is_empty() {
+        return what.to_owned();
+    }
     format!("{what}\n  the last steps: {}", steps[steps.len().saturating_sub(STEPS_NAMED)..].join("; "))
 }

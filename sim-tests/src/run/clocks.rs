@@ -16,6 +16,7 @@ use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::clocks;
 use crate::laws::members::Asked;
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::Check;
 use crate::seed::stream;
 
 /// The share of the runs with this check, because it takes some seconds.
@@ -33,7 +34,7 @@ impl Course {
     /// Sets all clocks ahead, and lets two leaders write.
     pub(super) async fn limits_wrong_clocks(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "clocks");
-        let is_due = rng.random_bool(SHARE) && self.checks_all();
+        let is_due = self.is_due(Check::Clocks, rng.random_bool(SHARE) && self.checks_all());
         let Some((_, leader)) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let (world, members) = (cluster.world(), cluster.members());
         let processes = || members.iter().map(|node| world.incarnation(*node)).collect::<Vec<_>>();

@@ -17,6 +17,7 @@ use crate::laws::waiting::Abilities;
 use crate::laws::{Ending, audit, damage, plain_text, served};
 use crate::model::Audited;
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::Check;
 use crate::world::Stop;
 
 /// The outage that keeps all nodes down in the power loss. Faults are numbered from 1.
@@ -38,6 +39,32 @@ impl Course {
         self.scans_all(cluster).await?;
         let restored = self.looks_at_restored(cluster, restored).await?;
 
+        if self.is_due(Check::Blackout, true) {
+            self.survives_a_blackout(cluster).await?;
+        } else {
+            self.hooks_catch_up(cluster).await?;
+        }
+        let members = cluster.members();
+        let events =
+            self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
+        self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
+        self.judge_rows(cluster)?;
+        for (process, _) in cluster.observe() {
+            self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
+        }
+
+        let timeline = self.timeline.lock().expect("no panic under this lock").clone();
+        let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
+        let frame = Duration::from_micros(self.schedule.network.delay_us.1);
+        let (disturbed, questions) = (cluster.world().net.disturbed(), self.laws.take_questions());
+        let abilities = Abilities { disturbed, questions, frame, ..abilities };
+        let faults = self.played.lock().expect("no panic under this lock").spans.clone();
+        let ending = Ending { faults, timeline, abilities, restored, ..ending_of(cluster, &events) };
+        self.laws.judge_history(&self.trace, &self.history, ending);
+        self.stop_if_violated().map(|()| events)
+    }
+
+    async fn survives_a_blackout(&self, cluster: &Cluster) -> Result<(), Stopped> {
         self.phase("blackout");
         for node in cluster.world().nodes() {
             cluster.begin_outage(node, BLACKOUT);
@@ -53,24 +80,7 @@ impl Course {
         }
         self.converges(cluster, &BTreeSet::new()).await?;
         self.hooks_catch_up(cluster).await?;
-        self.scans_all(cluster).await?;
-        let members = cluster.members();
-        let events =
-            self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
-        self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
-        self.judge_rows(cluster)?;
-        for (process, _) in cluster.observe() {
-            self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
-        }
-
-        let timeline = self.timeline.lock().expect("no panic under this lock").clone();
-        let abilities = std::mem::take(&mut *self.abilities.lock().expect("no panic under this lock"));
-        let frame = Duration::from_micros(self.schedule.network.delay_us.1);
-        let (disturbed, questions) = (cluster.world().net.disturbed(), self.laws.take_questions());
-        let abilities = Abilities { disturbed, questions, frame, ..abilities };
-        let ending = Ending { timeline, abilities, restored, ..ending_of(cluster, &events) };
-        self.laws.judge_history(&self.trace, &self.history, ending);
-        self.stop_if_violated().map(|()| events)
+        self.scans_all(cluster).await
     }
 
     /// What a node must serve.

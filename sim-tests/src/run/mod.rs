@@ -1,11 +1,11 @@
 //! A run, from its schedule to the verdict: operations and faults, the end of the faults, and the final checks.
 
 mod addresses;
+mod applications;
 mod calm;
 mod checks;
 mod clients;
 mod clocks;
-mod consul;
 mod disks;
 mod drills;
 mod ending;
@@ -32,6 +32,7 @@ mod settle;
 mod start;
 mod storage;
 mod trials;
+mod undisturbed;
 mod upgrade;
 
 use std::collections::BTreeSet;
@@ -57,7 +58,7 @@ use crate::laws::waiting::Abilities;
 use crate::laws::{AfterViolation, Laws, durable, rows, served, votes::VoteTap};
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, remember_panics, sleep};
-use crate::schedule::{Expect, Operation, Schedule, limits};
+use crate::schedule::{Check, Expect, Operation, Schedule, limits};
 use crate::seed::stream;
 use crate::trace::{FORMAT, Member, Trace};
 use crate::world::{Stop, World};
@@ -216,7 +217,8 @@ impl Course {
         let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
         let clocks = self.reviews_begin(&cluster);
         let working = self.put_to_work(&cluster, &team);
-        let mut consul = self.consul_begins(&cluster);
+        let applications = self.applications_begin(&team);
+        let leaders = schedule.is_undisturbed().then(|| self.keeps_its_leaders(&cluster));
         let reader = IndexReader::new(cluster.clone(), self.laws.clone());
         let rng = stream(schedule.seed, "client/read-index");
         spawn(reader.clone().run(rng, until));
@@ -235,10 +237,9 @@ impl Course {
         let faults = Faults::unleash(&cluster, schedule, &self.laws, &self.played);
         self.wait_until(until).await?;
 
-        // With groups, the clients go on until the operator is done.
-        if splitting.is_none() {
+        // In a long run with groups, the clients go on until the operator is done.
+        if splitting.is_none() || schedule.checks.is_some() {
             team.end();
-            consul.iter().for_each(consul::Working::stop_writes);
         }
         self.phase("heal");
         faults.heal();
@@ -270,51 +271,59 @@ impl Course {
             self.splits_end(&cluster, operator).await?;
         }
         team.end();
-        if let Some(consul) = &mut consul {
-            consul.ends_writes().await?;
-        }
+        leaders.iter().for_each(JoinHandle::abort);
         // Until here, so that hooks also lag during the splits that the faults have postponed.
         cluster.world().inbox.disturb(0);
         self.lets_clients_finish(&cluster, working).await?;
-        self.consul_ends(&cluster, consul).await?;
         self.reviews_end(&cluster).await?;
+        self.applications_end(&cluster, applications).await?;
 
+        self.checks_calmly(&cluster).await?;
+        let events = self.ends(&cluster, faults.restored()).await?;
+        self.usually(Check::AtRest, self.checks_one_more_thing(&cluster, &events)).await?;
+        [observer, retention].iter().chain(&clocks).for_each(JoinHandle::abort);
+        let has_storage = self.is_due(Check::Storage, self.checks_all());
+        for node in nodes.into_iter().filter(|_| has_storage || schedule.drill.is_some()) {
+            cluster.stop(node, Stop::Crash);
+        }
+        if has_storage {
+            self.tries_the_storage(&cluster).await;
+        }
+        self.stop_if_violated()?;
+        self.passes_a_drill(factory).await;
+        self.stop_if_violated()
+    }
+
+    /// The checks between the end of the clients and the verdict of the model.
+    async fn checks_calmly(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        let (schedule, nobody) = (&self.schedule, &BTreeSet::new());
         self.phase("calm");
         cluster.world().net.report_resets();
         self.abilities.lock().expect("no panic under this lock").calm_from = elapsed();
-        self.sometimes(self.answers_at_once(&cluster)).await?;
-        self.sometimes(self.hears_at_once(&cluster)).await?;
-        self.reports_the_truth(&cluster).await?;
-        self.keeps_small_promises(&cluster).await?;
+        self.sometimes(Check::Responses, self.answers_at_once(cluster)).await?;
+        self.sometimes(Check::Watches, self.hears_at_once(cluster)).await?;
+        self.usually(Check::Reports, self.reports_the_truth(cluster)).await?;
+        self.usually(Check::Sessions, self.keeps_small_promises(cluster)).await?;
 
-        self.sometimes(self.ends_secrets(&cluster)).await?;
-        self.sometimes(self.takes_a_member_back(&cluster)).await?;
-        self.sometimes(self.limits_wrong_clocks(&cluster)).await?;
-        self.sometimes(self.hands_the_leadership_over(&cluster)).await?;
-        self.sometimes(self.keeps_its_quorum(&cluster)).await?;
-        self.sometimes(self.loses_its_leader(&cluster)).await?;
-        self.serves(&cluster, &nobody).await?;
-        self.converges(&cluster, &nobody).await?;
-        self.sometimes(self.needs_its_disks_only_sometimes(&cluster)).await?;
-        self.limits_its_history(&cluster).await?;
-        self.converges(&cluster, &nobody).await?;
-        if schedule.groups.is_none() || stream(schedule.seed, "trial/due").random_bool(0.4) {
-            self.passes_a_trial(&cluster).await?;
+        self.sometimes(Check::ApiKeys, self.ends_secrets(cluster)).await?;
+        self.sometimes(Check::EmptyMember, self.takes_a_member_back(cluster)).await?;
+        self.sometimes(Check::Clocks, self.limits_wrong_clocks(cluster)).await?;
+        self.sometimes(Check::Handover, self.hands_the_leadership_over(cluster)).await?;
+        self.sometimes(Check::Quorum, self.keeps_its_quorum(cluster)).await?;
+        self.sometimes(Check::LostLeader, self.loses_its_leader(cluster)).await?;
+        self.serves(cluster, nobody).await?;
+        self.converges(cluster, nobody).await?;
+        self.sometimes(Check::Disks, self.needs_its_disks_only_sometimes(cluster)).await?;
+        self.usually(Check::Retention, self.limits_its_history(cluster)).await?;
+        self.converges(cluster, nobody).await?;
+        if self.is_due(Check::Trial, schedule.groups.is_none() || stream(schedule.seed, "trial/due").random_bool(0.4)) {
+            self.passes_a_trial(cluster).await?;
         }
-
-        self.keeps_nothing_needless(&cluster).await?;
-        let events = self.ends(&cluster, faults.restored()).await?;
-        self.checks_one_more_thing(&cluster, &events).await?;
-        if self.checks_all() || schedule.drill.is_some() {
-            [observer, retention].iter().chain(&clocks).for_each(JoinHandle::abort);
-            for node in nodes {
-                cluster.stop(node, Stop::Crash);
-            }
-            self.tries_the_storage(&cluster).await;
-            self.stop_if_violated()?;
-            self.passes_a_drill(factory).await;
+        // A cluster is at rest only without leftovers.
+        if self.is_due(Check::Leftovers, true) || self.is_due(Check::AtRest, true) {
+            self.keeps_nothing_needless(cluster).await?;
         }
-        self.stop_if_violated()
+        Ok(())
     }
 
     /// Restarts nodes with damaged disks. A start reads all files that it depends on, and so must detect the damage.
@@ -334,12 +343,22 @@ impl Course {
         if self.laws.stop_the_run() { Err(Stopped::Violation) } else { Ok(()) }
     }
 
-    /// Runs a check that takes seconds in half of the runs. Each group costs as much real time as a whole cluster, so a
-    /// run with groups has fewer of them.
-    async fn sometimes(&self, check: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
+    /// Whether the schedule names a check. If it has no list of checks, `is_drawn` decides.
+    fn is_due(&self, check: Check, is_drawn: bool) -> bool {
+        self.schedule.checks.as_ref().map_or(is_drawn, |checks| checks.contains(&check))
+    }
+
+    /// Runs a check that all long runs have.
+    async fn usually(&self, check: Check, work: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
+        if self.is_due(check, true) { work.await } else { Ok(()) }
+    }
+
+    /// Runs a check that half of the long runs have. Each group costs as much real time as a whole cluster, so a run
+    /// with groups has fewer of them.
+    async fn sometimes(&self, check: Check, work: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
         let one_in = if self.schedule.groups.is_some() { 4 } else { 2 };
-        let is_due = self.draws.lock().expect("no panic under this lock").random_ratio(1, one_in);
-        if is_due { check.await } else { Ok(()) }
+        let is_drawn = self.draws.lock().expect("no panic under this lock").random_ratio(1, one_in);
+        if self.is_due(check, is_drawn) { work.await } else { Ok(()) }
     }
 
     async fn wait_until(&self, until: Duration) -> Result<(), Stopped> {

@@ -19,13 +19,15 @@ use crate::clients::{Reply, call};
 use crate::cluster::{ADMIN_KEY, Cluster, node_of_url};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::members::Asked;
-use crate::laws::{Laws, renames};
+use crate::laws::{Laws, renames, undisturbed};
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep, within};
+use crate::schedule::STEP;
 use crate::trace::{Member, Trace};
 use crate::world::{RESTORED, Stop, World};
 
 const HOPS_MAX: usize = 4;
+const STARTS_WITHIN: Duration = Duration::from_millis(300);
 /// The place of the operator on the network.
 const PLACE: u64 = FIRST_CLIENT + 980;
 
@@ -78,6 +80,18 @@ impl Operator {
 
     /// Requests a change from random nodes until it is done or the time is `until`.
     pub async fn insist(&self, asked: Asked, until: Duration, rng: &mut StdRng) -> bool {
+        if self.cluster.schedule().is_undisturbed() {
+            // A new node must have started.
+            sleep(STARTS_WITHIN).await;
+            let node = rng.random_range(1..=self.cluster.schedule().nodes);
+            return match self.ask_and_record(node, asked).await {
+                told @ (Told::Done(_) | Told::Pending) => matches!(told, Told::Done(_)),
+                told => {
+                    self.laws.judge(elapsed(), undisturbed::NAME, Err(format!("{asked:?} at node {node}: {told}")));
+                    false
+                }
+            };
+        }
         loop {
             if self.ask_once(asked, rng).await {
                 return true;
@@ -99,12 +113,18 @@ impl Operator {
 
     /// The same, from this node.
     pub async fn ask_at(&self, node: u64, asked: Asked) -> bool {
+        // If the member to remove does not exist, it is already removed.
+        matches!(
+            (self.ask_and_record(node, asked).await, asked),
+            (Told::Done(_), _) | (Told::NoSuchMember, Asked::Remove { .. })
+        )
+    }
+
+    async fn ask_and_record(&self, node: u64, asked: Asked) -> Told {
+        self.cluster.world().points.begin_operation(STEP);
         self.laws.change_asked(asked);
         let told = self.ask(node, asked).await;
         let what = told.to_string();
-        // If the member to remove does not exist, it is already removed.
-        let is_gone = matches!((&told, asked), (Told::NoSuchMember, Asked::Remove { .. }));
-        let done = is_gone || matches!(told, Told::Done(_));
         self.trace().of_run("operator", &[("told", Member::Text(&what))], format_args!("{asked:?}"));
         match told {
             Told::Done(Some(at)) => {
@@ -114,7 +134,7 @@ impl Operator {
             Told::Refused(_) | Told::NoSuchMember => self.laws.change_refused(asked),
             Told::Done(None) | Told::Pending | Told::Unknown(_) => {}
         }
-        done
+        told
     }
 
     /// Requests a change that may be refused. Returns the status and detail of the response.
@@ -188,8 +208,13 @@ impl Operator {
         rng: &mut StdRng,
     ) -> Option<Backup> {
         let (taken @ Backup { revision, .. }, backup) = loop {
+            self.cluster.world().points.begin_operation(STEP);
             match self.take_backup(from).await {
                 Ok(taken) => break taken,
+                Err(why) if self.cluster.schedule().is_undisturbed() => {
+                    self.laws.judge(elapsed(), undisturbed::NAME, Err(format!("a backup of node {from}: {why}")));
+                    return None;
+                }
                 Err(_) if elapsed() >= until => return None,
                 Err(_) => sleep(Duration::from_millis(rng.random_range(50..500))).await,
             }

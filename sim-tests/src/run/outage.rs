@@ -14,6 +14,7 @@ use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Place};
 use crate::laws::{cut_off, failover, served};
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::Check;
 use crate::seed::stream;
 
 /// The share of the runs with this check, because it takes some seconds.
@@ -37,7 +38,8 @@ impl Course {
         let seed = self.schedule.seed;
         let mut rng = stream(seed, "outage");
         let election_timeout = Duration::from_millis(self.schedule.knobs.election_timeout_ms.1);
-        let is_due = rng.random_bool(SHARE) && self.checks_all() && election_timeout <= ELECTION_TIMEOUT_MAX;
+        let is_due = self.is_due(Check::LostLeader, rng.random_bool(SHARE) && self.checks_all())
+            && election_timeout <= ELECTION_TIMEOUT_MAX;
         let Some((_, leader)) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let Some(others) = enough_others(cluster, leader) else { return Ok(()) };
         let users = users(cluster, seed, leader, &others);

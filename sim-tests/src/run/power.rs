@@ -27,11 +27,11 @@ const BYTES_MAX: u64 = 3 << 20;
 
 /// Opens copies until `until`.
 pub(super) fn try_losses(cluster: &Cluster, seed: u64, segment_bytes: u64, laws: &Laws, until: Duration) {
-    let (world, laws) = (cluster.world().clone(), laws.clone());
+    let (cluster, world, laws) = (cluster.clone(), cluster.world().clone(), laws.clone());
     let mut rng = stream(seed, "copies");
     madsim::task::spawn(Caused::new(async move {
         for number in 1_u64.. {
-            sleep(Duration::from_millis(rng.random_range(100..1_500))).await;
+            sleep(cluster.schedule().pause(rng.random_range(100..1_500))).await;
             if elapsed() >= until {
                 return;
             }

@@ -1,11 +1,13 @@
+use std::collections::BTreeSet;
 use std::fmt;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use super::Played;
+use crate::coverage::{Point, branches, number_of, sites};
 use crate::host::net::Lost;
 use crate::laws::Violation;
-use crate::schedule::{Operation, Schedule, What};
+use crate::schedule::{Operation, Schedule, What, When};
 use crate::trace::{Trace, moment, short};
 
 /// The result of a run.
@@ -80,11 +82,22 @@ impl Report {
         Schedule { lost: loses.then(|| self.lost.clone()), ..self.schedule.listed(self.operations.clone()) }
     }
 
+    /// The numbers of all that the run has reached. Call it in the process of the run.
+    pub fn coverage(&self) -> Vec<u64> {
+        let fired = self.schedule.faults.iter().filter(|fault| self.played.faults.contains(&fault.id));
+        let aims = fired
+            .map(|it| number_of((it.what.name(), if let When::At(at) = &it.when { Some(at.point) } else { None })));
+        let names =
+            self.trace.warm().into_keys().map(Point::name).chain(self.trace.counts().into_keys()).map(number_of);
+        let others = self.trace.outcomes().into_iter().chain(sites::reached().into_iter().map(number_of));
+        branches::reached().chain(BTreeSet::from_iter(aims.chain(names).chain(others))).collect()
+    }
+
     /// The verdict, with the command that repeats the run.
     pub fn conclusion(&self, repeat: &str) -> String {
         match &self.verdict {
             Verdict::Holds => "holds".to_owned(),
-            Verdict::Violated(Violation { law, at, what }) => {
+            Verdict::Violated(Violation { law, at, what, .. }) => {
                 let unusual = String::from_iter(self.schedule.unusual().iter().map(|line| format!("\n  with {line}")));
                 format!("VIOLATED: {law}\n  at {}: {what}{unusual}\n  repeat: {repeat}", moment(*at))
             }

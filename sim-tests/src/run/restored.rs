@@ -17,6 +17,7 @@ use crate::host::net::FIRST_CLIENT;
 use crate::laws::{expiry, restored, rows, served, sessions};
 use crate::model::Restored;
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::Check;
 use crate::schedule::NAMESPACES;
 use crate::seed::stream;
 use crate::world::{RESTORED, Stop};
@@ -39,7 +40,10 @@ impl Course {
         let (mut rng, has_groups) = (stream(self.schedule.seed, "restored"), self.schedule.groups.is_some());
         let (onto, Backup { revision, is_one_moment }) = match earlier {
             Some((onto, backup)) => (onto.clone(), backup),
-            None if has_groups && cluster.world().incarnation(RESTORED) == 0 && rng.random_bool(0.2) => {
+            None if has_groups
+                && cluster.world().incarnation(RESTORED) == 0
+                && self.is_due(Check::Restore, rng.random_bool(0.2)) =>
+            {
                 let (onto, members) = (cluster.another(), cluster.members());
                 let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: served::WITHIN };
                 let from = members[rng.random_range(0..members.len())];
@@ -66,7 +70,7 @@ impl Course {
         let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
-        if !has_groups && rng.random_bool(DAY_SHARE) {
+        if !has_groups && self.is_due(Check::Expiry, rng.random_bool(DAY_SHARE)) {
             self.trace.count("days until idempotency keys expired");
             let expired = lets_a_day_pass(&onto).await;
             self.laws.judge(elapsed(), expiry::NAME, expired);

@@ -15,7 +15,7 @@ use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::prompt::{self, Prompt};
 use crate::laws::{emptied, served};
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::Expect;
+use crate::schedule::{Check, Expect};
 use crate::seed::stream;
 use crate::world::Stop;
 
@@ -36,7 +36,8 @@ impl Course {
     /// work as before.
     pub(super) async fn takes_a_member_back(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let mut rng = stream(self.schedule.seed, "returns");
-        let is_due = rng.random_bool(SHARE) && self.checks_all() && self.schedule.expect == Expect::Holds;
+        let is_due = self.is_due(Check::EmptyMember, rng.random_bool(SHARE) && self.checks_all())
+            && self.schedule.expect == Expect::Holds;
         let Some(leads) = who_leads(cluster).filter(|_| is_due) else { return Ok(()) };
         let others = enough_others(cluster, leads.1).unwrap_or_default();
         let Some(node) = others.choose(&mut rng).copied() else { return Ok(()) };

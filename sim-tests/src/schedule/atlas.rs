@@ -31,7 +31,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Expect, Fault, NAMESPACES, Schedule, What, When, Where, Who, Workload, limits};
+use super::{At, Expect, Fault, NAMESPACES, STEP, Schedule, What, When, Where, Who, Workload, limits};
 use crate::workload::kind_named;
 
 /// The maximum duration of the faults, in milliseconds.
@@ -88,6 +88,9 @@ fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {
     }
     match &fault.when {
         When::At(at) if at.nth == 0 => return Err("calls are counted from 1".to_owned()),
+        When::At(At { during: Some(kind), .. }) if kind != STEP && kind_named(kind).is_none() => {
+            return Err(format!("{kind:?} is neither {STEP:?} nor a kind of request"));
+        }
         When::At(at) => {
             if let Where::Node(node) = at.node {
                 named.push(node);
@@ -254,11 +257,11 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{At, Damaged, Operation, Point, Whose, generate};
+    use super::super::{Damaged, Operation, Point, Whose, generate};
     use super::*;
 
     fn with(faults: Vec<Fault>) -> Schedule {
-        Schedule { nodes: 3, spares: 0, faults, expect: Expect::Holds, ..generate(1) }
+        Schedule { nodes: 3, spares: 0, faults, expect: Expect::Holds, liveness: None, ..generate(1) }
     }
 
     fn fault(id: u64, who: Who, what: What) -> Fault {
@@ -285,7 +288,7 @@ mod tests {
         refused(&with(vec![fault(1, Who::All, What::Crash), fault(1, Who::All, What::Pause)]), "id 1");
         refused(&with(vec![fault(1, Who::There, What::Crash)]), "at a time nobody is");
         refused(&with(vec![fault(1, Who::All, What::Loss { percent: 101 })]), "101 percent");
-        let at = |nth| When::At(At { point: Point::Boot, node: Where::One(Whose::Any), nth, from_ms: 0 });
+        let at = |nth| When::At(At { point: Point::Boot, node: Where::One(Whose::Any), nth, from_ms: 0, during: None });
         check(&with(vec![Fault { when: at(1), ..fault(1, Who::There, What::Crash) }])).unwrap();
         refused(&with(vec![Fault { when: at(0), ..fault(1, Who::There, What::Crash) }]), "from 1");
         refused(&Schedule { disturbed_ms: 10_000_000, ..with(vec![]) }, "disturbance");
@@ -341,7 +344,7 @@ mod tests {
     #[test]
     fn operations_name_what_there_is_once() {
         let [id, kind, namespace, key] = ["c1-1", "get", "a", "k"].map(str::to_owned);
-        let one = Operation { id, client: 1, at_ms: Some(0), node: 1, kind, namespace, key };
+        let one = Operation { id, client: 1, at_ms: Some(0), and_ns: 0, node: 1, kind, namespace, key };
         let listed = |operations| {
             let mut schedule = with(vec![]).listed(operations);
             schedule.workload.clients = 2;

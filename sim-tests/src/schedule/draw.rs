@@ -2,6 +2,7 @@
 
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 
 use super::generate::pick;
 use super::{At, Fault, Point, StoreLoss, What, When, Where, Who, Whose};
@@ -155,6 +156,17 @@ pub(super) fn faults(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
     all
 }
 
+/// A fault of any class. Those whose exact time matters are more frequent.
+pub(super) fn any(rng: &mut StdRng, nodes: u64) -> (Who, What) {
+    loop {
+        let class = CLASSES.choose_weighted(rng, |class| class.most).expect("the classes have weights");
+        let (_, who, what) = (class.draw)(rng, nodes);
+        if rng.random_bool((how_often_at_a_point(&what) + 0.5).min(1.0)) {
+            return (who, what);
+        }
+    }
+}
+
 /// The probability that a fault waits for a point. It is higher for faults that interrupt a call, because their exact
 /// time matters.
 fn how_often_at_a_point(what: &What) -> f64 {
@@ -183,7 +195,7 @@ pub(super) fn at_a_point(rng: &mut StdRng, fault: Fault, node: Where) -> Fault {
     let node = if point.is_frequent() { node } else { Where::One(Whose::Any) };
     // Rare points need a longer time to be reached.
     let from_ms = if point.is_frequent() { from_ms } else { from_ms / 2 };
-    let at = At { point, node, nth, from_ms };
+    let at = At { point, node, nth, from_ms, during: None };
     let who = match fault.who {
         Who::All => Who::All,
         who if fault.for_ms.is_none() || rng.random_bool(0.3) => who,

@@ -43,6 +43,16 @@ pub struct At {
     #[serde(default = "the_first", skip_serializing_if = "is_first")]
     pub nth: u64,
     pub from_ms: u64,
+    /// Calls count only once the next operation of this kind has begun, or with `step` the next step of an operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub during: Option<String>,
+}
+
+impl At {
+    /// The first such call of any node.
+    pub fn first(point: Point, from_ms: u64) -> At {
+        At { point, node: Where::One(Whose::Any), nth: 1, from_ms, during: None }
+    }
 }
 
 fn the_first() -> u64 {
@@ -308,6 +318,16 @@ impl What {
     /// Whether it changes the members of the cluster.
     pub fn changes_members(&self) -> bool {
         matches!(self, What::AddMember | What::RemoveMember | What::ReplaceMember { .. })
+    }
+
+    /// Whether an operator asks the cluster for it.
+    pub fn is_request(&self) -> bool {
+        self.changes_members() || matches!(self, What::TransferLeader | What::Restore { .. })
+    }
+
+    /// Whether it is a step of an operator.
+    pub fn is_of_operator(&self) -> bool {
+        self.is_request() || matches!(self, What::Upgrade | What::PutBack | What::Move | What::NewUrl)
     }
 
     /// The kind of file that it damages, if it does.

@@ -5,44 +5,52 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Expect, Fault, FollowerWrites, GROUP_SEEDS, History, Knobs, Point, REVIEW_SEEDS, Schedule, VERSION,
-    What, When, Where, Who, Whose, Workload, draw, limits, members, reviews, theme,
+    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, VERSION, What, When, Where,
+    Who, Whose, Workload, dense, draw, drill, limits, members, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::seed::stream;
 
-/// One in this many seeds damages a disk, and expects that the node detects it.
-const DAMAGE_ONE_IN: u32 = 12;
 /// In one of this many seeds, a member is silent while the cluster is initialized.
-const SILENT_AT_START_EVERY: u64 = 17;
+const SILENT_AT_START_ONE_IN: u32 = 17;
 
 /// About this many operations of the clients at most, during the faults.
 const OPERATIONS_MAX: u64 = 800;
+const DENSE_OPERATIONS_MAX: u64 = 250;
 /// The longest delay of a frame in a network that counts as fast.
 const FAST_DELAY_US_MAX: u64 = 1_500;
 
-/// Generates the schedule of a seed. Each part has its own random stream, so that changing one does not affect the
-/// others.
+/// Generates the schedule of a seed.
 pub fn generate(seed: u64) -> Schedule {
+    generate_with(seed, &[])
+}
+
+/// The same with at least these features. Each part has its own random stream, so that changing one does not affect the
+/// others.
+pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
+    let features = Feature::of_seed(seed, forced);
+    let has = |feature| features.contains(&feature);
+    let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
-    let nodes = *pick(&mut rng, &[3, 3, 3, 4, 5]);
-    let is_of_feature =
-        [REVIEW_SEEDS, super::ENVIRONMENT_SEEDS, super::CONSUL_SEEDS].iter().any(|all| all.contains(&seed));
-    let has_groups = seed % 4 == 3 || GROUP_SEEDS.contains(&seed) || (is_of_feature && seed % 2 == 1);
+    let nodes =
+        *pick(&mut rng, if is_long || has(Feature::Members) { &[3, 3, 3, 4, 5] } else { &[3, 3, 3, 3, 3, 3, 4, 5] });
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
-    let expect = expect(seed, nodes);
-    let mut faults = draw::faults(seed, nodes, disturbed_ms);
+    let expect =
+        if has(Feature::Damage) { Expect::DetectAndStop { node: rng.random_range(1..=nodes) } } else { Expect::Holds };
+    let mut faults = if is_long { draw::faults(seed, nodes, disturbed_ms) } else { Vec::new() };
     faults.extend(members::others(seed, nodes, disturbed_ms));
     let mut spares = 0;
     match expect {
         Expect::DetectAndStop { node } => faults.extend(damage(seed, node, disturbed_ms)),
-        Expect::Holds => {
-            let plan = members::changes(seed, nodes, disturbed_ms);
-            if plan.faults.is_empty() {
+        Expect::Holds if !has(Feature::Members) => {
+            if rng.random_ratio(1, if is_long { 2 } else { 8 }) {
                 make_permanent(&mut stream(seed, "schedule/permanent"), nodes, &mut faults, disturbed_ms);
             }
+        }
+        Expect::Holds => {
+            let plan = members::changes(seed, nodes, disturbed_ms);
             // If all nodes move at once, they find each other through `[[members]]` in their settings, which an
             // operator edits. The simulated settings contain only the initial members.
             let replaced = plan.faults.iter().filter(|fault| matches!(fault.what, What::ReplaceMember { .. }));
@@ -53,8 +61,7 @@ pub fn generate(seed: u64) -> Schedule {
             faults.extend(plan.faults);
         }
     }
-    let upgrade_after_ms =
-        if expect == Expect::Holds { members::upgrades(seed, nodes, disturbed_ms, &mut faults) } else { None };
+    let upgrade_after_ms = has(Feature::Upgrade).then(|| members::upgrades(seed, nodes, disturbed_ms, &mut faults));
     faults.sort_by_key(|fault| match &fault.when {
         When::AtMs(at_ms) => *at_ms,
         When::At(at) => at.from_ms,
@@ -87,10 +94,11 @@ pub fn generate(seed: u64) -> Schedule {
         liveness: None,
         lost: None,
         expect,
+        checks: None,
         drill: None,
     };
-    if super::liveness::has_liveness(seed) {
-        return super::liveness::instead_of(schedule);
+    if has(Feature::Liveness) {
+        return super::liveness::instead_of(schedule, has_groups);
     }
     let mut rng = stream(seed, "schedule/trimming");
     if schedule.knobs.history != History::default() && rng.random_bool(0.5) {
@@ -102,30 +110,50 @@ pub fn generate(seed: u64) -> Schedule {
             schedule.knobs.limits.entry("batchBytes".to_owned()).or_insert(1 << 30);
         }
     }
+    if has(Feature::Theme) {
+        // That theme replaces all faults.
+        let may_have_large_values =
+            is_long && ![Feature::Members, Feature::Upgrade, Feature::Damage].into_iter().any(has);
+        theme::add(&mut schedule, may_have_large_values);
+    }
     if has_groups {
-        super::groups::add(&mut schedule)
-    } else {
-        theme::add(&mut schedule)
+        super::groups::add(&mut schedule, is_long);
     }
-    let has_consul = super::consul::has_consul(seed);
-    if has_consul {
-        super::consul::add(&mut schedule);
+    for feature in &features {
+        feature.add_to(&mut schedule, &mut stream(seed, &format!("schedule/{feature:?}")));
     }
-    if reviews::has_reviews(seed) && !has_consul {
-        reviews::add(&mut schedule);
+    if !is_long {
+        dense::condense(&mut schedule, &mut stream(seed, "schedule/dense"));
     }
-    if super::environments::has_environments(seed) && !has_consul {
-        super::environments::add(&mut schedule);
+    if has(Feature::Drill) {
+        drill::add(&mut schedule);
     }
-    // A node without a replica needs a round trip for each piece of a page. Large pages in small pieces would take
-    // longer on a slow network than the laws allow.
-    if has_groups && schedule.network.delay_us.1 > FAST_DELAY_US_MAX && !schedule.knobs.limits.contains_key("pageBytes")
-    {
-        schedule.knobs.limits.remove("sendBytes");
-    }
-    schedule.workload.limit(schedule.disturbed_ms, if has_groups { OPERATIONS_MAX / 2 } else { OPERATIONS_MAX });
-    schedule.drill = super::drill::draw(&schedule);
+    fit(&mut schedule);
     schedule
+}
+
+/// Keeps the parts of a schedule within what the laws allow, and what a run may cost.
+pub(super) fn fit(schedule: &mut Schedule) {
+    let (limits, workload) = (&mut schedule.knobs.limits, &mut schedule.workload);
+    if schedule.groups.is_some() {
+        // All groups share the links.
+        limits.retain(|name, _| !name.starts_with("link"));
+        // A node without a replica needs a round trip for each piece of a page. Large pages in small pieces would take
+        // longer on a slow network than the laws allow.
+        if schedule.network.delay_us.1 > FAST_DELAY_US_MAX && !limits.contains_key("pageBytes") {
+            limits.remove("sendBytes");
+        }
+    }
+    if workload.has_environments() {
+        // The model does not know the smaller limit of secrets.
+        workload.value_bytes = workload.value_bytes.min(200_000);
+    }
+    let operations_max = match (&schedule.checks, &schedule.groups) {
+        (Some(_), _) => DENSE_OPERATIONS_MAX,
+        (None, Some(_)) => OPERATIONS_MAX / 2,
+        (None, None) => OPERATIONS_MAX,
+    };
+    workload.limit(schedule.disturbed_ms, operations_max);
 }
 
 pub(super) fn pick<'a, T>(rng: &mut StdRng, from: &'a [T]) -> &'a T {
@@ -158,7 +186,7 @@ fn knobs(rng: &mut StdRng, outage: bool) -> Knobs {
 
 fn silent_at_start(seed: u64, nodes: u64) -> Option<(u64, u64)> {
     let mut rng = stream(seed, "schedule/start");
-    (seed % SILENT_AT_START_EVERY == 15).then(|| (rng.random_range(1..=nodes), rng.random_range(500..6_000)))
+    rng.random_ratio(1, SILENT_AT_START_ONE_IN).then(|| (rng.random_range(1..=nodes), rng.random_range(500..6_000)))
 }
 
 /// In most runs, so little that some of the history is removed.
@@ -182,15 +210,6 @@ fn disk(rng: &mut StdRng) -> DiskSettings {
     DiskSettings { sync_us, access_us: *pick(rng, &[usual.access_us, usual.access_us, (100, 4_000)]), ..usual }
 }
 
-fn expect(seed: u64, nodes: u64) -> Expect {
-    let mut rng = stream(seed, "schedule/expect");
-    if rng.random_ratio(1, DAMAGE_ONE_IN) {
-        Expect::DetectAndStop { node: rng.random_range(1..=nodes) }
-    } else {
-        Expect::Holds
-    }
-}
-
 /// Damages one file, at any time or right after it was written. Usually a restart follows, because damage is only
 /// detected by reading.
 fn damage(seed: u64, node: u64, disturbed_ms: u64) -> Vec<Fault> {
@@ -210,9 +229,13 @@ fn damage(seed: u64, node: u64, disturbed_ms: u64) -> Vec<Fault> {
     let what = if rng.random_bool(0.6) { What::FlippedBit { file } } else { What::MisdirectedWrite { file } };
     let at_ms = rng.random_range(disturbed_ms / 3..disturbed_ms);
     let when = match file {
-        Damaged::Snapshot if rng.random_bool(0.3) => {
-            When::At(At { point: Point::AfterSnapshotRename, node: Where::Node(node), nth: 1, from_ms: at_ms })
-        }
+        Damaged::Snapshot if rng.random_bool(0.3) => When::At(At {
+            point: Point::AfterSnapshotRename,
+            node: Where::Node(node),
+            nth: 1,
+            from_ms: at_ms,
+            during: None,
+        }),
         _ => When::AtMs(at_ms),
     };
     let struck = Fault { id: 0, when, for_ms: Some(0), who: Who::Nodes(vec![node]), what };
@@ -232,12 +255,8 @@ fn damage(seed: u64, node: u64, disturbed_ms: u64) -> Vec<Fault> {
     faults
 }
 
-/// Half of the seeds without changes of the members have a permanent fault. It affects a minority until the other
-/// nodes have shown that they work without it.
+/// A fault that affects a minority until the other nodes have shown that they work without it.
 fn make_permanent(rng: &mut StdRng, nodes: u64, faults: &mut Vec<Fault>, disturbed_ms: u64) {
-    if !rng.random_ratio(1, 2) {
-        return;
-    }
     let holds = rng.random_bool(0.5);
     let what = match rng.random_range(0..6) {
         0 | 1 => What::Crash,

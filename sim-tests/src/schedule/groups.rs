@@ -1,7 +1,5 @@
 //! Schedules with splits and moves.
 
-use std::ops::Range;
-
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
@@ -9,9 +7,6 @@ use serde::{Deserialize, Serialize};
 use super::generate::pick;
 use super::{At, Expect, Fault, NAMESPACES, Point, Schedule, Share, StoreLoss, What, When, Where, Who, Whose, draw};
 use crate::seed::stream;
-
-/// Every fourth seed has several Raft groups. Of those with 16 digits and a leading 1, all have.
-pub const GROUP_SEEDS: Range<u64> = 1_000_000_000_000_000..2_000_000_000_000_000;
 
 /// What an operator does with groups.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,15 +46,25 @@ pub enum GroupChange {
     },
 }
 
+impl GroupChange {
+    pub fn name(&self) -> &'static str {
+        match self {
+            GroupChange::Split(_) | GroupChange::SplitSlots(_) => "group split",
+            GroupChange::Cancel(_) => "split cancelled",
+            GroupChange::Move { .. } => "group moved",
+        }
+    }
+}
+
 /// Adds splits, moves, and faults between their steps.
-pub(super) fn add(schedule: &mut Schedule) {
+pub(super) fn add(schedule: &mut Schedule, is_long: bool) {
     let rng = &mut stream(schedule.seed, "schedule/groups");
-    let is_large = rng.random_ratio(1, 200);
+    let is_large = is_long && rng.random_ratio(1, 200);
     let before = schedule.machines();
-    let wanted = if is_large { 9 } else { *pick(rng, &[3, 4, 5, 5, 6]) };
+    let wanted = if is_large { 9 } else { *pick(rng, if is_long { &[3, 4, 5, 5, 6] } else { &[3, 4, 4, 4, 5] }) };
     schedule.spares += u64::saturating_sub(wanted, before);
     let mut changes = Vec::new();
-    let splits = if is_large { 11 } else { *pick(rng, &[1, 1, 2, 2, 3]) };
+    let splits = if is_large { 11 } else { *pick(rng, if is_long { &[1, 1, 2, 2, 3] } else { &[1, 1, 2] }) };
     // Only group 0 can be split, so longer prefixes come first.
     let mut longest_first = NAMESPACES;
     longest_first.sort_by_key(|namespace| std::cmp::Reverse(namespace.len()));
@@ -71,10 +76,10 @@ pub(super) fn add(schedule: &mut Schedule) {
             _ if is_large => GroupChange::Split(own.to_owned()),
             0 => GroupChange::SplitSlots((*pick(rng, &["128-255", "0-40", "41-127", "0-255"])).to_owned()),
             _ => GroupChange::Split(
-                (*pick(rng, &["a", "a", "a/x", "a/x", "a/x", "a/xy", "b", "c/x", "calm"])).to_owned(),
+                (*pick(rng, &["a", "a", "a/x", "a/x", "a/x", "a/x", "a/xy", "b", "calm"])).to_owned(),
             ),
         });
-        for _ in 0..if is_large { 1 } else { *pick(rng, &[1, 1, 2, 3]) } {
+        for _ in 0..if is_large { 1 } else { *pick(rng, if is_long { &[1, 1, 2, 3] } else { &[0, 0, 1, 1, 2] }) } {
             let mut to = Vec::from_iter(1..=schedule.machines());
             to.shuffle(rng);
             to.retain(|node| schedule.expect != Expect::DetectAndStop { node: *node });
@@ -84,7 +89,7 @@ pub(super) fn add(schedule: &mut Schedule) {
     let mut times = Vec::from_iter(changes.iter().map(|_| rng.random_range(500..schedule.disturbed_ms * 3 / 4)));
     times.sort_unstable();
     // These faults were drawn for a longer run. With all of them, few steps would happen before their end.
-    let share = *pick(rng, &[0.1, 0.3, 0.3, 0.7]);
+    let share = if is_long { *pick(rng, &[0.1, 0.3, 0.3, 0.7]) } else { 1.0 };
     let is_of_operator =
         |what: &What| what.changes_members() || matches!(what, What::Upgrade | What::PutBack | What::Restore { .. });
     let is_damage = |what: &What| matches!(what, What::FlippedBit { .. } | What::MisdirectedWrite { .. });
@@ -99,13 +104,14 @@ pub(super) fn add(schedule: &mut Schedule) {
                     node: Where::One(Whose::Any),
                     nth: 1,
                     from_ms: 0,
+                    during: None,
                 });
             }
             _ => {}
         }
     }
     let ids = schedule.faults.iter().map(|fault| fault.id + 1).max().unwrap_or(1)..;
-    for id in ids.take(rng.random_range(0..=5)) {
+    for id in ids.take(rng.random_range(0..=if is_long { 5 } else { 2 })) {
         let point = if rng.random_bool(0.8) {
             *pick(rng, Point::OF_GROUPS)
         } else {
@@ -114,8 +120,9 @@ pub(super) fn add(schedule: &mut Schedule) {
         let when = When::At(At {
             point,
             node: Where::One(Whose::Any),
-            nth: rng.random_range(1..=6),
+            nth: rng.random_range(1..=if is_long { 6 } else { 3 }),
             from_ms: *pick(rng, &[0, times[times.len() / 2]]),
+            during: None,
         });
         let what = match rng.random_range(0..8) {
             0 | 1 => What::Crash,
@@ -136,8 +143,6 @@ pub(super) fn add(schedule: &mut Schedule) {
     if rng.random_bool(0.6) {
         schedule.knobs.history = super::History::default();
     }
-    // All groups share the links.
-    schedule.knobs.limits.retain(|name, _| !name.starts_with("link"));
     let workload = &mut schedule.workload;
     workload.namespaces = if is_large { NAMESPACES.len() } else { *pick(rng, &[2, 4, 6, 7]) };
     workload.keys = workload.keys.min(10);

@@ -1,7 +1,6 @@
 //! Schedules in which a majority is healthy and well connected, and all other faults stay.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,13 +10,10 @@ use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{Expect, GROUP_SEEDS, GroupChange, GroupPlan, GroupStep, History, Knobs, Schedule, What, draw};
+use super::{Expect, GroupChange, GroupPlan, GroupStep, History, Knobs, Schedule, What, draw};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::seed::stream;
-
-/// All seeds with 16 digits and a leading 5 are in liveness mode.
-pub const LIVENESS_SEEDS: Range<u64> = 5_000_000_000_000_000..6_000_000_000_000_000;
 
 /// The default settings must work up to this round trip.
 const DEFAULT_ROUND_TRIP_MS_MAX: u64 = 200;
@@ -180,13 +176,8 @@ impl Schedule {
     }
 }
 
-/// Of the seeds below those with 16 digits, those that end in 70 to 81 are in this mode too.
-pub(super) fn has_liveness(seed: u64) -> bool {
-    LIVENESS_SEEDS.contains(&seed) || (seed < GROUP_SEEDS.start && (70..82).contains(&(seed % 100)))
-}
-
 /// Replaces the cluster and the faults of a schedule. The laws limit times, so the healthy parts are fast.
-pub(super) fn instead_of(usual: Schedule) -> Schedule {
+pub(super) fn instead_of(usual: Schedule, has_groups: bool) -> Schedule {
     let (seed, rng) = (usual.seed, &mut stream(usual.seed, "schedule/liveness"));
     let (nodes, spares) = (*pick(rng, &[3, 3, 4, 5, 5]), u64::from(rng.random_ratio(1, 3)));
     let knobs = Knobs {
@@ -202,7 +193,7 @@ pub(super) fn instead_of(usual: Schedule) -> Schedule {
         ..usual.knobs
     };
     let mut changes = Vec::new();
-    if seed % 4 == 3 {
+    if has_groups {
         changes.push(GroupChange::Split("a".to_owned()));
         let mut to = Vec::from_iter(1..=nodes + spares);
         to.shuffle(rng);

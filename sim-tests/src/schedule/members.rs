@@ -18,12 +18,12 @@ pub(super) struct Plan {
     pub faults: Vec<Fault>,
 }
 
-/// The changes of the members. Half of the seeds have none.
+/// The changes of the members.
 pub(super) fn changes(seed: u64, nodes: u64, disturbed_ms: u64) -> Plan {
     let mut rng = stream(seed, "schedule/members");
     let mut plan = Plan { spares: 0, faults: Vec::new() };
     let mut draw = Draw { rng: &mut rng, plan: &mut plan, nodes, disturbed_ms };
-    match draw.rng.random_range(0..20) {
+    match draw.rng.random_range(0..if nodes > 3 { 12 } else { 8 }) {
         0 => draw.add(1),
         1 => draw.add(2),
         2 => draw.remove(),
@@ -34,10 +34,8 @@ pub(super) fn changes(seed: u64, nodes: u64, disturbed_ms: u64) -> Plan {
             draw.remove();
         }
         6 => draw.replace_all(),
-        7 => draw.remove(),
-        // With so many voters, the others can elect a leader while the one that removes a node is cut off.
-        8..=11 if nodes > 3 => draw.remove(),
-        _ => {}
+        // With more than three voters, the others can elect a leader while the one that removes a node is cut off.
+        _ => draw.remove(),
     }
     draw.interrupt();
     plan
@@ -47,8 +45,8 @@ pub(super) fn changes(seed: u64, nodes: u64, disturbed_ms: u64) -> Plan {
 pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
     let mut rng = stream(seed, "schedule/operator");
     let mut faults = Vec::new();
-    if rng.random_ratio(1, 5) {
-        for _ in 0..rng.random_range(1..=5) {
+    if rng.random_ratio(1, 7) {
+        for _ in 0..*pick(&mut rng, &[1, 1, 2, 4]) {
             let who = Who::Nodes(vec![rng.random_range(1..=nodes)]);
             faults.push(fault(&mut rng, disturbed_ms, who, What::TransferLeader));
         }
@@ -59,7 +57,7 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
         faults.push(fault(&mut rng, disturbed_ms, who, What::Restore { power_losses }));
     }
     let mut rng = stream(seed, "schedule/moves");
-    if rng.random_ratio(1, 6) {
+    if rng.random_ratio(1, 12) {
         for _ in 0..rng.random_range(1..=3) {
             let who = draw::some_or_all(&mut rng, nodes);
             let when = When::AtMs(rng.random_range(2_000..disturbed_ms));
@@ -67,7 +65,7 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
         }
     }
     let mut rng = stream(seed, "schedule/urls");
-    if rng.random_ratio(1, 5) {
+    if rng.random_ratio(1, 16) {
         let who = draw::some_or_all(&mut rng, nodes);
         let when = When::AtMs(rng.random_range(2_000..disturbed_ms));
         faults.push(Fault { id: 0, when, for_ms: Some(draw::outage(&mut rng)), who, what: What::NewUrl });
@@ -75,13 +73,10 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
     faults
 }
 
-/// One in six seeds starts with the old version, and its nodes are upgraded during the run. Either the new formats are
+/// The cluster starts with the old version, and its nodes are upgraded during the run. Either the new formats are
 /// used immediately, or some nodes return to the old version first.
-pub(super) fn upgrades(seed: u64, nodes: u64, disturbed_ms: u64, faults: &mut Vec<Fault>) -> Option<u64> {
+pub(super) fn upgrades(seed: u64, nodes: u64, disturbed_ms: u64, faults: &mut Vec<Fault>) -> u64 {
     let mut rng = stream(seed, "schedule/upgrade");
-    if !rng.random_ratio(1, 6) {
-        return None;
-    }
     let goes_back = rng.random_bool(0.4);
     let mut push = |rng: &mut StdRng, node: u64, what: What, from_ms: u64| {
         let when = When::AtMs(rng.random_range(from_ms..disturbed_ms));
@@ -95,7 +90,7 @@ pub(super) fn upgrades(seed: u64, nodes: u64, disturbed_ms: u64, faults: &mut Ve
         }
     }
     // A long time shows whether the upgrade waits for the last node.
-    Some(if goes_back { NOT_YET_MS } else { *pick(&mut rng, &[0, 2_000, 8_000]) })
+    if goes_back { NOT_YET_MS } else { *pick(&mut rng, &[0, 0, 2_000, 8_000]) }
 }
 
 fn fault(rng: &mut StdRng, disturbed_ms: u64, who: Who, what: What) -> Fault {
@@ -161,7 +156,7 @@ impl Draw<'_> {
                 2 => What::Pause,
                 _ => What::Cut { holds: self.rng.random_bool(0.3), clients: false },
             };
-            let when = When::At(At { point, node: Where::One(Whose::Any), nth, from_ms });
+            let when = When::At(At { point, node: Where::One(Whose::Any), nth, from_ms, during: None });
             let for_ms = Some(*pick(self.rng, &[1_500, 4_000, 8_000]));
             self.plan.faults.push(Fault { id: 0, when, for_ms, who: Who::There, what });
         }

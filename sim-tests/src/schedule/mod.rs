@@ -8,39 +8,42 @@
 //! others.
 
 pub mod atlas;
-mod consul;
+mod check;
+mod dense;
 mod draw;
 mod drill;
-mod environments;
 mod fault;
+mod feature;
 mod generate;
 mod groups;
 pub mod limits;
 mod liveness;
 mod members;
 mod point;
-mod reviews;
 #[cfg(test)]
 mod tests;
 mod theme;
 mod unusual;
+mod vary;
 mod workload;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::Duration;
 
-pub use consul::CONSUL_SEEDS;
+pub use check::Check;
+pub use dense::STEP;
 pub use drill::DrillKind;
-pub use environments::ENVIRONMENT_SEEDS;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
-pub use generate::generate;
-pub use groups::{GROUP_SEEDS, GroupChange, GroupPlan, GroupStep};
-pub use liveness::{Backlog, LIVENESS_SEEDS, Lasting, Liveness, Trouble, Way};
+pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
+pub use generate::{generate, generate_with};
+pub use groups::{GroupChange, GroupPlan, GroupStep};
+pub use liveness::{Backlog, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
-pub use reviews::REVIEW_SEEDS;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
-pub use workload::{NAMESPACES, Operation, Share, Workload};
+pub use vary::vary;
+pub use workload::{Application, FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 
 use crate::host::files::DiskSettings;
 use crate::host::net::{Lost, NetSettings};
@@ -86,6 +89,9 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,
     pub expect: Expect,
+    /// The checks after the faults. With `None`, as in a long run, about half of all are drawn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checks: Option<BTreeSet<Check>>,
     /// What follows the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drill: Option<DrillKind>,
@@ -185,9 +191,41 @@ impl Schedule {
             return Err(format!("the schedule has version {version}, this simulator knows version {VERSION}"));
         }
         let schedule: Schedule = serde_json::from_str(text).map_err(not_one)?;
-        atlas::check(&schedule)?;
-        drill::check(&schedule)?;
-        Ok(schedule)
+        schedule.check().map(|()| schedule)
+    }
+
+    fn check(&self) -> Result<(), String> {
+        atlas::check(self).and(drill::check(self))
+    }
+
+    fn add_fault(&mut self, when: When, for_ms: u64, who: Who, what: What) {
+        let id = self.faults.iter().map(|fault| fault.id + 1).max().unwrap_or(1);
+        self.faults.push(Fault { id, when, for_ms: Some(for_ms), who, what });
+    }
+
+    /// Changes all times, including that of the end.
+    pub fn move_times(&mut self, to: impl Fn(u64) -> u64) {
+        let of_faults = self.faults.iter_mut().map(|fault| match &mut fault.when {
+            When::AtMs(from_ms) | When::At(At { from_ms, .. }) => from_ms,
+        });
+        let of_operations = self.workload.operations.iter_mut().flatten().filter_map(|it| it.at_ms.as_mut());
+        let of_steps = self.groups.iter_mut().flat_map(|plan| &mut plan.steps).map(|step| &mut step.at_ms);
+        for at_ms in of_faults.chain(of_operations).chain(of_steps).chain([&mut self.disturbed_ms]) {
+            *at_ms = to(*at_ms);
+        }
+    }
+
+    /// A pause of a client, which is shorter in a dense run.
+    pub fn pause(&self, in_a_long_run_ms: u64) -> Duration {
+        Duration::from_millis(in_a_long_run_ms) / if self.checks.is_some() { 4 } else { 1 }
+    }
+
+    /// Whether it has no fault, and its operators' steps come one after the other.
+    pub fn is_undisturbed(&self) -> bool {
+        let operators = self.faults.len() + usize::from(self.groups.is_some());
+        let is_harmless = |what: &What| what.is_request() && !matches!(what, What::ReplaceMember { lost: true, .. });
+        let starts_calmly = self.knobs.upgrade_after_ms.is_none() && self.knobs.silent_at_start.is_none();
+        operators <= 1 && self.faults.iter().all(|it| is_harmless(&it.what)) && starts_calmly && self.liveness.is_none()
     }
 
     /// Reads a schedule file.

@@ -123,6 +123,47 @@ impl Point {
     pub const ALL: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).0;
     /// The points of splits and moves.
     pub const OF_GROUPS: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).1;
+    /// Those on the way of a request.
+    pub(super) const OF_REQUESTS: &'static [Point] = &[
+        Point::BeforeAppend,
+        Point::AfterAppendBeforeSync,
+        Point::AfterSyncBeforeAnswer,
+        Point::AppendSent,
+        Point::AppendReceived,
+        Point::BeforeAppendAnswer,
+        Point::AppendAnswerReceived,
+        Point::BeforeApply,
+        Point::AfterApplyBeforeReply,
+        Point::BeforeReply,
+        Point::ForwardReceived,
+        Point::BeforeForwardAnswer,
+    ];
+    pub(super) const OF_ELECTIONS: &'static [Point] = &[
+        Point::VoteSent,
+        Point::VoteReceived,
+        Point::BeforeVoteAnswer,
+        Point::VoteAnswered,
+        Point::VoteAnswerReceived,
+    ];
+    pub(super) const OF_STARTS: &'static [Point] =
+        &[Point::Boot, Point::DuringRecovery, Point::StoreOpened, Point::FirstFrameAccepted];
+    /// Those of a node that replaces a part of its log with a snapshot.
+    pub(super) const OF_SNAPSHOTS: &'static [Point] = &[
+        Point::DuringSnapshotWrite,
+        Point::BeforeSnapshotRename,
+        Point::AfterSnapshotRename,
+        Point::BeforeSegmentRename,
+        Point::SegmentRemoved,
+        Point::BeforeDirSync,
+    ];
+    /// Those of a snapshot for another node.
+    pub(super) const OF_INSTALLS: &'static [Point] = &[
+        Point::SnapshotChunkSent,
+        Point::SnapshotChunkReceived,
+        Point::DuringSnapshotInstall,
+        Point::BeforeCurrentSwap,
+        Point::AfterCurrentSwap,
+    ];
 
     /// Whether a busy cluster reaches this point many times per second.
     pub(super) fn is_frequent(self) -> bool {

@@ -1,5 +1,7 @@
 use std::collections::BTreeSet;
 
+use clap::ValueEnum;
+
 use super::*;
 
 #[test]
@@ -12,13 +14,14 @@ fn a_schedule_reads_back_what_it_prints_and_refuses_what_it_does_not_know() {
     assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 4"));
     let older = r#"{"version": 1, "seed": 1, "unlike": "this one"}"#;
     assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 3"));
-    let misspelt = generate(1).print().replace("\"forMs\"", "\"forMillis\"");
+    let misspelt = generate_with(1, &[Feature::Damage]).print().replace("\"when\"", "\"forMillis\"");
     assert!(Schedule::parse(&misspelt).unwrap_err().contains("forMillis"));
 }
 
 #[test]
 fn it_reads_as_an_engineer_would_write_it() {
-    let at = At { point: Point::AfterAppendBeforeSync, node: Where::One(Whose::Leader), nth: 1, from_ms: 900 };
+    let at =
+        At { point: Point::AfterAppendBeforeSync, node: Where::One(Whose::Leader), nth: 1, from_ms: 900, during: None };
     let what = What::Cut { holds: false, clients: true };
     let faults = vec![
         Fault { id: 1, when: When::At(at), for_ms: Some(50), who: Who::There, what: What::PowerLoss },
@@ -34,7 +37,7 @@ fn it_reads_as_an_engineer_would_write_it() {
     ]);
     assert_eq!(printed, expected);
     let [id, kind, namespace, key] = ["c1-7", "set", "a", "k1"].map(str::to_owned);
-    let set = Operation { id, client: 1, at_ms: Some(40), node: 3, kind, namespace, key };
+    let set = Operation { id, client: 1, at_ms: Some(40), and_ns: 0, node: 3, kind, namespace, key };
     let expected = serde_json::json!({
         "id": "c1-7", "client": 1, "atMs": 40, "node": 3, "do": "set", "namespace": "a", "key": "k1",
     });
@@ -47,7 +50,7 @@ fn every_kind_of_fault_and_every_point_is_drawn() {
     let (mut kinds, mut points, mut damaged) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     let (mut calm, mut permanent, mut declared, mut most) = (0, 0, 0, 0);
     for seed in 0..600 {
-        let schedule = generate(seed);
+        let schedule = generate_with(seed, &[Feature::Long]);
         for fault in &schedule.faults {
             kinds.insert(fault.what.name());
             permanent += usize::from(fault.for_ms.is_none());
@@ -67,4 +70,30 @@ fn every_kind_of_fault_and_every_point_is_drawn() {
     assert!(calm > 10 && most > 40, "{calm} calm, {most} the most");
     assert!((80..280).contains(&permanent), "{permanent}");
     assert!((24..80).contains(&declared), "{declared}");
+}
+
+#[test]
+fn seeds_bring_any_two_features_together_and_each_can_be_forced() {
+    let all = Vec::from_iter((0..4_000).map(generate));
+    for one in Feature::value_variants() {
+        for other in Feature::value_variants() {
+            let meet = all.iter().any(|schedule| one.is_in(schedule) && other.is_in(schedule));
+            assert_eq!(meet, !one.excludes(*other), "{one:?} and {other:?}");
+        }
+        for forced in (0..50).map(|seed| generate_with(seed, &[*one])) {
+            assert!(one.is_in(&forced), "{one:?} in seed {}", forced.seed);
+            forced.check().unwrap();
+        }
+    }
+}
+
+#[test]
+fn the_first_of_16_digits_forces_a_feature() {
+    use Feature::*;
+    for (digit, feature) in [(1, Groups), (2, Reviews), (3, Parents), (3, Secrets), (4, Consul), (5, Liveness)] {
+        for schedule in (0..40).map(|n| generate(digit * GROUP_SEEDS.start + n)) {
+            assert!(feature.is_in(&schedule), "{}", schedule.seed);
+            assert!(!(2..=4).contains(&digit) || Groups.is_in(&schedule) == (schedule.seed % 2 == 1));
+        }
+    }
 }

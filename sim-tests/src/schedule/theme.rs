@@ -7,11 +7,8 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Expect, Fault, FollowerWrites, Point, Schedule, Share, What, When, Where, Who, Whose, Workload};
+use super::{At, FollowerWrites, Point, Schedule, Share, What, When, Where, Who, Whose, Workload};
 use crate::seed::stream;
-
-/// One in this many seeds has a theme of faults or settings.
-const ONE_IN: u32 = 2;
 
 /// The theme of a run, in addition to everything else that is drawn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,8 +39,8 @@ pub enum Theme {
 }
 
 impl Theme {
-    /// Those that are about faults or settings.
-    const OF_FAULTS: [Theme; 9] = [
+    /// Those that suit any run.
+    const USUAL: [Theme; 9] = [
         Theme::LostAnswers,
         Theme::LeftBehind,
         Theme::FullPages,
@@ -52,7 +49,7 @@ impl Theme {
         Theme::ShortLogs,
         Theme::Sessions,
         Theme::SlowReads,
-        Theme::LargeValues,
+        Theme::Secrets,
     ];
 
     /// The name in the summary.
@@ -72,15 +69,13 @@ impl Theme {
     }
 }
 
-/// Adds a theme to some schedules.
-pub(super) fn add(schedule: &mut Schedule) {
+/// Adds a theme.
+pub(super) fn add(schedule: &mut Schedule, may_have_large_values: bool) {
     let mut rng = stream(schedule.seed, "schedule/theme");
-    let theme = if rng.random_ratio(1, ONE_IN) {
-        *pick(&mut rng, &Theme::OF_FAULTS)
-    } else if rng.random_ratio(1, 6) {
-        Theme::Secrets
+    let theme = if may_have_large_values && rng.random_ratio(1, 3) {
+        Theme::LargeValues
     } else {
-        return;
+        *pick(&mut rng, &Theme::USUAL)
     };
     schedule.theme = Some(theme);
     let work = &mut schedule.workload;
@@ -140,7 +135,7 @@ pub(super) fn add(schedule: &mut Schedule) {
             for node in 1..=schedule.nodes {
                 let what = What::LinkDelay { to: node, ms: *pick(&mut rng, &[50, 300]) };
                 let from_ms = rng.random_range(1_000..schedule.disturbed_ms);
-                push(schedule, When::AtMs(from_ms), *pick(&mut rng, &[3_000, 10_000]), Who::Leader, what);
+                schedule.add_fault(When::AtMs(from_ms), *pick(&mut rng, &[3_000, 10_000]), Who::Leader, what);
             }
         }
         Theme::SlowReads => {
@@ -166,12 +161,11 @@ pub(super) fn add(schedule: &mut Schedule) {
             schedule.knobs.snapshot_log_bytes = 1 << 30;
             schedule.knobs.limits = BTreeMap::from([("appendBytes".to_owned(), 8 << 20)]);
             schedule.faults.clear();
-            (schedule.expect, schedule.knobs.upgrade_after_ms) = (Expect::Holds, None);
             // Only followers receive entries. The leader must remain: the next one has forgotten its attempts to reach
             // the follower, and does not know which entries it lacks.
             let from_ms = rng.random_range(500..2_000);
-            let at = At { point: Point::AppendReceived, node: Where::One(Whose::Any), nth: 1, from_ms };
-            push(schedule, When::At(at), 15_000, Who::There, What::Crash);
+            let at = At { point: Point::AppendReceived, node: Where::One(Whose::Any), nth: 1, from_ms, during: None };
+            schedule.add_fault(When::At(at), 15_000, Who::There, What::Crash);
         }
         Theme::ShortLogs => {
             (work.keys, work.namespaces, work.value_bytes) = (20, 1, 2_000);
@@ -240,12 +234,7 @@ fn at_any(rng: &mut StdRng, schedule: &mut Schedule, points: &[Point], what: Wha
 
 fn strikes(rng: &mut StdRng, schedule: &mut Schedule, point: Point, node: Whose, what: What) {
     let from_ms = rng.random_range(1_000..schedule.disturbed_ms);
-    let at = At { point, node: Where::One(node), nth: *pick(rng, &[1, 1, 2, 5]), from_ms };
+    let at = At { point, node: Where::One(node), nth: *pick(rng, &[1, 1, 2, 5]), from_ms, during: None };
     let for_ms = if what.is_instant() { 0 } else { *pick(rng, &[10, 300, 1_500, 3_000]) };
-    push(schedule, When::At(at), for_ms, Who::There, what);
-}
-
-fn push(schedule: &mut Schedule, when: When, for_ms: u64, who: Who, what: What) {
-    let id = schedule.faults.iter().map(|fault| fault.id).max().unwrap_or(0) + 1;
-    schedule.faults.push(Fault { id, when, for_ms: Some(for_ms), who, what });
+    schedule.add_fault(When::At(at), for_ms, Who::There, what);
 }

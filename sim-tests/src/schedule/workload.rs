@@ -15,6 +15,9 @@ use crate::workload::{KINDS, REVIEW_KINDS};
 /// 24, 63 and 37, by their first letters.
 pub const NAMESPACES: [&str; 12] = ["a/x", "a", "a/xy", "a/x/deep", "b/x", "c/x", "d/x", "b", "c", "d", "e", "f"];
 
+/// Clients whose pauses are at most this long sometimes pause for seconds.
+pub const FAST_PAUSE_MS: u64 = 100;
+
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -28,6 +31,11 @@ pub struct Workload {
     /// The number of additional clients that only watch changes.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub watchers: u64,
+    /// The longest wait of a watch, if that is not 2 s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub applications: Vec<Application>,
     /// So many of the first [`NAMESPACES`].
     pub namespaces: usize,
     /// Per namespace.
@@ -35,6 +43,9 @@ pub struct Workload {
     /// The number of entries that exist before the clients begin.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub first_entries: u64,
+    /// Whether each of the first namespaces then inherits from the next one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub first_parents: bool,
     /// The maximum length of a value, in bytes.
     pub value_bytes: u64,
     /// The maximum pause of a client between two operations.
@@ -53,6 +64,18 @@ pub struct Workload {
     /// Only these operations. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Vec<Operation>>,
+}
+
+/// A program that follows its configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Application {
+    /// With the live view of the client.
+    Live,
+    /// With the feed of `confman run` and `confman render`.
+    Feed,
+    /// With blocking queries.
+    Consul,
 }
 
 /// An option of operations.
@@ -84,7 +107,7 @@ pub enum Share {
     Hurry,
     /// It begins at the same moment as those of other clients.
     Together,
-    /// It is about an entry that change requests write.
+    /// It is about a key whose values are all numbers. Change requests use those, except with `SameKeys`.
     Reviewed,
     DryRun,
     /// It writes without the approvals that a policy requires.
@@ -99,8 +122,18 @@ pub enum Share {
     Sealed,
     /// It reads secrets without their values.
     Masked,
-    /// It is a write of Consul with `cas`. Only a run with this option has clients of Consul.
+    /// It is a write of Consul with `cas`.
     Cas,
+    /// A change request or a schema is about the keys that all other requests use.
+    SameKeys,
+    /// A file has any format.
+    Format,
+    /// It accepts a compressed response.
+    Gzip,
+    /// After a rare event, it reads what that has touched.
+    Look,
+    /// A client with the library also uses it for API keys, quotas and reviews.
+    Managed,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -112,6 +145,9 @@ pub struct Operation {
     pub client: u64,
     /// Its earliest time, from the start of the faults on. `None` if it comes when the cluster has recovered from them.
     pub at_ms: Option<u64>,
+    /// The rest of that time. With it, a list of the drawn operations has the same run.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub and_ns: u64,
     /// The node that receives the request first.
     pub node: u64,
     /// The kind of request.
@@ -122,7 +158,7 @@ pub struct Operation {
 }
 
 /// The percentages that a seed chooses from.
-const SHARES: [(Share, &[u32]); 14] = [
+const SHARES: [(Share, &[u32]); 16] = [
     (Share::Session, &[0, 30, 90]),
     (Share::Linearizable, &[0, 15, 50]),
     (Share::Past, &[0, 15, 50]),
@@ -137,6 +173,8 @@ const SHARES: [(Share, &[u32]); 14] = [
     (Share::Head, &[0, 5]),
     (Share::Hurry, &[0, 30, 75]),
     (Share::Together, &[0, 30, 90]),
+    (Share::Look, &[0, 25, 50]),
+    (Share::Managed, &[50]),
 ];
 
 impl Workload {
@@ -152,13 +190,16 @@ impl Workload {
             patience_ms: *pick(rng, &[1_000, 3_000, 8_000]),
             with_library: rng.random_range(0..=clients) * pick(rng, &[0, 1, 1]) * 2 / 3,
             watchers: *pick(rng, &[0, 1, 2, 3]),
+            watch_ms: None,
+            applications: Vec::new(),
             namespaces: *pick(rng, &[1, 2, 4, 6]),
             keys: *pick(rng, &[1, 3, 3, 10, 10, 50, 500]),
             first_entries: *pick(rng, &[0, 0, 30, 300]),
+            first_parents: false,
             value_bytes: *pick(rng, &[32, 32, 32, 300, 300, 5_000, 40_000]),
             pause_ms: *pick(rng, &[20, 50, 100, 200, 200, 400, 400, 1_000]),
             calm_operations: *pick(rng, &[0, 80, 160]) / clients,
-            calm_lag_ms: 0,
+            calm_lag_ms: *pick(rng, &[0, 30]),
             mix,
             shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
             operations: None,
@@ -170,14 +211,19 @@ impl Workload {
         REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind))
     }
 
-    /// Whether it has parents and secrets.
+    /// Whether it has parents or secrets.
     pub fn has_environments(&self) -> bool {
-        self.shares.contains_key(&Share::Effective)
+        self.shares.contains_key(&Share::Effective) || self.shares.contains_key(&Share::Sealed)
     }
 
-    /// Whether it has clients of Consul's KV API.
-    pub fn has_consul(&self) -> bool {
-        self.shares.contains_key(&Share::Cas)
+    /// The weight of the kinds that belong to no feature.
+    pub(super) fn basic_weight(&self) -> u32 {
+        KINDS.iter().filter_map(|(kind, ..)| self.mix.get(*kind)).sum()
+    }
+
+    /// Like [`Workload::has`], but draws nothing if the run lacks the option. So a new option changes no saved run.
+    pub fn has_option(&self, share: Share, rng: &mut StdRng) -> bool {
+        self.shares.contains_key(&share) && self.has(share, rng)
     }
 
     /// Draws whether an operation has an option.
@@ -197,10 +243,9 @@ impl Workload {
         let pause_ms = |hurry: u32| self.clients * disturbed_ms * 200 / operations_max / u64::from(100 - hurry);
         let hurry = self.shares.get(&Share::Hurry).copied().unwrap_or(0);
         if self.pause_ms < pause_ms(hurry) {
-            self.pause_ms = pause_ms(hurry.max(60));
+            self.pause_ms = pause_ms(hurry.max(60)).max(FAST_PAUSE_MS + 1);
             self.shares.extend([(Share::Hurry, hurry.max(60)), (Share::Together, 70)]);
         }
-        let share = if self.has_environments() { 2 } else { 4 };
-        self.calm_operations = self.calm_operations.min(operations_max / share / self.clients);
+        self.calm_operations = self.calm_operations.min(operations_max / 4 / self.clients);
     }
 }

@@ -7,6 +7,7 @@
 //! Any change of a schedule can change the whole run. So each candidate is tried with several scheduler seeds. The one
 //! that violates the law becomes part of the schedule.
 
+mod causes;
 mod ddmin;
 mod liveness;
 mod passes;
@@ -41,6 +42,8 @@ pub struct Failure {
     pub at_ms: u64,
     /// The faults that have started.
     pub fired: BTreeSet<u64>,
+    /// The operations on which a wrong response depends, and then its own.
+    pub causes: Vec<String>,
 }
 
 /// The result of a search.

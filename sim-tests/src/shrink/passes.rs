@@ -1,6 +1,8 @@
+use std::collections::BTreeSet;
+
 use super::ddmin::ddmin;
 use super::search::Search;
-use super::{Failure, liveness, simpler};
+use super::{Failure, causes, liveness, simpler};
 use crate::host::net::Lost;
 use crate::schedule::{Fault, Operation, Schedule};
 
@@ -9,10 +11,19 @@ const AFTER_VIOLATION_MS: u64 = 200;
 
 /// Runs all passes, the most effective ones first, until a round removes nothing.
 pub fn all(search: &mut Search<'_>, failure: Option<&Failure>) {
-    if let Some(Failure { at_ms, fired }) = failure {
+    if let Some(failure) = failure.filter(|failure| !failure.causes.is_empty()) {
+        search.pass("the writes on which the response depends");
+        search.take_first(&simpler::fewer_checks(&search.best));
+        search.list_what_was_drawn();
+        search.take_first(&causes::slices(&search.best, failure));
+    }
+    if let Some(Failure { at_ms, fired, .. }) = failure {
         search.pass("what never happened, or came after the violation");
         search.take_first(&simpler::what_happened(&search.best, at_ms + AFTER_VIOLATION_MS, fired));
     }
+    search.pass("later checks, watchers and applications");
+    search.descend(simpler::fewer_checks);
+    search.descend(simpler::fewer_bystanders);
     search.pass("splits and moves");
     search.descend(simpler::fewer_group_steps);
     search.pass("time");
@@ -55,6 +66,9 @@ fn round(search: &mut Search<'_>) {
     lost_messages(search);
     search.pass("idle time");
     search.descend(simpler::without_gaps);
+    search.pass("later checks, watchers and applications");
+    search.descend(simpler::fewer_checks);
+    search.descend(simpler::fewer_bystanders);
     search.pass("each fault");
     search.descend(simpler::simpler_faults);
     search.pass("settings");
@@ -76,12 +90,25 @@ fn clients(search: &mut Search<'_>) {
         search.descend(simpler::fewer_drawing_clients);
         search.list_what_was_drawn();
     }
+    kinds(search);
     let Some(all) = search.best.workload.operations.clone() else { return };
     let with = |best: &Schedule, clients: &[u64]| {
         let kept = all.iter().filter(|operation| clients.contains(&operation.client));
         simpler::with_operations(best, kept.cloned().collect())
     };
     ddmin(simpler::clients(&search.best), |candidates| take_first(search, candidates, with));
+}
+
+/// Most failures need only a few kinds of requests.
+fn kinds(search: &mut Search<'_>) {
+    let Some(all) = search.best.workload.operations.clone() else { return };
+    let with = |best: &Schedule, kinds: &[&str]| {
+        simpler::with_operations(best, all.iter().filter(|it| kinds.contains(&&*it.kind)).cloned().collect())
+    };
+    // Nearly all of them need sets.
+    let mut others = BTreeSet::from_iter(all.iter().map(|it| it.kind.as_str()));
+    others.remove("set");
+    ddmin(Vec::from_iter(others), |all| take_first(search, all, |best, kinds| with(best, &[kinds, &["set"]].concat())));
 }
 
 fn operations(search: &mut Search<'_>) {

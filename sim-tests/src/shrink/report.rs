@@ -43,7 +43,7 @@ pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
     match &to.workload.operations {
         Some(operations) => {
             for operation in operations {
-                let Operation { id, client, at_ms, node, kind, namespace, key } = operation;
+                let Operation { id, client, at_ms, node, kind, namespace, key, .. } = operation;
                 let when = at_ms.map_or("after the faults".to_owned(), |at_ms| format!("at {at_ms} ms"));
                 lines.push(format!("left   {id}: client {client} {when} asks node {node}: {kind} {namespace}/-/{key}"));
             }
@@ -86,7 +86,8 @@ fn when(when: &When) -> String {
                 Where::One(Whose::Any) => "any node".to_owned(),
                 Where::One(Whose::Leader) => "the leader".to_owned(),
             };
-            format!("at {:?} number {} of {node} from {} ms on", at.point, at.nth, at.from_ms)
+            let during = at.during.as_ref().map(|kind| format!(", during the next {kind}")).unwrap_or_default();
+            format!("at {:?} number {} of {node} from {} ms on{during}", at.point, at.nth, at.from_ms)
         }
     }
 }

@@ -42,6 +42,28 @@ fn cut(schedule: &Schedule, disturbed_ms: u64) -> Schedule {
     short
 }
 
+/// Removes what follows the faults, which makes all later trials cheaper: first all of it, then each part.
+pub fn fewer_checks(schedule: &Schedule) -> Vec<Schedule> {
+    let all = schedule.checks.iter().flatten().copied();
+    let each = all.clone().map(|gone| (Some(all.clone().filter(|it| *it != gone).collect()), schedule.drill));
+    let candidates = [(Some(BTreeSet::new()), None), (schedule.checks.clone(), None)].into_iter().chain(each);
+    candidates
+        .map(|(checks, drill)| Schedule { checks, drill, ..schedule.clone() })
+        .filter(|it| it != schedule)
+        .collect()
+}
+
+/// Removes watchers and applications.
+pub fn fewer_bystanders(schedule: &Schedule) -> Vec<Schedule> {
+    let Workload { watchers, applications, .. } = &schedule.workload;
+    let with = |(watchers, kept): (u64, usize)| {
+        let workload = Workload { watchers, applications: applications[..kept].to_vec(), ..schedule.workload.clone() };
+        Schedule { workload, ..schedule.clone() }
+    };
+    let fewer = [(0, 0), (0, applications.len()), (*watchers, 0), (*watchers, applications.len().saturating_sub(1))];
+    fewer.into_iter().map(with).filter(|it| it != schedule).collect()
+}
+
 /// Shorter schedules.
 pub fn shorter(schedule: &Schedule) -> Vec<Schedule> {
     let now = schedule.disturbed_ms;
@@ -71,21 +93,8 @@ pub fn without_gaps(schedule: &Schedule) -> Vec<Schedule> {
 
 /// Moves all times in a schedule, including its end.
 fn moved(schedule: &Schedule, to: impl Fn(u64) -> u64) -> Schedule {
-    let mut moved = Schedule { disturbed_ms: to(schedule.disturbed_ms), ..schedule.clone() };
-    for fault in &mut moved.faults {
-        match &mut fault.when {
-            When::AtMs(at_ms) => *at_ms = to(*at_ms),
-            When::At(at) => at.from_ms = to(at.from_ms),
-        }
-    }
-    if let Some(operations) = &mut moved.workload.operations {
-        for operation in operations {
-            operation.at_ms = operation.at_ms.map(&to);
-        }
-    }
-    for step in moved.groups.iter_mut().flat_map(|plan| &mut plan.steps) {
-        step.at_ms = to(step.at_ms);
-    }
+    let mut moved = schedule.clone();
+    moved.move_times(to);
     moved
 }
 
@@ -201,6 +210,7 @@ pub fn plainer_operations(schedule: &Schedule) -> Vec<Schedule> {
         all,
         Workload { value_bytes: 0, ..now.clone() },
         Workload { first_entries: 0, ..now.clone() },
+        Workload { first_parents: false, ..now.clone() },
         Workload { with_library: 0, ..now.clone() },
     ];
     for share in now.shares.keys() {
@@ -214,7 +224,7 @@ pub fn plainer_operations(schedule: &Schedule) -> Vec<Schedule> {
         .collect()
 }
 
-/// Removes splits and moves: first all but one, then single ones. A move needs an earlier split.
+/// Removes splits and moves: first all, then all but one, then single ones. A move needs an earlier split.
 pub fn fewer_group_steps(schedule: &Schedule) -> Vec<Schedule> {
     let Some(plan) = &schedule.groups else { return Vec::new() };
     let all = &plan.steps;
@@ -225,7 +235,8 @@ pub fn fewer_group_steps(schedule: &Schedule) -> Vec<Schedule> {
         first.is_none_or(|step| !matches!(step.change, GroupChange::Move { .. }))
     };
     let with = |steps| Schedule { groups: Some(GroupPlan { steps, ..plan.clone() }), ..schedule.clone() };
-    alone.chain(without).filter(is_valid).map(with).collect()
+    let none = schedule.liveness.is_none().then(|| Schedule { groups: None, ..schedule.clone() });
+    none.into_iter().chain(alone.chain(without).filter(is_valid).map(with)).collect()
 }
 
 /// Simplifies single faults: shorter, or on fewer nodes.
@@ -282,8 +293,7 @@ fn usual_knobs() -> Knobs {
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
     let usual = usual_knobs();
-    let steps: [&dyn Fn(&mut Schedule); 18] = [
-        &|to| to.drill = None,
+    let steps: [&dyn Fn(&mut Schedule); 16] = [
         &|schedule| schedule.knobs.memory_bytes = None,
         &|to| to.knobs.silent_at_start = None,
         &|to| (to.knobs.heartbeat_ms, to.knobs.election_timeout_ms) = (usual.heartbeat_ms, usual.election_timeout_ms),
@@ -302,7 +312,6 @@ pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
         &|to| to.disk = DiskSettings { access_us: DiskSettings::default().access_us, ..to.disk.clone() },
         &|to| to.knobs.history = usual.history,
         &|to| to.knobs.limits.clear(),
-        &|to| to.workload.watchers = 0,
         &|to| to.expect = Expect::Holds,
     ];
     let with = |steps: &[&dyn Fn(&mut Schedule)]| {

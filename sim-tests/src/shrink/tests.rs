@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::*;
 use crate::host::net::Lost;
-use crate::schedule::{Expect, Fault, GROUP_SEEDS, Operation, What, When, Who, atlas, generate};
+use crate::schedule::{Expect, Fault, Feature, GROUP_SEEDS, Operation, What, When, Who, atlas, generate_with};
 
 /// A trial in which a schedule violates the law if `needs` returns true.
 struct Pretend<F> {
@@ -43,25 +43,39 @@ impl<F: Fn(&Schedule) -> bool + Sync> Trial for Pretend<F> {
 
 /// A violation at this time, after all faults have fired.
 fn failure(at_ms: u64) -> Failure {
-    Failure { at_ms, fired: (0..1_000).collect() }
+    Failure { at_ms, fired: (0..1_000).collect(), causes: Vec::new() }
 }
 
 /// An operation from a list of 400, by five clients over 20 seconds.
 fn operation(number: u64) -> Operation {
     let [id, kind, namespace, key] = [&format!("o{number}"), "set", "a", "k"].map(str::to_owned);
-    Operation { id, client: number % 5 + 1, at_ms: Some(number * 50), node: number % 3 + 1, kind, namespace, key }
+    Operation {
+        id,
+        client: number % 5 + 1,
+        at_ms: Some(number * 50),
+        and_ns: 0,
+        node: number % 3 + 1,
+        kind,
+        namespace,
+        key,
+    }
+}
+
+fn long(seed: u64) -> Schedule {
+    generate_with(seed, &[Feature::Long])
 }
 
 /// A schedule with enough faults, nodes and clients.
 fn rich() -> Schedule {
     let many = |schedule: &Schedule| {
         schedule.faults.len() >= 15
+            && schedule.groups.is_none()
             && schedule.expect == Expect::Holds
             && (schedule.nodes, schedule.spares) == (5, 0)
             && schedule.workload.clients > 4
             && fits(3, schedule, &[2, 9, 14])
     };
-    (0..).map(generate).find(many).expect("some seed has them")
+    (0..).map(long).find(many).expect("some seed has them")
 }
 
 /// Whether these faults are valid in a cluster of this size.
@@ -137,9 +151,9 @@ fn drawn_operations_become_a_list_where_that_breaks_the_law_too() {
 #[test]
 fn faults_that_never_fired_and_later_splits_go_with_the_first_run() {
     let has_steps = |schedule: &Schedule| schedule.groups.as_ref().is_some_and(|plan| plan.steps.len() > 2);
-    let from = GROUP_SEEDS.map(generate).find(|from| has_steps(from) && from.faults.len() > 3).unwrap();
+    let from = GROUP_SEEDS.map(long).find(|from| has_steps(from) && from.faults.len() > 3).unwrap();
     let (steps, fired) = (&from.groups.as_ref().unwrap().steps, [from.faults[0].id].into());
-    let failure = Failure { at_ms: steps[1].at_ms - 200, fired };
+    let failure = Failure { at_ms: steps[1].at_ms - 200, fired, causes: Vec::new() };
     let (limits, mut first) = (Limits { jobs: 1, schedulers: 0, time_up: &|| false }, None);
     let shrunk = shrink(from.clone(), Some(&failure), &Pretend::new(|_| true), &limits, &mut |step| {
         if step.trials == 1 {
@@ -283,4 +297,14 @@ fn limits_that_need_fewer_operations_are_tried_before_operations_go() {
     let shrunk = trial.shrink(&from, None);
     assert_eq!(ids(&shrunk.schedule).1.len(), 1);
     assert!(shrunk.schedule.knobs.snapshot_log_bytes <= 4_000);
+}
+
+#[test]
+fn the_causes_of_a_response_are_tried_first() {
+    let causes = ["o3", "o111", "o200"].map(str::to_owned).to_vec();
+    let trial = Pretend::new(|schedule: &Schedule| causes.iter().all(|id| has_operation(schedule, id)));
+    let limits = Limits { jobs: 1, schedulers: 0, time_up: &|| trial.trials.load(Ordering::Relaxed) >= 3 };
+    let failure = Failure { causes: causes.clone(), ..failure(10_000) };
+    let shrunk = shrink(rich(), Some(&failure), &trial, &limits, &mut |_| {});
+    assert_eq!(ids(&shrunk.schedule), (vec![], causes.clone()));
 }

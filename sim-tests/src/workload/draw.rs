@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
 
-use super::{Memory, Session, kind_named};
+use super::{Memory, PLAN, Session, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -58,9 +58,15 @@ impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
         self.prefer_reviewed_key();
-        self.stretch_name();
+        let is_usual = !["consulSet", "consulDelete", "spring", PLAN].contains(&kind);
+        if is_usual {
+            self.stretch_name();
+        }
         let draw = kind_named(kind).expect("a schedule has only known kinds").2;
         let drawn = Drawn { plain: draw(self), name: self.name.clone(), secret: self.secret(), idempotency_key: None };
+        if !is_usual {
+            return drawn;
+        }
         let drawn = self.with_review_options(drawn);
         let mut drawn = self.with_environment_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
@@ -88,10 +94,18 @@ impl Draw<'_> {
 
     /// Adds the credential, the idempotency key, and what the session requires.
     pub fn complete(&mut self, drawn: &Drawn, session: &Session) -> Plain {
-        if drawn.plain.path.starts_with(CONSUL) {
-            return drawn.plain.clone().with("x-consul-token", &drawn.secret);
+        let mut plain = drawn.plain.clone();
+        if self.has_option(Share::Gzip) {
+            // A small body is compressed only for a client that refuses a plain one.
+            plain = plain.with("accept-encoding", self.pick(&["gzip", "gzip, identity;q=0"]));
         }
-        let mut plain = drawn.plain.clone().with_key(&drawn.secret, self.one_in(2));
+        if plain.path.starts_with(CONSUL) {
+            return plain.with("x-consul-token", &drawn.secret);
+        }
+        plain = plain.with_key(&drawn.secret, self.one_in(2));
+        if plain.path.starts_with("/spring/") {
+            return plain;
+        }
         if let Some(key) = &drawn.idempotency_key {
             plain = plain.with("idempotency-key", if self.one_in(2) { format!("\"{key}\"") } else { key.clone() });
         }
@@ -128,8 +142,9 @@ impl Draw<'_> {
             Some(from) if self.one_in(2) => plain.with("last-event-id", from),
             from => plain.asking("from", from),
         };
-        let wait = Duration::from_millis(self.pick(&[0, 100, 100, 2_000]));
-        plain.patience = wait + Duration::from_secs(3);
+        let longest_ms = self.workload.watch_ms.unwrap_or(2_000);
+        let wait = Duration::from_millis(self.pick(&[0, 100, 100, longest_ms]));
+        plain.patience = wait + Duration::from_millis(longest_ms * 3 / 2);
         if wait.is_zero() || self.one_in(2) {
             return plain.asking("wait", [format!("{}ms", wait.as_millis())]);
         }
@@ -140,9 +155,8 @@ impl Draw<'_> {
         self.workload.has(share, self.rng)
     }
 
-    /// Draws nothing if the seed lacks the option, so that other seeds do not depend on it.
     pub(super) fn has_option(&mut self, share: Share) -> bool {
-        self.workload.shares.contains_key(&share) && self.has(share)
+        self.workload.has_option(share, self.rng)
     }
 
     pub fn one_in(&mut self, count: u32) -> bool {

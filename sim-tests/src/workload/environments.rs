@@ -1,15 +1,15 @@
-//! The kinds and options of requests about parents and secrets, and the reads over several namespaces.
+//! The kinds and options of requests about parents and secrets.
 
 use axum::http::Method;
 use serde_json::{Value, json};
 
-use super::draw::{CONSUL, Draw, Drawn, escaped};
+use super::draw::{Draw, Drawn};
 use super::kinds::Kind;
 use crate::clients::Plain;
 use crate::laws::plain_text::MARK;
 use crate::schedule::{NAMESPACES, Share};
 
-pub const ENVIRONMENT_KINDS: &[Kind] = &[
+pub const PARENT_KINDS: &[Kind] = &[
     ("setParents", 6, |d| {
         // Mostly those that come later, so that few make a cycle.
         let all = &NAMESPACES[..d.workload.namespaces];
@@ -22,35 +22,16 @@ pub const ENVIRONMENT_KINDS: &[Kind] = &[
         d.conditional(Plain::put(d.of("namespaces"), body), (d.name.0.clone(), String::new()))
     }),
     // The other namespaces are seldom empty, and so seldom deleted.
-    ("shortLived", 4, |d| {
+    ("shortLived", 3, |d| {
         let path = format!("/api/v1/namespaces/{}%2Fshort", &d.name.0[..1]);
         let parents = Vec::from_iter(d.one_in(2).then(|| d.name.0.clone()));
         if d.one_in(2) { Plain::delete(path) } else { Plain::put(path, json!({ "parents": parents })) }
     }),
-    ("compare", 3, |d| {
-        let plain = Plain::get(d.of("diff")).asking("against", [escaped(d.pick(&NAMESPACES[..d.workload.namespaces]))]);
-        plain.asking("from", d.past()).asking("to", d.past()).asking("limit", d.limit())
-    }),
-    ("search", 3, |d| {
-        let text = d.extreme(256).map_or_else(
-            || d.pick(&["K", "k1", "db", "C1-", "VVV", "1", "secret", "."]).to_owned(),
-            |length| "v".repeat(length),
-        );
-        Plain::get("/api/v1/search").asking("q", [text]).asking("limit", d.limit())
-    }),
-    ("tree", 4, |d| {
-        let (namespace, key) = d.name.clone();
-        let (end, switch) = match d.pick(&["", "recurse", "recurse", "keys"]) {
-            "" => {
-                (format!("/{}{}", if key.contains('/') { "-/" } else { "" }, escaped(&key).replace("%2F", "/")), None)
-            }
-            switch => (d.pick(&["", "/", "/", "/k", "/k1", "/-/db"]).to_owned(), Some(switch)),
-        };
-        let switches = switch.into_iter().chain(d.one_in(3).then_some("stale"));
-        switches.fold(Plain::get(format!("{CONSUL}{namespace}{end}")), |plain, switch| plain.asking(switch, [""]))
-    }),
-    ("rotateKeyring", 1, |d| Plain::post("/api/v1/keyring/rotate", None).asking("force", d.one_in(2).then_some(true))),
 ];
+
+pub const SECRET_KINDS: &[Kind] = &[("rotateKeyring", 1, |d| {
+    Plain::post("/api/v1/keyring/rotate", None).asking("force", d.one_in(2).then_some(true))
+})];
 
 impl Draw<'_> {
     /// Sometimes makes the body of a set that of a secret, or says that it is plain.

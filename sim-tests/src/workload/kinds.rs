@@ -1,16 +1,19 @@
 //! All kinds of requests. A new one is a row here, its form in `model/parse.rs`, and its meaning in the model.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
-use super::{ENVIRONMENT_KINDS, REVIEW_KINDS, REVIEWED};
+use super::{CONSUL_KINDS, PARENT_KINDS, REVIEW_KINDS, REVIEWED, SECRET_KINDS, SPRING_KINDS};
 use crate::clients::Plain;
-use crate::schedule::Share;
+use crate::schedule::{NAMESPACES, Share};
 
 /// The name in a schedule, the usual weight, and how to draw it.
 pub type Kind = (&'static str, u32, fn(&mut Draw<'_>) -> Plain);
 
 pub const WATCH: &str = "watch";
+pub const PLAN: &str = "plan";
 
 pub const KINDS: &[Kind] = &[
     ("set", 16, |d| {
@@ -67,7 +70,11 @@ pub const KINDS: &[Kind] = &[
         let plain = d.filtered().asking("fields", fields).asking("limit", d.limit());
         d.conditional(plain, d.name.clone())
     }),
-    ("file", 2, |d| d.filtered().asking("format", ["json"])),
+    ("file", 2, |d| {
+        let format =
+            if d.has_option(Share::Format) { d.pick(&["yaml", "env", "dotenv", "properties"]) } else { "json" };
+        d.filtered().asking("format", [format])
+    }),
     ("history", 2, |d| Plain::get(d.below("history")).asking("limit", d.limit())),
     ("diff", 2, |d| {
         Plain::get(d.of("diff")).asking("from", [d.moment()]).asking("to", d.past()).asking("limit", d.limit())
@@ -82,6 +89,17 @@ pub const KINDS: &[Kind] = &[
         let path = if d.one_in(3) { "/api/v1/audit".to_owned() } else { d.of("audit") };
         Plain::get(path).asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0))
     }),
+    ("compare", 1, |d| {
+        let plain = Plain::get(d.of("diff")).asking("against", [escaped(d.pick(&NAMESPACES[..d.workload.namespaces]))]);
+        plain.asking("from", d.past()).asking("to", d.past()).asking("limit", d.limit())
+    }),
+    ("search", 1, |d| {
+        let text = d.extreme(256).map_or_else(
+            || d.pick(&["K", "k1", "db", "C1-", "VVV", "1", "secret", "."]).to_owned(),
+            |length| "v".repeat(length),
+        );
+        Plain::get("/api/v1/search").asking("q", [text]).asking("limit", d.limit())
+    }),
     ("namespace", 1, |d| d.conditional(Plain::get(d.of("namespaces")), (d.name.0.clone(), String::new()))),
     ("namespaces", 2, |d| {
         let prefix = d.pick(&[None, None, None, Some("a"), Some("a/"), Some("a/x"), Some("b")]);
@@ -94,8 +112,28 @@ pub const KINDS: &[Kind] = &[
     ("keys", 1, |_| Plain::get("/api/v1/keys")),
 ];
 
+/// A wish, in the form of the REST API. The client makes and executes the plan, as the commands do.
+pub const PLAN_KINDS: &[Kind] = &[(PLAN, 3, |d| {
+    let mut wish = match d.pick(&[0, 1, 2]) {
+        0 => {
+            let keys = BTreeSet::from([d.name.1.clone(), d.other_name().1, d.other_name().1]);
+            let edit =
+                |key| if d.one_in(3) { json!({ "key": key }) } else { json!({ "key": key, "set": d.content() }) };
+            json!({ "edits": Value::from_iter(keys.into_iter().map(edit)) })
+        }
+        1 => {
+            let (from, secret) = (d.pick(&NAMESPACES[..d.workload.namespaces]), d.other_name().1);
+            json!({ "promote": { "from": from, "prune": d.one_in(2), "secrets": [secret] } })
+        }
+        _ => json!({ "rollback": { "to": d.version().to_string(), "keepSecrets": d.one_in(2) } }),
+    };
+    wish["namespace"] = json!(d.name.0);
+    Plain::post("/api/v1/plans", Some(wish))
+})];
+
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
-    KINDS.iter().chain(REVIEW_KINDS).chain(ENVIRONMENT_KINDS).find(|kind| kind.0 == name)
+    let all = [KINDS, REVIEW_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
+    all.into_iter().flatten().find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {
@@ -104,6 +142,7 @@ impl Draw<'_> {
         let number = self.pick(&[0, 1, 25, 1_000_003]);
         let mut content = match self.pick(&[0, 1, 2, 3, 4]) {
             _ if self.name.1.starts_with(REVIEWED) => self.reviewed_content(),
+            0 | 1 if self.has_option(Share::SameKeys) => self.reviewed_content(),
             _ if !self.has(Share::Type) => json!({ "value": self.value() }),
             0 => json!({ "type": "number", "value": number.to_string() }),
             1 => json!({ "type": self.pick(&["json", "json", "yaml"]), "value": format!("{{\"number\": {number}}}") }),
@@ -140,7 +179,7 @@ impl Draw<'_> {
         }
         if !self.has(Share::Extreme) {
             compared.dedup();
-            let mut seen = std::collections::BTreeSet::new();
+            let mut seen = BTreeSet::new();
             names.retain(|name| seen.insert(name.clone()));
         }
         let compare = Value::from_iter(compared.into_iter().map(|name| {

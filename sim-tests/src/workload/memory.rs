@@ -7,13 +7,15 @@ use serde_json::Value;
 
 use super::{Drawn, REVIEWER};
 use crate::history::Answered;
-use crate::model::Name;
+use crate::model::{Name, consul_name};
 
 /// What all clients know, like a team that shares it.
 #[derive(Default)]
 pub struct Memory {
     /// The revisions of entries, and with an empty key of namespaces. The newest is the last.
     pub revisions: BTreeMap<Name, Vec<LogId>>,
+    /// The newest `ModifyIndex` of each key of Consul.
+    pub indexes: BTreeMap<String, u64>,
     /// The versions of responses, by the namespace of their requests.
     pub versions: BTreeMap<String, Vec<LogId>>,
     /// The revisions of lists over all groups, and the positions of watches.
@@ -78,6 +80,8 @@ impl Memory {
         {
             self.add_revision(name.clone(), version);
         }
+        let of_consul = body.as_array().into_iter().flatten();
+        self.indexes.extend(of_consul.filter_map(|it| Some((text(it.get("Key")?), it["ModifyIndex"].as_u64()?))));
         let results = body["results"].as_array().into_iter().flatten();
         for row in [body].into_iter().chain(results).chain(told.items().iter().take(3)) {
             let namespace = row.get("namespace").or(row.get("path")).map(text);
@@ -127,6 +131,8 @@ impl Memory {
     }
 
     fn add_revision(&mut self, name: Name, revision: LogId) {
+        let newest = self.indexes.entry(consul_name(&name.0, &name.1)).or_default();
+        *newest = revision.index.0.max(*newest);
         let revisions = self.revisions.entry(name).or_default();
         if let Err(place) = revisions.binary_search(&revision) {
             revisions.insert(place, revision);

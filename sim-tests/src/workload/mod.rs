@@ -7,12 +7,14 @@ mod draw;
 mod environments;
 mod kinds;
 mod memory;
+mod protocols;
 mod reviews;
 #[cfg(test)]
 mod tests;
 
 pub use draw::{Draw, Drawn, key_name};
-pub use environments::ENVIRONMENT_KINDS;
-pub use kinds::{KINDS, WATCH, kind_named};
+pub use environments::{PARENT_KINDS, SECRET_KINDS};
+pub use kinds::{KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
+pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};

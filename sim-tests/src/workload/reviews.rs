@@ -1,7 +1,6 @@
 //! The kinds of requests about change requests, policies and hooks.
 //!
-//! They use the namespaces of all clients, so that policies, direct writes, quotas and splits meet. Change requests
-//! have keys of their own.
+//! They use the namespaces of all clients, so that policies, direct writes, quotas and splits meet.
 
 use axum::http::Method;
 use serde_json::{Value, json};
@@ -14,7 +13,7 @@ use crate::host::receivers::HOST;
 use crate::model::Name;
 use crate::schedule::Share;
 
-/// The beginning of the keys that change requests write.
+/// The beginning of the keys whose values are all numbers.
 pub const REVIEWED: &str = "limit";
 /// The beginning of the names of the API keys that may approve everything.
 pub const REVIEWER: &str = "reviewer";
@@ -68,10 +67,10 @@ pub const REVIEW_KINDS: &[Kind] = &[
 ];
 
 impl Draw<'_> {
-    /// Sometimes lets a request of any kind be about an entry that change requests write.
+    /// Sometimes lets a request of any kind be about a key with numbers.
     pub(super) fn prefer_reviewed_key(&mut self) {
         if self.has_option(Share::Reviewed) {
-            self.name = self.reviewed_name();
+            self.name = self.numeric_name();
         }
     }
 
@@ -95,6 +94,10 @@ impl Draw<'_> {
     }
 
     fn reviewed_name(&mut self) -> Name {
+        if self.has_option(Share::SameKeys) { (self.name.0.clone(), self.other_name().1) } else { self.numeric_name() }
+    }
+
+    fn numeric_name(&mut self) -> Name {
         (self.name.0.clone(), format!("{REVIEWED}{}", self.pick(&[0, 1, 2, 3, 4, 5])))
     }
 
@@ -157,7 +160,8 @@ impl Draw<'_> {
 
     /// The model knows only these keywords.
     fn schemas(&mut self) -> Value {
-        let patterns = [format!("{REVIEWED}*"), format!("{REVIEWED}*"), format!("{REVIEWED}0"), "*1".to_owned()];
+        let start = if self.has_option(Share::SameKeys) { "k" } else { REVIEWED };
+        let patterns = [format!("{start}*"), format!("{start}*"), format!("{start}0"), "*1".to_owned()];
         let schemas = [
             json!({ "type": "integer", "maximum": 25 }),
             json!({ "type": "integer" }),

@@ -15,7 +15,7 @@ use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::nodes::RealNodes;
 use crate::runtime::sleep;
-use crate::schedule::{ENVIRONMENT_SEEDS, REVIEW_SEEDS, generate};
+use crate::schedule::generate;
 use crate::seed::stream;
 use crate::trace::Trace;
 use crate::world::World;
@@ -26,7 +26,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
-    ("it only combines reads that clients draw, and src/plan/tests checks the result", &["/api/v1/plans"]),
+    ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),
@@ -63,9 +63,8 @@ fn drawn() -> Vec<Plain> {
     let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
     let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
-    let seeds = (0..50).chain(REVIEW_SEEDS.take(150)).chain(ENVIRONMENT_SEEDS.take(50));
-    for workload in &Vec::from_iter(seeds.map(|seed| generate(seed).workload)) {
-        for kind in workload.mix.keys().flat_map(|kind| [kind; 8]) {
+    for workload in &Vec::from_iter((0..350).map(|seed| generate(seed).workload)) {
+        for kind in workload.mix.keys().filter(|kind| *kind != PLAN).flat_map(|kind| [kind; 8]) {
             let mut draw = Draw { rng, workload, memory, id: "id", name: ("a".to_owned(), "k".to_owned()) };
             let request = draw.request(kind);
             drawn.push(draw.complete(&request, &session).with("x-request-id", "id"));

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::program::{sim, text};
 use serde_json::Value;
-use sim_tests::schedule::{Expect, Fault, Schedule, What, When, Who, generate};
+use sim_tests::schedule::{Fault, Schedule, What, When, Who, generate};
 use tempfile::TempDir;
 
 /// Runs the command. Its output must contain these texts.
@@ -21,8 +21,7 @@ fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
 
 /// A second of operations without faults.
 fn short() -> Schedule {
-    let expect = Expect::Holds;
-    Schedule { nodes: 1, disturbed_ms: 1_000, faults: Vec::new(), expect, drill: None, ..generate(4) }
+    Schedule { nodes: 1, ..crate::faults::ordinary(4) }
 }
 
 /// No node ever starts an election, so the cluster does not serve requests in time, which violates a law.
@@ -110,7 +109,14 @@ fn a_swarm_counts_its_seeds_and_says_what_it_did_not_run() {
     expect(
         &["swarm", "--seeds", "2", "--from", "5", "--json", &text(&json)],
         0,
-        &["2 seeds in", "2 holds", "times real time per core", "writes acknowledged", "points warm"],
+        &[
+            "2 seeds in",
+            "2 holds",
+            "times real time per core",
+            "writes acknowledged",
+            "points warm",
+            "step and fault met",
+        ],
     );
     let written: Value = serde_json::from_str(&std::fs::read_to_string(&json).unwrap()).unwrap();
     assert_eq!((&written["done"], &written["from"]), (&2.into(), &5.into()));
@@ -149,4 +155,25 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     expect(&["run", "--schedule", &out], 1, &["VIOLATED: requests are served"]);
     let sound = file(&folder, "short.json", &short());
     expect(&["shrink", "--schedule", &sound, "--out", &out], 3, &["nothing to shrink"]);
+}
+
+#[test]
+fn a_search_writes_its_failures_and_a_corpus_that_does_not_depend_on_the_jobs() {
+    let folder = TempDir::new().unwrap();
+    let [first, one, other, failures] =
+        ["first", "one", "other", "failures"].map(|name| text(&folder.path().join(name)));
+    let lines = [short(), without_leader()].map(|schedule| serde_json::to_string(&schedule).unwrap());
+    std::fs::write(&first, lines.join("\n")).unwrap();
+    for (jobs, corpus) in [("1", &one), ("2", &other)] {
+        let search = ["search", "--runs", "2", "--corpus", &first, "--failures", &failures];
+        expect(
+            &[&search[..], &["--jobs", jobs, "--write-corpus", corpus]].concat(),
+            1,
+            &["4 runs, 3 kept", "run 1: VIOLATED"],
+        );
+    }
+    let [one, other] = [one, other].map(|path| std::fs::read_to_string(path).unwrap());
+    assert!(one == other && one.lines().count() > 1);
+    expect(&["run", "--schedule", &format!("{failures}/search-1-1.json")], 1, &["VIOLATED"]);
+    expect(&["search", "--runs", "1", "--with", "damage,members"], 2, &["no run has both damage and members"]);
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use crate::program::{sim, text};
 use serde_json::Value;
 use sim_tests::schedule::{
-    At, Damaged, Expect, Fault, Knobs, Operation, Point, Schedule, Share, StoreLoss, What, When, Where, Who, Whose,
-    Workload, generate,
+    At, Damaged, Expect, Fault, Feature, Knobs, Operation, Point, Schedule, Share, StoreLoss, What, When, Where, Who,
+    Whose, Workload, generate_with,
 };
 use tempfile::TempDir;
 
@@ -84,9 +84,25 @@ fn holds(schedule: &Schedule) -> (Vec<Operation>, Events) {
     (operations, Events(trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()))
 }
 
+/// A long run of three nodes, without faults, operators and low limits.
+pub fn ordinary(seed: u64) -> Schedule {
+    let text = serde_json::json!({
+        "version": 3, "commit": "unknown", "seed": seed, "nodes": 3, "disturbedMs": 1_000, "faults": [], "expect": "holds",
+        "knobs": {
+            "heartbeatMs": 100, "electionTimeoutMs": [300, 600], "appendEntriesMax": 2, "logEntriesKept": 1,
+            "segmentBytes": 16_384, "snapshotLogBytes": 4_096, "followerWrites": "redirect",
+            "history": { "retentionMs": 1_000, "bytes": 1 << 30 },
+        },
+        "workload": { "clients": 2, "patienceMs": 1_000, "namespaces": 1, "keys": 3, "valueBytes": 32, "pauseMs": 200, "mix": { "set": 1 } },
+        "network": { "delayUs": [500, 8_000] },
+        "disk": { "accessUs": [5, 60], "syncUs": [50, 300], "storeBreaks": 0.15, "storeEmpties": 0.05 },
+    });
+    Schedule::parse(&text.to_string()).unwrap()
+}
+
 /// Three nodes, three busy clients, small logs and snapshots.
 fn calm(faults: Vec<Fault>) -> Schedule {
-    let base = generate(1);
+    let base = ordinary(1);
     Schedule {
         nodes: 3,
         knobs: Knobs {
@@ -103,9 +119,12 @@ fn calm(faults: Vec<Fault>) -> Schedule {
             patience_ms: 2_000,
             with_library: 0,
             watchers: 1,
+            watch_ms: None,
+            applications: Vec::new(),
             namespaces: 1,
             keys: 20,
             first_entries: 0,
+            first_parents: false,
             value_bytes: 300,
             pause_ms: 40,
             calm_operations: 0,
@@ -244,7 +263,13 @@ fn a_disk_that_fails_stops_its_node() {
 
 #[test]
 fn a_leader_whose_disk_hangs_is_replaced() {
-    let at = At { point: Point::AfterAppendBeforeSync, node: Where::One(Whose::Leader), nth: 2, from_ms: 1_500 };
+    let at = At {
+        point: Point::AfterAppendBeforeSync,
+        node: Where::One(Whose::Leader),
+        nth: 2,
+        from_ms: 1_500,
+        during: None,
+    };
     let hung = Fault { when: When::At(at), ..fault(Who::There, 0, What::HungCall { ms: 6_000 }) };
     does(vec![hung], |events| {
         let struck = events.of("fault").next().map_or(f64::MAX, seconds);
@@ -283,7 +308,13 @@ fn what_goes_on_for_good_goes_on_until_the_others_have_served_without() {
 
 #[test]
 fn a_fault_at_a_point_strikes_in_that_call() {
-    let at = At { point: Point::AfterAppendBeforeSync, node: Where::One(Whose::Leader), nth: 2, from_ms: 1_500 };
+    let at = At {
+        point: Point::AfterAppendBeforeSync,
+        node: Where::One(Whose::Leader),
+        nth: 2,
+        from_ms: 1_500,
+        during: None,
+    };
     let power = Fault { when: When::At(at), ..fault(Who::There, 100, What::PowerLoss) };
     does(vec![power], |events| {
         let struck = events.of("fault").next().map_or(0.0, seconds);
@@ -299,9 +330,12 @@ fn by_id(operations: &[Operation]) -> BTreeMap<String, Operation> {
 
 #[test]
 fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
-    let seed = (0..).find(|seed| generate(*seed).faults.len() > 8 && generate(*seed).expect == Expect::Holds);
-    let whole =
-        Schedule { disturbed_ms: 6_000, drill: None, ..generate(seed.expect("many seeds have so many faults")) };
+    let mut all = (0..).map(|seed| generate_with(seed, &[Feature::Long]));
+    let long =
+        all.find(|it| it.faults.len() > 8 && it.machines() == 3 && it.expect == Expect::Holds && it.groups.is_none());
+    let mut whole = Schedule { disturbed_ms: 6_000, drill: None, ..long.expect("many seeds have so many faults") };
+    // A look follows what has happened.
+    whole.workload.shares.remove(&Share::Look);
     let mut less = whole.clone();
     less.faults.retain(|fault| fault.id % 2 == 0);
     let (whole, less) = (by_id(&holds(&whole).0), by_id(&holds(&less).0));

@@ -1,5 +1,6 @@
 //! `sim swarm`: runs many seeds, each in its own process.
 
+mod pairs;
 pub mod progress;
 pub mod seeds;
 mod table;
@@ -17,11 +18,11 @@ use tally::Tally;
 
 use super::child::Apart;
 use super::failed;
-use super::origin::Origin;
+use super::origin::{Forced, Origin};
 use super::schedule::commit;
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 use crate::coverage::sites;
-use crate::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule, generate};
+use crate::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule};
 
 /// The maximum number of seeds to keep as files for each law or other failure.
 const KEPT_EACH: u64 = 3;
@@ -56,6 +57,8 @@ pub struct Arguments {
     /// Use only seeds in liveness mode, in which faults stay: add 5 * 10^15 to each seed
     #[arg(long, conflicts_with = "groups")]
     liveness: bool,
+    #[command(flatten)]
+    forced: Forced,
     /// Start no more seeds after this time: 90s, 10m, 8h
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     time_budget: Option<Duration>,
@@ -71,7 +74,7 @@ pub struct Arguments {
     /// Continue each run after a violation, and count every violated law.
     #[arg(long)]
     all_laws: bool,
-    /// Fail if a coverage point was not reached. List all unreached coverage points and log statements.
+    /// Fail if a coverage point was not reached. List all unreached coverage points, log statements and pairs.
     #[arg(long)]
     cold_fails: bool,
     /// Keep the schedules and results of failed seeds in this folder, for the first failures of each law.
@@ -95,6 +98,9 @@ struct Written<'a> {
 
 impl Arguments {
     pub fn run(self) -> ExitCode {
+        if let Err(why) = self.forced.check() {
+            return failed(&why);
+        }
         let from = if self.fresh {
             let first = first_of(today());
             println!("fresh seeds of {}: again with --from {first}", today());
@@ -127,7 +133,7 @@ impl Arguments {
             }
         }
         if let Some(seed) = tally.laws.values().filter_map(|seeds| seeds.first()).min() {
-            println!("{}", Origin::of_seed(*seed).next_steps());
+            println!("{}", self.forced.seed(*seed).next_steps());
         }
         ExitCode::from(tally.code(missing > 0, self.cold_fails))
     }
@@ -147,7 +153,7 @@ impl Arguments {
         };
         let work = || {
             while let Some(seed) = next() {
-                let mut summary = self.apart(&Origin::of_seed(seed)).run();
+                let mut summary = self.apart(&self.forced.seed(seed)).run();
                 if summary.verdict == DID_NOT_END {
                     self.trace_of_unending(seed, &mut summary);
                 }
@@ -187,7 +193,7 @@ impl Arguments {
         let folder = self.failures.clone().unwrap_or_else(std::env::temp_dir);
         let path = folder.join(format!("seed-{seed}.jsonl"));
         let events = summary.events.saturating_sub(LAST_EVENTS)..summary.events.saturating_add(LAST_EVENTS);
-        let origin = Origin::of_seed(seed);
+        let origin = self.forced.seed(seed);
         let again = Apart { trace: Some((&path, events)), ..self.apart(&origin) }.run();
         let said = match again.verdict.as_str() {
             DID_NOT_END => format!("\n  trace of its last {LAST_EVENTS} events: {}", path.display()),
@@ -210,7 +216,10 @@ impl Arguments {
         let write = |path: &Path, text: &str| {
             std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
         };
-        write(&folder.join(format!("seed-{seed}.json")), &Schedule { commit: commit(), ..generate(seed) }.print())?;
+        write(
+            &folder.join(format!("seed-{seed}.json")),
+            &Schedule { commit: commit(), ..self.forced.seed(seed).read()? }.print(),
+        )?;
         write(&folder.join(format!("seed-{seed}.txt")), &format!("seed {seed}: {}\n", summary.conclusion))
     }
 }

@@ -53,6 +53,10 @@ fn write(text: &mut String, tally: &Tally, took: Duration, all_cold: bool) -> st
     if !tally.statements.is_empty() {
         covered(text, "log statements reached", tally.statements.len(), &tally.unreached(), all_cold)?;
     }
+    if tally.pairs > 0 {
+        let never_met = Vec::from_iter(tally.never_met.iter().map(String::as_str));
+        covered(text, "pairs of feature, step and fault met", tally.pairs, &never_met, all_cold)?;
+    }
     Ok(())
 }
 

@@ -2,6 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
+use super::pairs;
 use crate::commands::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 use crate::coverage::Point;
 use crate::coverage::sites::Site;
@@ -27,6 +28,9 @@ pub struct Tally {
     pub coverage: BTreeMap<String, u64>,
     /// The number of seeds that reached each log statement of the product.
     pub statements: BTreeMap<String, u64>,
+    /// The pairs that no run has had, and the number of all pairs.
+    pub never_met: Vec<String>,
+    pub pairs: usize,
     /// The message of each log statement, by its location.
     #[serde(skip)]
     sites: BTreeMap<Site, String>,
@@ -58,10 +62,11 @@ impl Tally {
         Tally { coverage, ..Tally::default() }
     }
 
-    /// Creates a tally that also counts which of these log statements were reached.
+    /// Creates a tally that also counts which of these log statements were reached, and which pairs have met.
     pub fn of_source(sites: BTreeMap<Site, String>) -> Tally {
         let statements = sites.values().map(|says| (says.clone(), 0)).collect();
-        Tally { sites, statements, ..Tally::new() }
+        let never_met = pairs::all();
+        Tally { sites, statements, pairs: never_met.len(), never_met, ..Tally::new() }
     }
 
     pub fn add(&mut self, summary: &Summary) {
@@ -87,6 +92,9 @@ impl Tally {
         for says in summary.reached.iter().filter_map(|site| self.sites.get(site)) {
             *self.statements.entry(says.clone()).or_default() += 1;
         }
+        let had = summary.features.iter().chain(summary.faults.keys());
+        let met = BTreeSet::from_iter(had.clone().flat_map(|one| had.clone().map(|other| pairs::name(one, other))));
+        self.never_met.retain(|pair| !met.contains(pair));
         if summary.cpu_s > 0.0 {
             let pace = self.pace.entry(summary.nodes).or_default();
             pace.seeds += 1;

@@ -49,7 +49,7 @@ impl Arguments {
             return failed(&format!("{}: {error}", folder.display()));
         }
         let origins: Vec<Origin> = match self.origin.seed {
-            Some(seed) => (seed..seed.saturating_add(self.seeds)).map(Origin::of_seed).collect(),
+            Some(seed) => (seed..seed.saturating_add(self.seeds)).map(|seed| self.origin.forced.seed(seed)).collect(),
             None => vec![self.origin],
         };
         let mut code = 0;

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
 use confman::model::{Command, GroupOp, Key, Keyring, Namespace, Op, Resource, Step};
+use confman::wire;
 
 use super::log::Event;
-use crate::model::{Checked, Does, Logged};
+use crate::model::{Checked, Content, Does, Logged};
 
 /// The kind of an entry with a command, in the second byte of an encoded payload.
 const COMMAND: u8 = 1;
@@ -45,6 +46,12 @@ pub fn logged(payload: &[u8]) -> Logged {
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
     let sealed = contents.map(|(of, key, _)| name(of, key)).chain(restored.map(|(of, key)| name(of, key))).collect();
+    let is_txn = matches!(write.op, Op::Txn(_));
+    let form = write.op.contents_mut().first().filter(|_| is_txn).map(|(.., it)| {
+        let (value_type, labels) =
+            (wire::ValueType::from(it.value_type).as_str().to_owned(), it.labels.clone().map(Into::into));
+        Box::new(Content { value: String::new(), value_type, labels, secret: it.is_sealed.then_some(true) })
+    });
     let does = match write.op {
         Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
         Op::Trim { floor } => Does::Trim(floor.index.0),
@@ -64,5 +71,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, does, checked, sealed }
+    Logged { stamp, does, checked, sealed, form }
 }

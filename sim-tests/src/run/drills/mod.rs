@@ -3,25 +3,21 @@
 //! After random faults, most responses to an operator are allowed, and so is any amount of work. Here only one response
 //! is right, and work can be counted. Heartbeats are slow, so that minutes of virtual time are cheap.
 
-mod backups;
-mod costs;
+mod budgets;
 mod judge;
 mod limits;
-mod loads;
 mod meetings;
 mod members;
-mod promises;
 mod repairs;
 mod settings;
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
 use confman::base::limits::Limit;
+use futures_util::future::try_join_all;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use serde_json::{Value, json};
@@ -57,48 +53,27 @@ struct Drill {
     rng: StdRng,
     /// What was done, for the report of a violation.
     steps: Vec<String>,
-    /// That of the run. It gets the costs.
-    trace: Trace,
     laws: Laws,
     /// See [`judge::laws_of`].
     own_laws: Laws,
-    /// The loads that are beyond their budgets, each with a message. The drill goes on, so that all are measured.
-    excess: RefCell<BTreeMap<String, String>>,
 }
 
 impl Course {
     /// No node of the run may be left.
     pub(super) async fn passes_a_drill(&self, factory: Arc<dyn NodeFactory>) {
         let Some(kind) = self.schedule.drill else { return };
-        let mut excess = self.drills(kind, factory.clone(), self.schedule.seed).await;
-        // Periodic work can meet a load by chance. A load that has become more expensive is so every time.
-        for seed in [!self.schedule.seed, !self.schedule.seed ^ (1 << 62)] {
-            if !excess.is_empty() && !self.laws.stop_the_run() {
-                let again = self.drills(kind, factory.clone(), seed).await;
-                excess.retain(|load, _| again.contains_key(load));
-            }
-        }
-        if !excess.is_empty() {
-            let all = Vec::from_iter(excess.into_values()).join("\n  ");
-            self.laws.judge(elapsed(), drills::COSTS, Err(format!("{all}\n  if that is intended: make sim-budgets")));
-        }
-    }
-
-    /// Returns [`Drill::excess`].
-    async fn drills(&self, kind: Kind, factory: Arc<dyn NodeFactory>, seed: u64) -> BTreeMap<String, String> {
         self.phase(&format!("drill: {kind:?}"));
         self.trace.count("drills");
-        let mut drill = Drill::new(self, factory, seed, if let Kind::Limits = kind { 1 } else { 3 });
+        let mut drill = Drill::new(self, factory, self.schedule.seed, if let Kind::Limits = kind { 1 } else { 3 });
         let checked = guarded(PATIENCE, drill.run(kind)).await;
         let world = drill.cluster.world();
         let law = match kind {
             Kind::Settings => drills::SETTINGS,
             Kind::Members => drills::MEMBERS,
             Kind::Limits => drills::LIMITS,
-            Kind::Promises => drills::PROMISES,
             Kind::Repairs => drills::REPAIRS,
             Kind::Meetings => drills::MEETINGS,
-            _ => drills::COSTS,
+            Kind::Budgets => drills::COSTS,
         };
         self.laws.judge(
             elapsed(),
@@ -110,7 +85,6 @@ impl Course {
         }
         // Its nodes have the numbers of those of the run, so their events are kept apart. Twins still compare them.
         self.trace.of_run("drill", &[], format_args!("hash {}", short(world.trace.identity().0)));
-        drill.excess.take()
     }
 }
 
@@ -140,9 +114,7 @@ impl Drill {
             own_laws,
             rng,
             steps: Vec::new(),
-            excess: RefCell::default(),
             laws: course.laws.clone(),
-            trace: course.trace.clone(),
         }
     }
 
@@ -158,14 +130,9 @@ impl Drill {
             Kind::Settings => Box::pin(settings::check(self)).await,
             Kind::Members => Box::pin(members::check(self)).await,
             Kind::Limits => Box::pin(limits::check(self)).await,
-            Kind::Promises => Box::pin(promises::check(self)).await,
             Kind::Repairs => Box::pin(repairs::check(self)).await,
             Kind::Meetings => Box::pin(meetings::check(self)).await,
-            Kind::Writes => Box::pin(loads::writes(self)).await,
-            Kind::Reads => Box::pin(loads::reads(self)).await,
-            Kind::Watches => Box::pin(loads::watches(self)).await,
-            Kind::Failures => Box::pin(loads::failures(self)).await,
-            Kind::Groups => Box::pin(loads::groups(self)).await,
+            Kind::Budgets => Box::pin(budgets::check(self)).await,
         }
     }
 
@@ -195,6 +162,17 @@ impl Drill {
 
     async fn ok(&self, node: u64, request: Plain) -> Checked<Answered> {
         self.expect(node, request, &[200, 201, 204]).await
+    }
+
+    /// Each of some clients sends a number of requests, one after the other. All requests have numbers of their own.
+    async fn clients(&self, node: u64, (clients, each): (usize, usize), request: &dyn Fn(usize) -> Plain) -> Checked {
+        let client = async |client| {
+            for n in 0..each {
+                self.ok(node, request(client * each + n)).await?;
+            }
+            Ok(())
+        };
+        try_join_all((0..clients).map(client)).await.map(drop)
     }
 
     /// A response with all its headers.
@@ -267,10 +245,6 @@ fn key_for(request: &Plain) -> &'static str {
 
 fn lead(node: u64) -> Plain {
     Plain::post("/api/v1/cluster/leader", Some(json!({ "node": node })))
-}
-
-fn consul(path: &str) -> Plain {
-    Plain::get(format!("/v1/kv/{path}")).with("x-consul-token", ADMIN_KEY)
 }
 
 fn propose(ops: Value) -> Plain {

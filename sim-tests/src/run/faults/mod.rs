@@ -15,6 +15,7 @@ use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::AbortHandle;
 
 use crate::cluster::Cluster;
+use crate::coverage::FaultSpan;
 use crate::laws::Laws;
 use crate::laws::members::Asked;
 use crate::run::operator::{Backup, Operator};
@@ -53,6 +54,7 @@ pub struct Played {
     pub began: Duration,
     /// The faults that have started.
     pub faults: BTreeSet<u64>,
+    pub spans: Vec<FaultSpan>,
 }
 
 #[derive(Default)]
@@ -97,6 +99,10 @@ impl Faults {
                 match fault.when.clone() {
                     When::AtMs(_) => all.strike(&fault, None),
                     When::At(at) => {
+                        if let Some(kind) = at.during {
+                            // The sender is dropped only with the world.
+                            let _ = all.world().points.next_operation(kind).await;
+                        }
                         let striking = all.clone();
                         let strike = Box::new(move |there| striking.strike(&fault, Some(there)));
                         let number = all.world().points.arm(at.point, at.node, at.nth, strike);

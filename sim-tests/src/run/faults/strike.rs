@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use super::Faults;
+use crate::coverage::FaultSpan;
 use crate::host::files::{DiskFault, How};
 use crate::runtime::cause::unprompted;
 use crate::runtime::sleep;
@@ -18,7 +19,10 @@ impl Faults {
         unprompted(|| {
             let struck = self.struck(&fault.who, there);
             self.announce(fault, &struck);
-            self.0.played.lock().expect("no panic under this lock").faults.insert(fault.id);
+            let mut played = self.0.played.lock().expect("no panic under this lock");
+            played.faults.insert(fault.id);
+            played.spans.push(FaultSpan::from_now(fault));
+            drop(played);
             self.state().armed.remove(&fault.id);
             self.state().struck.insert(fault.id, struck.clone());
             for node in &struck {

@@ -15,12 +15,12 @@ use crate::clients::{Plain, admin_client};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::coverage::Point;
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::laws::Laws;
 use crate::laws::groups::SETTLES;
 use crate::laws::members::Asked;
+use crate::laws::{Laws, undisturbed};
 use crate::run::leaders::newest_registry;
 use crate::runtime::{elapsed, sleep, sleep_until};
-use crate::schedule::{GroupChange, GroupStep};
+use crate::schedule::{GroupChange, GroupStep, NAMESPACES, STEP};
 use crate::seed::stream;
 
 const OPERATOR: Place = FIRST_CLIENT + 970;
@@ -49,6 +49,7 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
         laws.split_asked();
         loop {
             let client = admin_client(&cluster, OPERATOR, &mut rng);
+            cluster.world().points.begin_operation(STEP);
             let told = attempt(&cluster, &client, &change, &mut rng).await;
             cluster.world().trace.of_run(
                 "operator",
@@ -72,11 +73,13 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
                     remove(&cluster, ["reject", "confirm"].map(close), &mut rng).await;
                 }
                 Err(error) if let Some(both) = in_the_way("inheritance from", &error) => {
-                    let child = both.rsplit(' ').next().unwrap_or_default().replace('/', "%2F");
-                    let orphan = Plain::put(format!("/api/v1/namespaces/{child}"), json!({ "parents": [] }));
-                    remove(&cluster, [orphan], &mut rng).await;
+                    remove(&cluster, [orphan(&cluster, both.rsplit(' ').next().unwrap_or_default())], &mut rng).await;
                 }
-                Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }) => {}
+                Err(error @ (Error::Unavailable { .. } | Error::OutcomeUnknown { .. })) => {
+                    if cluster.schedule().is_undisturbed() {
+                        laws.judge(elapsed(), undisturbed::NAME, Err(format!("{change:?}: {error}")));
+                    }
+                }
                 Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
                 Err(error) => return laws.judge(elapsed(), SETTLES, Err(format!("{change:?} fails: {error:?}"))),
             }
@@ -95,8 +98,20 @@ async fn remove(cluster: &Cluster, requests: impl IntoIterator<Item = Plain>, rn
     cluster.world().trace.sometimes(Point::SplitMetReview);
     let node = *cluster.in_service().choose(rng).expect("a cluster has nodes");
     for request in requests {
-        request.send(cluster, OPERATOR, node, ADMIN_KEY).await;
+        let told = request.send(cluster, OPERATOR, node, ADMIN_KEY).await;
+        // A parent keeps its policy while a reviewed namespace inherits from it.
+        if told.is_some_and(|told| told.slug() == "inheritance-conflict") {
+            for heir in &NAMESPACES[..cluster.schedule().workload.namespaces] {
+                orphan(cluster, heir).send(cluster, OPERATOR, node, ADMIN_KEY).await;
+            }
+        }
     }
+}
+
+/// Removes the parents of a namespace.
+fn orphan(cluster: &Cluster, namespace: &str) -> Plain {
+    let plain = Plain::put(format!("/api/v1/namespaces/{}", namespace.replace('/', "%2F")), json!({ "parents": [] }));
+    plain.asking("override", cluster.schedule().workload.has_reviews().then_some("split"))
 }
 
 async fn attempt(cluster: &Cluster, client: &Client, change: &GroupChange, rng: &mut StdRng) -> Result<(), Error> {

@@ -176,3 +176,11 @@ fn a_run_in_which_all_laws_held_and_one_that_was_stopped_have_their_pages() {
     let Some(seen) = look("stopped", &held[..held.len() - 9]) else { return };
     assert_eq!(seen["events"], json!(lines.len() - 3));
 }
+
+#[test]
+fn the_story_of_a_wrong_response_begins_with_its_writes() {
+    let trace = two_bugs().replace(r#""law":"two laws""#, r#""law":"two laws","writes":[3]"#);
+    let Some(seen) = look("writes", &trace) else { return };
+    let steps = seen["stepTexts"].as_str().unwrap();
+    assert!(steps.contains("The writes that it depends on") && !steps.contains("Request c1-4"), "{steps}");
+}

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use confman::host::{BoxFuture, LinkReceiver, LinkSender};
 
 use super::{Item, Message, Net, Pipe};
-use crate::host::meter::Cost;
 use crate::host::points;
 use crate::runtime::{Sleep, cause, elapsed, sleep_until};
 use crate::trace::Member;
@@ -84,7 +83,6 @@ impl LinkSender for PipeSender {
                     ("says", Member::Text(&says)),
                 ];
                 let members = if says.is_empty() { &members[..5] } else { &members[..] };
-                Cost::FrameBytes.add(frame.len());
                 let sent = process.record("send", members, format_args!("{sum:08x}"));
                 let by_content = net.tap_sent(self.pipe.link(), self.pipe.from(), self.pipe.to(), &frame);
                 self.pipe

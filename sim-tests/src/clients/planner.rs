@@ -1,0 +1,59 @@
+//! Makes, rehearses and executes a plan, as `promote`, `rollback --to` and `import` do. The model checks its requests.
+
+use confman::client::Client;
+use confman::client::plans::{Event, Execution, Rehearsal, Review};
+use confman::plan::{self, Pace, Plan, Wish};
+use confman::wire::{PlanRequest, TxnAnswer};
+use serde_json::{Value, json};
+
+use crate::trace::Trace;
+
+/// Fails if the execution does not do what the plan has shown. It may be refused or interrupted at any point.
+pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: &Trace) -> Result<(), String> {
+    let wish = match serde_json::from_value(wish.clone()) {
+        Ok(PlanRequest { namespace: Some(of), edits: Some(edits), .. }) => Wish::Edits(of, edits),
+        Ok(PlanRequest { namespace: Some(of), promote: Some(promotion), .. }) => Wish::Promotion(of, promotion),
+        Ok(PlanRequest { namespace: Some(of), rollback: Some(rollback), .. }) => Wish::Rollback(of, rollback),
+        _ => return Ok(()),
+    };
+    let Some(plan) = plan::make(client, wish, pace).await.ok().filter(|it| it.notes.problems.is_empty()) else {
+        return Ok(());
+    };
+    let Ok(route) = Rehearsal::new(client, &plan, false).route(Review::Never).await else { return Ok(()) };
+    let (mut execution, mut written, mut kept) = (Execution::new(client.clone(), &plan, route.writes), 0, 0);
+    let is_complete = loop {
+        match execution.advance().await {
+            Ok(Some(Event::Entries(answer))) => {
+                trace.count("transactions of plans");
+                written += answer.results.len();
+                check_written(client, &plan, &answer).await?;
+            }
+            Ok(Some(Event::Kept(entries))) => kept += entries.len(),
+            ended => break ended.is_ok(),
+        }
+    };
+    let (done, steps) = (execution.done, plan.steps.len());
+    if done != written || is_complete && written + kept != steps {
+        return Err(format!("of {steps} steps, {written} are written and {kept} left out, and it reports {done}"));
+    }
+    Ok(())
+}
+
+/// A step replaces the entry that the plan has read, except for the sets of a stream.
+async fn check_written(client: &Client, plan: &Plan, answer: &TxnAnswer) -> Result<(), String> {
+    for result in &answer.results {
+        let (namespace, key, at) = (&result.namespace, &result.key, &answer.revision);
+        let step = plan.step(namespace, key).ok_or_else(|| format!("{at} writes {key}, which it does not show"))?;
+        let next_version = plan.replaced(step).map_or(1, |old| old.version + 1);
+        if plan.pace() == Pace::Atomic && step.new.is_some() && json!(result)["version"] != next_version {
+            return Err(format!("{at} replaces a version of {key} that it has not read"));
+        }
+        if let Ok(found) = client.get_at(namespace, key, at).await
+            && found.as_ref().map(|it| (&it.value, it.value_type))
+                != step.new.as_ref().map(|it| (&it.value, it.value_type))
+        {
+            return Err(format!("it shows {:?} for {key}, and {at} has {found:?}", step.new));
+        }
+    }
+    Ok(())
+}

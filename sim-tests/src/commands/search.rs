@@ -1,0 +1,150 @@
+//! `sim search`: runs the corpus, and then the schedules of a search, each in its own process.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use super::child::{Apart, with_file};
+use super::origin::{Forced, Origin};
+use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::swarm::progress::{Progress, span};
+use super::{EXIT_CODES, failed};
+use crate::schedule::Schedule;
+use crate::search::{Pool, Reached, Search};
+
+/// Later failures of a law are written, and not printed.
+const PRINTED_EACH: u64 = 3;
+/// The corpus runs in `make test`.
+const CORPUS_MAX: usize = 150;
+
+/// Keep each schedule that reaches something new, and vary and join those.
+///
+/// The result depends only on the build, the corpus, --with, the seed and the number of runs.
+#[derive(clap::Args)]
+#[command(after_help = EXIT_CODES)]
+pub struct Arguments {
+    /// The seed of the search.
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+    /// The number of runs after those of the corpus. Default: as many as the time permits
+    #[arg(long, value_name = "N", required_unless_present = "time_budget")]
+    runs: Option<usize>,
+    /// Start no more runs after this time: 90s, 10m, 8h
+    #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
+    time_budget: Option<Duration>,
+    #[command(flatten)]
+    forced: Forced,
+    /// Begin with these schedules, one on each line.
+    #[arg(long, value_name = "FILE")]
+    corpus: Option<PathBuf>,
+    /// At the end, write the schedules that reach the most to this file.
+    #[arg(long, value_name = "FILE")]
+    write_corpus: Option<PathBuf>,
+    /// Write the schedule of each failure to this folder.
+    #[arg(long, value_name = "DIR", default_value = "target/sim-search")]
+    failures: PathBuf,
+    /// Stop at the first run that violates a law.
+    #[arg(long)]
+    until_violated: bool,
+    /// The number of concurrent runs. Default: the number of cores
+    #[arg(long)]
+    jobs: Option<usize>,
+    /// The limit of real time for each run, in seconds.
+    #[arg(long, default_value_t = 120)]
+    limit_s: u64,
+}
+
+fn in_file(path: &Path) -> impl Fn(std::io::Error) -> String {
+    move |error| format!("{}: {error}", path.display())
+}
+
+fn sizes(pool: &Pool) -> String {
+    let [kept, branches, outcomes] = pool.size();
+    format!("{} runs, {kept} kept, {branches} branches, {outcomes} outcomes", pool.runs())
+}
+
+impl Arguments {
+    pub fn run(self) -> ExitCode {
+        self.search().map_or_else(|why| failed(&why), ExitCode::from)
+    }
+
+    fn search(&self) -> Result<u8, String> {
+        self.forced.check()?;
+        std::fs::create_dir_all(&self.failures).map_err(in_file(&self.failures))?;
+        let (corpus, began, is_over) = (&self.read_corpus()?, Instant::now(), AtomicBool::new(false));
+        let runs = self.runs.map_or(usize::MAX, |runs| runs.saturating_add(corpus.len()));
+        let jobs = self.jobs.unwrap_or_else(|| std::thread::available_parallelism().map_or(1, usize::from));
+        let used = || self.time_budget.map_or(0.0, |budget| began.elapsed().div_duration_f64(budget));
+        let run = |schedule: &Schedule| {
+            let summary = (used() < 1.0 && !is_over.load(Ordering::Relaxed)).then(|| self.run_one(schedule))?;
+            is_over.fetch_or(self.until_violated && summary.law.is_some(), Ordering::Relaxed);
+            Some(summary)
+        };
+        let (progress, mut failures, mut cpu_s) = (Progress::new(), BTreeMap::<String, u64>::new(), 0.0);
+        let search = Search { seed: self.seed, forced: &self.forced.with, corpus, runs, jobs };
+        let pool = search.run(run, |schedule, mut summary, pool| {
+            cpu_s += summary.cpu_s;
+            if let Some(broken) = summary.broken() {
+                let (count, told) = (failures.entry(broken).or_default(), self.keep(pool.runs(), schedule, &summary));
+                *count += 1;
+                if *count <= PRINTED_EACH || told.is_err() {
+                    progress.say(format_args!("{}", told.unwrap_or_else(|why| format!("not kept: {why}"))));
+                }
+                summary.coverage.clear();
+            }
+            let share = used().max(pool.runs() as f64 / runs as f64).min(1.0);
+            progress.show(share, format_args!("{}, {} failed", sizes(pool), failures.values().sum::<u64>()));
+            Reached { coverage: summary.coverage, work: summary.work }
+        });
+        progress.clear();
+        let (done, has_no_branches) = (pool.runs(), matches!(pool.size(), [(1..), 0, _]));
+        println!("{}, in {} and {cpu_s:.1} s of processor time", sizes(&pool), span(began.elapsed()));
+        println!("  again with --seed {} --runs {}", self.seed, done.saturating_sub(corpus.len()));
+        if has_no_branches {
+            println!("  this build counts no branches: see scripts/branches");
+        }
+        failures
+            .iter()
+            .for_each(|(law, count)| println!("  FAILED in {count} runs: {law} ({})", self.failures.display()));
+        if let Some(path) = self.write_corpus.as_ref().filter(|_| done > 0) {
+            let line = |it| serde_json::to_string(&it).expect("plain data has a JSON form") + "\n";
+            std::fs::write(path, String::from_iter(pool.corpus(CORPUS_MAX).into_iter().map(line)))
+                .map_err(in_file(path))?;
+        }
+        let code = |broken: &String| {
+            [HARNESS_FAILED, DID_NOT_END].iter().position(|it| it == broken).map_or(1, |n| n as u8 + 2)
+        };
+        let is_incomplete = done == 0 || self.runs.is_some() && done < runs;
+        Ok(failures.keys().map(code).min().unwrap_or(if is_incomplete { 3 } else { 0 }))
+    }
+
+    fn read_corpus(&self) -> Result<Vec<Schedule>, String> {
+        let Some(path) = &self.corpus else { return Ok(Vec::new()) };
+        let (text, mut corpus) = (std::fs::read_to_string(path).map_err(in_file(path))?, Vec::new());
+        for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+            corpus.push(Schedule::parse(line).map_err(|why| format!("{}:{number}: {why}", path.display()))?);
+        }
+        corpus.retain(|schedule| self.forced.with.iter().all(|feature| feature.is_in(schedule)));
+        Ok(corpus)
+    }
+
+    fn run_one(&self, schedule: &Schedule) -> Summary {
+        let run =
+            |origin: &Origin| Apart { coverage: true, ..Apart::new(origin, Duration::from_secs(self.limit_s)) }.run();
+        with_file(schedule, run)
+            .unwrap_or_else(|error| Summary::without_report(0, HARNESS_FAILED, &error.to_string(), ""))
+    }
+
+    /// Writes the schedule and the report of a failure. Returns the report.
+    fn keep(&self, number: usize, schedule: &Schedule, summary: &Summary) -> Result<String, String> {
+        let path = self.failures.join(format!("search-{}-{number}.json", self.seed));
+        let (origin, told) =
+            (Origin::of_file(&path), summary.conclusion.split("\n  repeat: ").next().unwrap_or_default());
+        let report = format!("run {number}: {told}\n  repeat: {}\n{}", origin.make("sim"), origin.next_steps());
+        let written = std::fs::write(&path, schedule.print())
+            .and(std::fs::write(path.with_extension("txt"), format!("{report}\n")));
+        written.map(|()| report).map_err(in_file(&path))
+    }
+}

@@ -1,0 +1,27 @@
+use super::*;
+
+#[test]
+fn an_application_holds_states_in_their_order() {
+    let (model, follows) =
+        (Run::new().judged().unwrap(), Followed { namespace: "n", prefix: "", is_effective: true, is_typed: true });
+    let judge = |held: &[(u64, &str)]| {
+        let values = held.iter().map(|(at, value)| (Duration::from_secs(*at), json!({ "k": value }))).collect();
+        model.judge_life(&Life { name: "it".to_owned(), follows, values }).map_err(|(_, what)| what)
+    };
+    judge(&[(5, "a"), (6, "b"), (7, "b")]).unwrap();
+    assert!(judge(&[(5, "b"), (6, "a")]).unwrap_err().contains("at index 5, after that at 7"));
+    assert!(judge(&[(5, "c")]).unwrap_err().contains("never was"));
+    assert!(judge(&[(1, "b")]).is_err(), "nobody has written that yet");
+}
+
+#[test]
+fn the_causes_of_a_read_are_the_earlier_writes_of_its_entry() {
+    let model = Run::new().judged().unwrap();
+    let told = |path, at| {
+        let read = parse(&Plain::get(path).to_http(path, ADMIN_KEY)).unwrap();
+        Vec::from_iter(model.causes(&read, Duration::from_secs(at), "").into_iter().filter_map(|cause| cause.line))
+    };
+    assert_eq!(told(ENTRY, 1), [r#"1:5 config.set n/-/k = "a" (r0)"#]);
+    assert_eq!(told(ENTRY, 9).len(), 2);
+    assert!(told("/api/v1/config/other/k", 9).is_empty());
+}

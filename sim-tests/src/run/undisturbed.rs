@@ -1,0 +1,43 @@
+//! In a run without faults, no group loses its leader.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use confman::api::RaftRole;
+use madsim::task::JoinHandle;
+
+use super::leaders::newest_registry;
+use super::{Course, spawn};
+use crate::cluster::Cluster;
+use crate::laws::undisturbed;
+use crate::runtime::{elapsed, sleep};
+
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+
+impl Course {
+    /// A handover takes a few round trips. An election begins only after the lease of the last leader.
+    pub(super) fn keeps_its_leaders(&self, cluster: &Cluster) -> JoinHandle<()> {
+        let (cluster, laws) = (cluster.clone(), self.laws.clone());
+        let lease = Duration::from_millis(self.schedule.knobs.election_timeout_ms.1);
+        self.trace.count("runs without faults");
+        spawn(async move {
+            let mut led_at = BTreeMap::new();
+            loop {
+                let nodes = cluster.in_service().into_iter().filter_map(|node| cluster.node(node)?.1.groups());
+                let reports = Vec::from_iter(nodes.flat_map(|groups| groups.main().report().groups));
+                for group in newest_registry(&cluster).ids() {
+                    if reports.iter().any(|it| it.group == group && it.role == RaftRole::Leader) {
+                        led_at.insert(group, elapsed());
+                    } else if led_at.get(&group).is_some_and(|at| elapsed() - *at > lease) {
+                        laws.judge(
+                            elapsed(),
+                            undisturbed::NAME,
+                            Err(format!("group {group} has had no leader for {lease:?}")),
+                        );
+                    }
+                }
+                sleep(LOOK_EVERY).await;
+            }
+        })
+    }
+}

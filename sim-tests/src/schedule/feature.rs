@@ -1,0 +1,199 @@
+//! The features of a run. A seed draws each one independently, and all use the same names, so that they collide.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use clap::ValueEnum;
+use rand::RngExt;
+use rand::rngs::StdRng;
+
+use super::generate::pick;
+use super::{Application, Expect, Schedule, Share, What, When, Who, limits};
+use crate::seed::stream;
+use crate::workload::{CONSUL_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, SECRET_KINDS, SPRING_KINDS};
+
+/// The first seed with 16 digits. The leading digit of such a seed forces features.
+const LEADING_DIGIT: u64 = 1_000_000_000_000_000;
+/// These seeds have several Raft groups.
+pub const GROUP_SEEDS: Range<u64> = LEADING_DIGIT..2 * LEADING_DIGIT;
+/// These seeds are in liveness mode.
+pub const LIVENESS_SEEDS: Range<u64> = 5 * LEADING_DIGIT..6 * LEADING_DIGIT;
+
+/// A run never leaves out these kinds of a feature, because the others need them.
+const BASIC: [&str; 7] = ["propose", "approve", "publish", "setParents", "tree", "spring", "plan"];
+
+/// What a run can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub enum Feature {
+    /// Change requests, policies and hooks
+    Reviews,
+    /// Inheritance
+    Parents,
+    /// Encrypted values
+    Secrets,
+    /// Consul's KV API
+    Consul,
+    /// Spring's routes
+    Spring,
+    /// All file formats, and gzip
+    Files,
+    /// The planner and its executor
+    Plans,
+    /// Live views and feeds
+    Applications,
+    /// Splits and moves
+    Groups,
+    /// Added, removed and replaced nodes
+    Members,
+    /// A rolling upgrade from format level 1
+    Upgrade,
+    /// A damaged file on one node
+    Damage,
+    /// A combination of settings, workload and faults
+    Theme,
+    /// A drill after the run
+    Drill,
+    /// A long disaster instead of a dense run
+    Long,
+    /// Liveness mode, which has a workload of its own
+    Liveness,
+}
+
+impl Feature {
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// The percentage of the seeds that draw it.
+    fn percent(self) -> u32 {
+        use Feature::*;
+        match self {
+            Reviews | Parents | Secrets | Files | Theme => 45,
+            Consul | Applications => 35,
+            Spring | Plans | Groups => 25,
+            Members => 22,
+            Upgrade | Damage | Liveness => 8,
+            Drill | Long => 4,
+        }
+    }
+
+    /// Whether no run has both. The atlas has the reasons for damage.
+    pub fn excludes(self, other: Feature) -> bool {
+        use Feature::*;
+        match (self.min(other), self.max(other)) {
+            (Groups | Liveness, Liveness) => false,
+            (Members | Upgrade, Damage) | (_, Liveness) => true,
+            _ => false,
+        }
+    }
+
+    /// The features of a seed: those of `forced`, of its leading digit, and those that it draws.
+    pub(super) fn of_seed(seed: u64, forced: &[Feature]) -> BTreeSet<Feature> {
+        use Feature::*;
+        let (of_digit, has_groups): (&[Feature], _) = match seed / LEADING_DIGIT {
+            1 => (&[Groups], None),
+            2 => (&[Reviews], Some(seed % 2 == 1)),
+            3 => (&[Parents, Secrets], Some(seed % 2 == 1)),
+            4 => (&[Consul], Some(seed % 2 == 1)),
+            5 => (&[Liveness], Some(seed % 4 == 3)),
+            _ => (&[], None),
+        };
+        let is_drawn = |feature: &&Feature| match (feature, has_groups) {
+            (Groups, Some(has_groups)) => has_groups,
+            (Liveness, _) if !of_digit.is_empty() => false,
+            _ => stream(seed, &format!("schedule/feature/{feature:?}")).random_ratio(feature.percent(), 100),
+        };
+        let mut all = BTreeSet::new();
+        for feature in forced.iter().chain(of_digit).chain(Feature::value_variants().iter().rev().filter(is_drawn)) {
+            if !all.iter().any(|other| feature.excludes(*other)) {
+                all.insert(*feature);
+            }
+        }
+        all
+    }
+
+    pub fn is_in(self, schedule: &Schedule) -> bool {
+        let workload = &schedule.workload;
+        match self {
+            Feature::Secrets => workload.shares.contains_key(&Share::Sealed),
+            Feature::Files => workload.shares.contains_key(&Share::Format),
+            Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
+            Feature::Groups => schedule.groups.as_ref().is_some_and(|plan| !plan.steps.is_empty()),
+            Feature::Members => schedule.changes_members(),
+            Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
+            Feature::Damage => schedule.expect != Expect::Holds,
+            Feature::Theme => schedule.theme.is_some(),
+            Feature::Drill => schedule.drill.is_some(),
+            Feature::Long => schedule.checks.is_none() && schedule.liveness.is_none(),
+            Feature::Liveness => schedule.liveness.is_some(),
+            _ => self.requests().0.iter().any(|(kind, ..)| workload.mix.contains_key(*kind)),
+        }
+    }
+
+    /// Its kinds of requests, and the percentages of its options that a run chooses from.
+    fn requests(self) -> (&'static [Kind], &'static [(Share, &'static [u32])]) {
+        use Share::*;
+        match self {
+            Feature::Reviews => (
+                REVIEW_KINDS,
+                &[
+                    (SameKeys, &[70, 100, 100]),
+                    (Reviewed, &[0, 0, 10]),
+                    (DryRun, &[0, 5, 20]),
+                    (Override, &[0, 30, 80]),
+                    (Timer, &[0, 30, 30, 70]),
+                    (FailingReceiver, &[0, 0, 20, 50]),
+                ],
+            ),
+            Feature::Parents => (PARENT_KINDS, &[(Effective, &[50, 90])]),
+            Feature::Secrets => (SECRET_KINDS, &[(Sealed, &[10, 25, 50]), (Masked, &[0, 10, 30])]),
+            Feature::Consul => (CONSUL_KINDS, &[(Cas, &[30, 70])]),
+            Feature::Spring => (SPRING_KINDS, &[]),
+            Feature::Files => (&[], &[(Format, &[80]), (Gzip, &[20, 70])]),
+            Feature::Applications => (&[], &[(Type, &[20, 70])]),
+            Feature::Plans => (PLAN_KINDS, &[]),
+            _ => (&[], &[]),
+        }
+    }
+
+    /// Adds what the feature brings to the workload.
+    pub(super) fn add_to(self, schedule: &mut Schedule, rng: &mut StdRng) {
+        let ((kinds, shares), workload) = (self.requests(), &mut schedule.workload);
+        let scale = workload.basic_weight().div_ceil(90).max(1);
+        for (kind, weight, _) in kinds {
+            let factor = *pick(rng, if BASIC.contains(kind) { &[1, 1, 2] } else { &[0, 1, 1, 1, 2] });
+            workload.mix.extend((factor > 0).then(|| ((*kind).to_owned(), weight * factor * scale)));
+        }
+        let shares = shares.iter().map(|(share, choices)| (*share, *pick(rng, choices)));
+        workload.shares.extend(shares.filter(|(_, percent)| *percent > 0));
+        match self {
+            Feature::Reviews => disturb_timers(schedule, rng),
+            Feature::Parents => {
+                workload.namespaces = workload.namespaces.max(*pick(rng, &[2, 3, 4]));
+                // Namespaces must have keys in common.
+                (workload.keys, workload.watchers) = (workload.keys.min(50), workload.watchers.max(1));
+                workload.first_parents = rng.random_bool(0.7);
+                limits::add_those_of_features(rng, &mut schedule.knobs.limits);
+            }
+            Feature::Files => drop(workload.mix.insert("file".to_owned(), 6 * scale)),
+            Feature::Consul => workload.applications.extend([Application::Consul; 2]),
+            Feature::Applications => workload.applications.extend([Application::Live, Application::Feed]),
+            _ => {}
+        }
+    }
+}
+
+/// Sometimes adds a leader with a wrong clock, and a restore.
+fn disturb_timers(schedule: &mut Schedule, rng: &mut StdRng) {
+    let mut faults = Vec::new();
+    if rng.random_ratio(1, 5) {
+        faults.push((Who::Leader, What::ClockStep { ms: *pick(rng, &[-5_000, 5_000, 30_000, 3_600_000]) }));
+    }
+    if rng.random_ratio(1, 6) && !schedule.faults.iter().any(|fault| matches!(fault.what, What::Restore { .. })) {
+        faults.push((Who::Nodes(vec![rng.random_range(1..=schedule.nodes)]), What::Restore { power_losses: 0 }));
+    }
+    for (who, what) in faults {
+        let when = When::AtMs(rng.random_range(schedule.disturbed_ms / 4..schedule.disturbed_ms * 3 / 4));
+        schedule.add_fault(when, rng.random_range(2_000..6_000), who, what);
+    }
+}
