@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::http::Method;
+use futures_util::future::join;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
@@ -16,8 +17,9 @@ use super::looks::Looks;
 use super::plain::Silence;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::history::Answered;
-use crate::host::net::FIRST_CLIENT;
+use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::{Laws, clients};
+use crate::model::{Name, consul_name};
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
@@ -111,6 +113,15 @@ impl Team {
         }
         if workload.has_reviews() {
             self.prepares_reviews(node).await;
+        }
+    }
+
+    /// Learns the current `ModifyIndex` of an entry, which the responses to Consul's writes do not have.
+    async fn reads_index(&self, place: Place, node: u64, (namespace, key): &Name) {
+        let name = consul_name(namespace, key);
+        let read = Plain::get(format!("/v1/kv/{name}")).within(Duration::from_millis(self.workload.patience_ms));
+        if let Some(told) = read.send(&self.cluster, place, node, ADMIN_KEY).await {
+            self.memory().indexes.insert(name, told.body[0]["ModifyIndex"].as_u64().unwrap_or(0));
         }
     }
 
@@ -233,6 +244,13 @@ impl Client {
         team.issued.lock().expect("no panic under this lock").push(operation.clone());
         team.cluster.world().points.begin_operation(kind);
         let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
+        let rival = team
+            .workload
+            .has_option(Share::Rival, rng)
+            .then(|| *team.cluster.in_service().choose(rng).expect("a cluster has nodes"));
+        if rival.is_some() && kind.starts_with("consul") {
+            team.reads_index(FIRST_CLIENT + self.number, *node, &name).await;
+        }
         let (drawn, plain) = {
             let mut draw = Draw { rng, workload: &team.workload, memory: &team.memory(), id, name };
             let drawn = draw.request(kind);
@@ -251,6 +269,11 @@ impl Client {
         };
         let told = match by_library {
             Some(told) => told.inspect(|told| team.memory().learn(&drawn.name, told)),
+            None if is_write && let Some(rival) = rival => {
+                let same = plain.clone().with("x-request-id", format!("{id}+"));
+                let other = same.send(&team.cluster, FIRST_CLIENT + self.number, rival, "");
+                join(self.sends(*node, drawn, plain, rng), other).await.0
+            }
             None => self.sends(*node, drawn, plain, rng).await,
         };
         if is_write && told.as_ref().is_none_or(|told| told.status.is_success()) {

@@ -25,8 +25,13 @@ pub struct Forced {
 }
 
 impl Forced {
-    pub fn check(&self) -> Result<(), String> {
-        let mut pairs = self.with.iter().flat_map(|one| self.with.iter().map(move |other| (one, other)));
+    /// Checks that they suit each other, and the leading digit of a seed.
+    pub fn check(&self, seed: u64) -> Result<(), String> {
+        let mut pairs = self
+            .with
+            .iter()
+            .chain(Feature::of_digit(seed).0)
+            .flat_map(|one| self.with.iter().map(move |other| (one, other)));
         match pairs.find(|(one, other)| one.excludes(**other)) {
             Some((one, other)) => Err(format!("no run has both {} and {}", one.name(), other.name())),
             None => Ok(()),
@@ -37,7 +42,7 @@ impl Forced {
         Origin { seed: Some(seed), schedule: None, forced: self.clone() }
     }
 
-    fn argument(&self) -> Option<String> {
+    pub fn argument(&self) -> Option<String> {
         let names = Vec::from_iter(self.with.iter().map(|feature| feature.name()));
         (!names.is_empty()).then(|| format!("--with={}", names.join(",")))
     }
@@ -51,7 +56,7 @@ impl Origin {
     /// Generates or reads the schedule.
     pub fn read(&self) -> Result<Schedule, String> {
         match (self.seed, &self.schedule) {
-            (Some(seed), None) => self.forced.check().map(|()| generate_with(seed, &self.forced.with)),
+            (Some(seed), None) => self.forced.check(seed).map(|()| generate_with(seed, &self.forced.with)),
             (None, Some(path)) => Schedule::read(path),
             _ => Err("either a seed or a schedule".to_owned()),
         }

@@ -71,7 +71,10 @@ impl Arguments {
     }
 
     fn search(&self) -> Result<u8, String> {
-        self.forced.check()?;
+        self.forced.check(0)?;
+        if let Some(path) = &self.write_corpus {
+            std::fs::File::options().append(true).create(true).open(path).map_err(in_file(path))?;
+        }
         std::fs::create_dir_all(&self.failures).map_err(in_file(&self.failures))?;
         let (corpus, began, is_over) = (&self.read_corpus()?, Instant::now(), AtomicBool::new(false));
         let runs = self.runs.map_or(usize::MAX, |runs| runs.saturating_add(corpus.len()));
@@ -101,7 +104,12 @@ impl Arguments {
         progress.clear();
         let (done, has_no_branches) = (pool.runs(), matches!(pool.size(), [(1..), 0, _]));
         println!("{}, in {} and {cpu_s:.1} s of processor time", sizes(&pool), span(began.elapsed()));
-        println!("  again with --seed {} --runs {}", self.seed, done.saturating_sub(corpus.len()));
+        let again = format!("--seed {} --runs {}", self.seed, done.saturating_sub(corpus.len()));
+        let of_corpus = self.corpus.iter().map(|path| format!("--corpus {}", path.display()));
+        println!(
+            "  again with {}",
+            Vec::from_iter([again].into_iter().chain(self.forced.argument()).chain(of_corpus)).join(" ")
+        );
         if has_no_branches {
             println!("  this build counts no branches: see scripts/branches");
         }
@@ -117,6 +125,9 @@ impl Arguments {
             [HARNESS_FAILED, DID_NOT_END].iter().position(|it| it == broken).map_or(1, |n| n as u8 + 2)
         };
         let is_incomplete = done == 0 || self.runs.is_some() && done < runs;
+        if is_incomplete && failures.is_empty() {
+            println!("  inconclusive: there was no run, or the time was up before the last one");
+        }
         Ok(failures.keys().map(code).min().unwrap_or(if is_incomplete { 3 } else { 0 }))
     }
 
@@ -124,7 +135,9 @@ impl Arguments {
         let Some(path) = &self.corpus else { return Ok(Vec::new()) };
         let (text, mut corpus) = (std::fs::read_to_string(path).map_err(in_file(path))?, Vec::new());
         for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
-            corpus.push(Schedule::parse(line).map_err(|why| format!("{}:{number}: {why}", path.display()))?);
+            corpus.push(Schedule::parse(line).map_err(|why| {
+                format!("{}:{number}: {why}. A corpus has one schedule on each line", path.display())
+            })?);
         }
         corpus.retain(|schedule| self.forced.with.iter().all(|feature| feature.is_in(schedule)));
         Ok(corpus)

@@ -13,7 +13,7 @@ pub mod sites;
 mod watcher;
 
 pub use history::{of_exchange, of_reviews};
-pub use outcomes::{FaultSpan, is_branch, number_of, of_outcome};
+pub use outcomes::{FaultSpan, Sort, number_of, of_outcome};
 pub use watcher::Watcher;
 
 macro_rules! points {

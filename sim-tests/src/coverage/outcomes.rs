@@ -42,15 +42,30 @@ impl FaultSpan {
     }
 }
 
-/// A number for something that a run has reached. It is greater than those of the branches.
-pub fn number_of(reached: impl Hash) -> u64 {
-    let mut hasher = Xxh3Default::new();
-    reached.hash(&mut hasher);
-    hasher.finish() | 1 << 63
+/// The two highest bits of a number say what a run has reached.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Sort {
+    Branch,
+    Outcome,
+    /// A situation with laws of its own, such as a drill. It can detect what other runs only reach.
+    Check,
 }
 
-pub fn is_branch(number: u64) -> bool {
-    number < 1 << 63
+impl Sort {
+    pub fn of(number: u64) -> Sort {
+        [Sort::Branch, Sort::Outcome, Sort::Check][(number >> 62) as usize]
+    }
+
+    pub fn number(self, reached: impl Hash) -> u64 {
+        let mut hasher = Xxh3Default::new();
+        reached.hash(&mut hasher);
+        hasher.finish() >> 2 | (self as u64) << 62
+    }
+}
+
+/// The number of an outcome.
+pub fn number_of(outcome: impl Hash) -> u64 {
+    Sort::Outcome.number(outcome)
 }
 
 pub fn of_outcome(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, faults: &[FaultSpan]) {

@@ -384,7 +384,7 @@ class Drawing {
   violations() {
     const { context, view, events } = this;
     for (const violation of this.model.violations) {
-      const x = view.x(violation.t);
+      const x = view.x(violation.happened);
       context.strokeStyle = view.colours.violation;
       context.lineWidth = 2;
       context.beginPath();

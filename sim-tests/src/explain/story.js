@@ -52,7 +52,13 @@ class Story {
   partsOf(violation) {
     const writes = violation.writes.filter((e) => !violation.own.includes(e));
     if (writes.length) {
-      const first = { target: writes.at(-1), title: "The writes that it depends on", steps: writes.map((e) => this.step(e)) };
+      // The model has a line for each, with its revision and its effect.
+      const lines = violation.seen.split("\n").map((line) => line.trim());
+      const steps = writes.map((e) => {
+        const text = lines.filter((line) => line.endsWith(`(${this.events.get(e, "op")})`)).join("; ");
+        return text ? { ...this.step(e), text } : this.step(e);
+      });
+      const first = { target: writes.at(-1), title: "The writes that it depends on", steps };
       return [first, ...this.partsOf({ ...violation, about: violation.own, writes: [] })];
     }
     const about = new Set(violation.about);
@@ -282,7 +288,7 @@ class Story {
     const { schedule, violation } = model;
     const nodes = model.lanes.filter((lane) => lane.isNode).length;
     const clients = model.lanes.filter((lane) => !lane.isNode && lane.name !== "checks").length;
-    const until = violation ? violation.t : events.lasts;
+    const until = violation ? violation.happened : events.lasts;
     const phase = model.phases.findLast((phase) => phase.t <= until)?.name;
     return {
       seed: schedule.seed,

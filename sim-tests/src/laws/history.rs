@@ -138,6 +138,8 @@ fn add_causes(
         }
     }
     violation.causes.push(own);
+    // The request of a rival belongs to the same operation of the schedule.
+    violation.causes.iter_mut().for_each(|id| id.retain(|c| c != '+'));
     events.dedup();
     events
 }

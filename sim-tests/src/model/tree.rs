@@ -67,8 +67,11 @@ impl Model {
                 continue;
             }
             if let Some(cut) = states.last() {
-                let (at, expected) = (cut.index(group), brief(&items(cut).into()));
-                return Err(format!("its index is {index}, and at {at} the namespace {namespace} has {expected}"));
+                let (at, expected) = (cut.index(group), items(cut));
+                let lacks = expected.iter().find(|it| !found.contains(it)).map(|it| format!("must have {}", brief(it)));
+                let extra =
+                    found.iter().find(|it| !expected.contains(it)).map(|it| format!("must not have {}", name_in(it)));
+                return Err(format!("its index is {index}, and at {at} it {}", lacks.or(extra).unwrap_or_default()));
             }
         }
         rest.first().map_or(Ok(()), |item| Err(format!("it must not have {}", brief(item))))

@@ -1,10 +1,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
+use std::mem::discriminant;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use super::Played;
-use crate::coverage::{Point, branches, number_of, sites};
+use crate::coverage::{Point, Sort, branches, number_of, sites};
 use crate::host::net::Lost;
 use crate::laws::Violation;
 use crate::schedule::{Operation, Schedule, What, When};
@@ -90,7 +91,18 @@ impl Report {
         let names =
             self.trace.warm().into_keys().map(Point::name).chain(self.trace.counts().into_keys()).map(number_of);
         let others = self.trace.outcomes().into_iter().chain(sites::reached().into_iter().map(number_of));
-        branches::reached().chain(BTreeSet::from_iter(aims.chain(names).chain(others))).collect()
+        branches::reached().chain(BTreeSet::from_iter(aims.chain(names).chain(others).chain(self.checks()))).collect()
+    }
+
+    /// Each check draws its own course, so it counts for two kinds of seeds.
+    fn checks(&self) -> impl Iterator<Item = u64> {
+        let Schedule { seed, drill, theme, checks, liveness, .. } = &self.schedule;
+        let mut all = vec![format!("{drill:?}"), format!("{theme:?}")];
+        all.extend(checks.iter().flatten().map(|check| format!("{check:?}")));
+        all.extend(self.trace.counts().into_keys().filter(|name| name.starts_with("trial")).map(str::to_owned));
+        let lasting = liveness.iter().flat_map(|plan| &plan.lasting);
+        let of_liveness = lasting.map(|it| Sort::Check.number((discriminant(&it.what), it.seat == 1)));
+        all.into_iter().map(move |name| Sort::Check.number((name, seed % 2))).chain(of_liveness)
     }
 
     /// The verdict, with the command that repeats the run.

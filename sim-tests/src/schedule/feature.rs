@@ -72,8 +72,8 @@ impl Feature {
             Consul | Applications => 35,
             Spring | Plans | Groups => 25,
             Members => 22,
-            Upgrade | Damage | Liveness => 8,
-            Drill | Long => 4,
+            Upgrade | Damage | Drill | Liveness => 8,
+            Long => 4,
         }
     }
 
@@ -87,17 +87,23 @@ impl Feature {
         }
     }
 
-    /// The features of a seed: those of `forced`, of its leading digit, and those that it draws.
-    pub(super) fn of_seed(seed: u64, forced: &[Feature]) -> BTreeSet<Feature> {
+    /// The features that the leading digit of a seed forces, and whether it has groups, if that is not drawn.
+    pub fn of_digit(seed: u64) -> (&'static [Feature], Option<bool>) {
         use Feature::*;
-        let (of_digit, has_groups): (&[Feature], _) = match seed / LEADING_DIGIT {
+        match seed / LEADING_DIGIT {
             1 => (&[Groups], None),
             2 => (&[Reviews], Some(seed % 2 == 1)),
             3 => (&[Parents, Secrets], Some(seed % 2 == 1)),
             4 => (&[Consul], Some(seed % 2 == 1)),
             5 => (&[Liveness], Some(seed % 4 == 3)),
             _ => (&[], None),
-        };
+        }
+    }
+
+    /// The features of a seed: those of `forced`, of its leading digit, and those that it draws.
+    pub(super) fn of_seed(seed: u64, forced: &[Feature]) -> BTreeSet<Feature> {
+        use Feature::*;
+        let (of_digit, has_groups) = Feature::of_digit(seed);
         let is_drawn = |feature: &&Feature| match (feature, has_groups) {
             (Groups, Some(has_groups)) => has_groups,
             (Liveness, _) if !of_digit.is_empty() => false,

@@ -134,6 +134,8 @@ pub enum Share {
     Look,
     /// A client with the library also uses it for API keys, quotas and reviews.
     Managed,
+    /// Another client sends the same write to any node, at the same time.
+    Rival,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -158,7 +160,7 @@ pub struct Operation {
 }
 
 /// The percentages that a seed chooses from.
-const SHARES: [(Share, &[u32]); 16] = [
+const SHARES: [(Share, &[u32]); 17] = [
     (Share::Session, &[0, 30, 90]),
     (Share::Linearizable, &[0, 15, 50]),
     (Share::Past, &[0, 15, 50]),
@@ -175,6 +177,7 @@ const SHARES: [(Share, &[u32]); 16] = [
     (Share::Together, &[0, 30, 90]),
     (Share::Look, &[0, 25, 50]),
     (Share::Managed, &[50]),
+    (Share::Rival, &[0, 10, 30]),
 ];
 
 impl Workload {

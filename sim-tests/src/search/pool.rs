@@ -4,7 +4,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::Reached;
-use crate::coverage::is_branch;
+use crate::coverage::Sort;
 use crate::lookup::Lookup;
 use crate::schedule::Schedule;
 
@@ -34,7 +34,12 @@ struct Kept {
 /// The worth of sorted numbers. A rare branch says more than a rare outcome, of which most are combinations.
 fn worth(numbers: &[u64], each: impl Fn(u64) -> f64) -> f64 {
     let firsts = numbers.chunk_by(|one, next| one / NEIGHBORS == next / NEIGHBORS).map(|same| same[0]);
-    firsts.map(|number| each(number) * if is_branch(number) { 1.0 } else { 0.2 }).sum()
+    let weight = |number| match Sort::of(number) {
+        Sort::Outcome => 0.2,
+        Sort::Branch => 1.0,
+        Sort::Check => 15.0,
+    };
+    firsts.map(|number| each(number) * weight(number)).sum()
 }
 
 impl Pool {
@@ -56,7 +61,7 @@ impl Pool {
             kept.new.extend((*hits == 1).then_some(number));
             kept.rare.extend((*hits <= COMMON_ONE_IN + self.runs / COMMON_ONE_IN).then_some(number));
         }
-        self.branches += kept.new.iter().filter(|number| is_branch(**number)).count();
+        self.branches += kept.new.iter().filter(|number| Sort::of(**number) == Sort::Branch).count();
         self.kept.extend((!kept.new.is_empty()).then_some(kept));
     }
 

@@ -128,6 +128,7 @@ fn a_swarm_counts_its_seeds_and_says_what_it_did_not_run() {
         assert_eq!(kept(&failures.join("seed-2.json")), generate(2));
         assert!(!lines(&failures.join("seed-2.jsonl")).is_empty());
     }
+    expect(&["swarm", "--seeds", "1", "--liveness", "--with", "consul"], 2, &["both liveness and consul"]);
     expect(&["swarm"], 2, &["--seeds"]);
 }
 
@@ -150,7 +151,8 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "1h", "--schedulers", "0"];
     expect(&run, 0, &["VIOLATED: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
     let small = kept(Path::new(&out));
-    assert!(small.faults.is_empty() && small.nodes == 2, "{small:?}");
+    // Without the power loss at the end, it takes one cut to lose the first leader.
+    assert!(small.faults.len() == 1 && small.checks == Some([].into()) && small.nodes == 2, "{small:?}");
     assert_eq!(small.knobs.election_timeout_ms, (100_000, 200_000));
     expect(&["run", "--schedule", &out], 1, &["VIOLATED: requests are served"]);
     let sound = file(&folder, "short.json", &short());

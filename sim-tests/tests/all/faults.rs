@@ -325,7 +325,7 @@ fn a_fault_at_a_point_strikes_in_that_call() {
 
 /// The operations by ID, without their times.
 fn by_id(operations: &[Operation]) -> BTreeMap<String, Operation> {
-    operations.iter().map(|each| (each.id.clone(), Operation { at_ms: None, ..each.clone() })).collect()
+    operations.iter().map(|each| (each.id.clone(), Operation { at_ms: None, and_ns: 0, ..each.clone() })).collect()
 }
 
 #[test]

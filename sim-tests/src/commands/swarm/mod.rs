@@ -98,9 +98,6 @@ struct Written<'a> {
 
 impl Arguments {
     pub fn run(self) -> ExitCode {
-        if let Err(why) = self.forced.check() {
-            return failed(&why);
-        }
         let from = if self.fresh {
             let first = first_of(today());
             println!("fresh seeds of {}: again with --from {first}", today());
@@ -110,6 +107,9 @@ impl Arguments {
         };
         let only = self.groups.then_some(GROUP_SEEDS).or(self.liveness.then_some(LIVENESS_SEEDS));
         let from = only.filter(|only| !only.contains(&from)).map_or(from, |only| from.saturating_add(only.start));
+        if let Err(why) = self.forced.check(from) {
+            return failed(&why);
+        }
         if let Some(folder) = &self.failures
             && let Err(error) = std::fs::create_dir_all(folder)
         {

@@ -35,7 +35,7 @@ pub struct Arguments {
     #[command(flatten)]
     origin: Origin,
     /// The number of seeds, starting with the given one.
-    #[arg(long, default_value_t = 1, conflicts_with = "schedule")]
+    #[arg(long, default_value_t = 1, conflicts_with = "schedule", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// The limit of real time for each run, in seconds.
     #[arg(long, default_value_t = 240)]
