@@ -40,6 +40,7 @@ mod spring;
 mod stores;
 mod toml;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -192,6 +193,9 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
         Source::Azure => stores::azure(text, &mut parsed)?,
         Source::Kubernetes => kubernetes::leaves(text, &mut parsed)?,
     };
+    if matches!(source, Source::Env | Source::Properties | Source::Ini) {
+        refuse_torn_pem(text, &leaves)?;
+    }
     let Some(namespace) = to.namespace else {
         return Err(Unreadable::new("the file does not name a namespace").remedy(Remedy::Namespace));
     };
@@ -207,6 +211,20 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     // A pulled file has the values as they are stored, and an old one may have a member twice.
     parsed.add_items(items, if parsed.settings.is_some() { ValueType::check } else { ValueType::check_new });
     Ok(parsed)
+}
+
+/// If a value has only the first line of a PEM block, the other lines would become keys. Names are no secrets.
+fn refuse_torn_pem(text: &str, leaves: &[Leaf]) -> Result<(), Unreadable> {
+    let only_begins = |it: &str| it.contains("-----BEGIN") && !it.contains("-----END");
+    let begins = |leaf: &&Leaf| only_begins(&leaf.key) || leaf.value.as_ref().is_ok_and(|(_, it)| only_begins(it));
+    let marks = LazyCell::new(|| BTreeMap::from_iter((1..).zip(text.lines()).filter(|(_, it)| it.contains("-----"))));
+    for leaf in leaves.iter().filter(begins) {
+        if marks.range(leaf.line + 1..).next().is_some_and(|(_, next)| next.trim_start().starts_with("-----END")) {
+            let refusal = problems::refuse(leaf.line, "the next lines of this key or certificate are not in its value");
+            return Err(refusal.advise("Put it in quotes in a .env file, or set this entry from a file of its own"));
+        }
+    }
+    Ok(())
 }
 
 /// Keeps the last item of each key, valid or not.

@@ -325,3 +325,14 @@ fn namespace_prefix_and_separator_are_applied() {
     assert_eq!(read(entry, &of(Some("m"), "p.", ".")), name("m", "p.k"));
     assert!(read(r#"{"a":1}"#, &of(None, "", ".")).is_err_and(|why| why.contains("does not name a namespace")));
 }
+
+#[test]
+fn a_pasted_private_key_does_not_become_names() {
+    let pem = "-----BEGIN PRIVATE KEY-----\nMIIEvQIBADANBg\nc2VjcmV0IQ==\n-----END PRIVATE KEY-----";
+    for name in ["a.properties", ".env", "a.ini"] {
+        let refusal = parsed(name, &format!("a=1\nKEY={pem}\n"));
+        assert!(refusal.starts_with("line 2: ") && !refusal.contains("MIIE") && !refusal.contains("c2Vj"), "{refusal}");
+    }
+    let whole = parsed(".env", &format!("HEAD=-----BEGIN PRIVATE KEY-----\nKEY='{pem}'\n"));
+    assert!(whole.starts_with("HEAD String") && whole.contains("KEY String"), "{whole}");
+}
