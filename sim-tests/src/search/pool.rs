@@ -86,6 +86,8 @@ impl Pool {
             best.rare.iter().for_each(|number| _ = self.hits.remove(number));
             corpus.push(best.schedule);
         }
-        corpus
+        // If there is room, also what only the search has made common.
+        self.kept.retain(|it| it.new.iter().any(|number| self.hits.contains_key(number)));
+        corpus.into_iter().chain(self.kept.into_iter().rev().map(|it| it.schedule)).take(most).collect()
     }
 }

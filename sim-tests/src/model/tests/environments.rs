@@ -41,5 +41,5 @@ fn a_read_of_consul_shows_the_state_at_its_index() {
     };
     read("&stale", 5).holds();
     read("&stale", 4).fails("its index is 4");
-    read("", 5).fails("at 7 the namespace n has");
+    read("", 5).fails("at 7 it must have");
 }
