@@ -58,7 +58,8 @@ fn stack_address() -> usize {
     std::ptr::from_ref(std::hint::black_box(&local)).addr()
 }
 
-fn charge(units: u64) {
+/// Only for use within [`run`].
+pub fn charge(units: u64) {
     let left = LEFT.get().checked_sub(units + ACCESS);
     LEFT.set(left.unwrap_or(0));
     if left.is_none() || STACK_START.get().abs_diff(stack_address()) > STACK_BYTES_MAX {

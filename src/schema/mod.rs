@@ -1,23 +1,31 @@
-//! Checks values against the JSON Schemas (2020-12) of a policy, in bounded time and memory.
+//! Checks values against the JSON Schemas of a policy, in bounded time and memory.
 //!
 //! Work is counted, not timed, so all nodes come to the same result.
 
+mod document;
+mod expressions;
+mod graph;
+mod level3;
 mod limits;
+mod meta;
 mod meter;
+mod refusals;
 #[cfg(test)]
 mod tests;
+mod warnings;
 
 use std::collections::BTreeMap;
 
 use jsonschema::error::{TypeKind, ValidationErrorKind};
-use jsonschema::{Draft, JsonType, PatternOptions, ValidationError, Validator};
+use jsonschema::{JsonType, PatternOptions, ValidationError, Validator};
 use serde_json::Value;
 
+use self::limits::Cost;
 use self::meter::{Metered, Prices};
 use crate::model::{Content, ValueType, key_matches};
 use crate::wire::yaml_documents;
 
-const SCHEMAS_BYTES_MAX: usize = 128 << 10;
+const SCHEMAS_BYTES_MAX: usize = 1 << 20;
 const VIOLATIONS_MAX: usize = 100;
 const TEXT_CHARS_MAX: usize = 300;
 
@@ -59,7 +67,10 @@ impl Budget {
 
 /// The compiled schemas of a policy.
 #[derive(Debug)]
-pub struct Schemas(Vec<Schema>);
+pub struct Schemas {
+    schemas: Vec<Schema>,
+    weight: usize,
+}
 
 #[derive(Debug)]
 struct Schema {
@@ -71,39 +82,87 @@ struct Schema {
 impl Schemas {
     /// From the text of a schema for each pattern of keys.
     pub fn compile(schemas: &BTreeMap<String, String>) -> Result<Schemas, String> {
-        let (mut bytes, mut expressions) = (0, 0);
+        Schemas::compile_with(schemas, false)
+    }
+
+    /// Like [`Schemas::compile`]. With `checks_formats`, a string must have the `format` that its schema names.
+    pub(crate) fn compile_with(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Result<Schemas, String> {
+        let mut cost = Cost::default();
+        if !checks_formats && let Some(compiled) = level3::compile(schemas) {
+            // Only for the weight: the current limits must not refuse a policy that may be stored.
+            let is_counted = schemas.values().all(|text| limits::examine(text, false, &mut cost).is_ok());
+            return Ok(Schemas { schemas: compiled, weight: if is_counted { cost.total } else { limits::COST_MAX } });
+        }
+        let mut bytes = 0;
         let compiled = schemas.iter().map(|(pattern, text)| {
             bytes += pattern.len() + text.len();
             let schema = if bytes > SCHEMAS_BYTES_MAX {
-                Err(format!("the schemas have more than {} KiB", SCHEMAS_BYTES_MAX >> 10))
+                let (total, limit) = (text_bytes(schemas).div_ceil(1024), SCHEMAS_BYTES_MAX >> 10);
+                Err(format!("the schemas have {total} KiB, and the limit is {limit} KiB"))
             } else {
-                Schema::compile(pattern, text, &mut expressions)
+                Schema::compile(pattern, text, checks_formats, &mut cost)
             };
             schema.map_err(|cause| format!("the schema for {:?} is refused: {}", cut(pattern), cut(&cause)))
         });
-        compiled.collect::<Result<_, _>>().map(Schemas)
+        Ok(Schemas { schemas: compiled.collect::<Result<_, _>>()?, weight: cost.total })
+    }
+
+    /// At most 10 lines about keywords that have no effect, likely typos first. For schemas that compile.
+    pub(crate) fn warnings(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<String> {
+        warnings::find(schemas, checks_formats)
+    }
+
+    /// Whether version 0.3.0 compiles the schemas too. This can take as long as compiling them.
+    pub(crate) fn fits_level_3(schemas: &BTreeMap<String, String>) -> bool {
+        level3::compile(schemas).is_some()
+    }
+
+    /// A rough upper estimate of its memory, in bytes.
+    pub(crate) fn weight(&self) -> usize {
+        self.weight + self.schemas.iter().map(|it| it.pattern.len()).sum::<usize>()
     }
 
     pub fn applies_to(&self, key: &str) -> bool {
-        self.0.iter().any(|schema| key_matches(&schema.pattern, key))
+        self.schemas.iter().any(|schema| key_matches(&schema.pattern, key))
     }
 
     /// The violations of all schemas for this key, each a JSON pointer and a message. For a secret, `content` has the
     /// plain text, and they name only the rule.
     pub fn check(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
-        let schemas: Vec<_> = self.0.iter().filter(|schema| key_matches(&schema.pattern, key)).collect();
+        let found = Schemas::check_all(&[self], key, content, budget);
+        found.into_iter().map(|(_, pointer, message)| (pointer, message)).collect()
+    }
+
+    /// Like [`Schemas::check`] for several policies. It parses and charges the value once. Each violation starts with
+    /// its index in `all`, or with 0 if it concerns no particular schema.
+    pub(crate) fn check_all(all: &[&Schemas], key: &str, content: &Content, budget: &mut Budget) -> Vec<Violation> {
+        let schemas =
+            all.iter().enumerate().flat_map(|(index, it)| it.schemas.iter().map(move |schema| (index, schema)));
+        let schemas: Vec<_> = schemas.filter(|(_, schema)| key_matches(&schema.pattern, key)).collect();
         if schemas.is_empty() {
             return Vec::new();
         }
         violations(&schemas, content, budget).unwrap_or_else(|| {
             *budget = Budget { left: 0, is_spent: true };
-            general("the value is too costly to check against its schema")
+            unchecked("the value is too costly to check against its schema")
         })
     }
 }
 
+fn text_bytes(schemas: &BTreeMap<String, String>) -> usize {
+    schemas.iter().map(|(pattern, text)| pattern.len() + text.len()).sum()
+}
+
+/// The index of a policy, a JSON pointer and a message.
+type Violation = (usize, String, String);
+
+/// The violation of a value that no schema could judge.
+fn unchecked(message: &str) -> Vec<Violation> {
+    vec![(0, String::new(), cut(message))]
+}
+
 /// None if the budget runs out.
-fn violations(schemas: &[&Schema], content: &Content, budget: &mut Budget) -> Option<Vec<(String, String)>> {
+fn violations(schemas: &[(usize, &Schema)], content: &Content, budget: &mut Budget) -> Option<Vec<Violation>> {
     let (text, length) = (&content.value, content.value.len() as u64);
     let is_yaml = content.value_type == ValueType::Yaml;
     // Aliases can make much work of a short text, so YAML never fits a small budget.
@@ -119,15 +178,15 @@ fn violations(schemas: &[&Schema], content: &Content, budget: &mut Budget) -> Op
     }
     let documents = match documents {
         Ok(documents) => documents,
-        Err(_) if content.is_sealed => return Some(general("the secret cannot be checked against a schema")),
-        Err(cause) => return Some(general(&format!("the value cannot be checked against a schema: {cause}"))),
+        Err(_) if content.is_sealed => return Some(unchecked("the secret cannot be checked against a schema")),
+        Err(cause) => return Some(unchecked(&format!("the value cannot be checked against a schema: {cause}"))),
     };
     let mut found = Vec::new();
     for (index, document) in documents.iter().enumerate() {
         let place = if documents.len() > 1 { format!("document {}: ", index + 1) } else { String::new() };
-        for schema in schemas {
-            let violations = schema.check(document, content, budget)?;
-            found.extend(violations.into_iter().map(|(pointer, message)| (pointer, cut(&format!("{place}{message}")))));
+        for &(policy, schema) in schemas {
+            let violations = schema.check(document, content, budget)?.into_iter();
+            found.extend(violations.map(|(pointer, message)| (policy, pointer, cut(&format!("{place}{message}")))));
             if found.len() >= VIOLATIONS_MAX {
                 found.truncate(VIOLATIONS_MAX);
                 return Some(found);
@@ -138,18 +197,22 @@ fn violations(schemas: &[&Schema], content: &Content, budget: &mut Budget) -> Op
 }
 
 impl Schema {
-    fn compile(pattern: &str, text: &str, expressions: &mut usize) -> Result<Schema, String> {
-        let schema: Value = serde_json::from_str(text).map_err(|error| format!("it is not JSON: {error}"))?;
-        let prices = limits::examine(&schema, expressions)?;
-        let options = jsonschema::options_for::<Metered>()
-            .with_draft(Draft::Draft202012)
+    fn compile(pattern: &str, text: &str, checks_formats: bool, cost: &mut Cost) -> Result<Schema, String> {
+        let (schema, prices) = limits::examine(text, checks_formats, cost)?;
+        let engine = PatternOptions::regex().size_limit(expressions::PROGRAM_BYTES_MAX);
+        let mut options = jsonschema::options_for::<Metered>()
+            .with_draft(document::draft_of(&schema))
+            .with_registry(&limits::META_SCHEMAS)
             .offline()
-            .with_pattern_options(PatternOptions::regex().size_limit(1 << 20).dfa_size_limit(256 << 10))
-            .should_validate_formats(false);
-        let validator = options.build(&schema).map_err(|error| match error.instance_path().as_str() {
-            "" => error.to_string(),
-            pointer => format!("at {pointer}: {error}"),
-        })?;
+            .with_pattern_options(engine.dfa_size_limit(expressions::CACHE_BYTES_MAX))
+            .should_validate_formats(checks_formats)
+            .with_format("regex", expressions::has_format);
+        // By default, the library checks the content keywords in drafts 6 and 7.
+        options = options.without_content_media_type_support("application/json");
+        for encoding in ["base16", "base32", "base32hex", "base64", "base64url"] {
+            options = options.without_content_encoding_support(encoding);
+        }
+        let validator = options.build(&schema).map_err(|error| refusals::of_compiler(&schema, &error))?;
         Ok(Schema { pattern: pattern.to_owned(), validator, prices })
     }
 
