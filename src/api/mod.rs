@@ -19,6 +19,7 @@ pub use groups::{
 pub use replica::actor::{ApiHandle, Identity};
 pub use replica::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
 pub use replica::backup::{Backup, OpenBackupAt};
+pub(crate) use replica::cluster::health::TimerTrouble;
 pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
 pub use replica::cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
@@ -32,9 +33,11 @@ pub use replica::write::{LeaderRequest, OnFollower, WriteError};
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::disclosure::{Audience, Disclosure, Hidden};
 pub use service::feed::{Feed, Message};
+pub(crate) use service::hook_credentials::OpenHook;
 pub use service::hooks::Pending;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::submit::{Submission, SubmitError};
+pub(crate) use service::warnings::{Written, plain_over_secret};
 
 pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Difference, Match, Scope, Selection, TREE_BYTES_MAX};

@@ -174,6 +174,12 @@ impl ApplyHandle {
         host.offload(Work::Read, move || store.store.persist()).await
     }
 
+    /// See [`Store::shred`](crate::host::Store::shred). The published view is an open one until the next entry.
+    pub(crate) async fn shred(&self, host: &Host) -> Result<bool, StoreError> {
+        let Some(store) = lock(&self.published).store.clone() else { return Ok(false) };
+        host.offload(Work::Read, move || store.store.shred()).await
+    }
+
     /// Replaces the whole state with a snapshot: fills a new store, checks it against its state hash, and makes it the
     /// current one. `membership` is from [`ApplyHandle::snapshot_view`]. After [`ApplyError::NotCommitted`], the state
     /// is unchanged and the call can be repeated.

@@ -15,7 +15,7 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::Summary;
-use crate::keys::{Space, StateView, Steps, audit, everything, meta, space_of, split};
+use crate::keys::{Space, StateView, Steps, audit, everything, history_bytes, meta, split};
 use crate::model::{Birth, Phase, Split};
 
 limits! {
@@ -120,9 +120,7 @@ impl ForkBase {
             for (key, value) in self.inherited(steps.next(&self.checked, usize::MAX)?)? {
                 self.summary.state_hash = self.summary.state_hash.wrapping_add(row_hash(&key, &value));
                 bytes += (key.len() + value.len()) as u64;
-                if space_of(group, &key).is_some_and(Space::is_history) {
-                    self.summary.history_bytes += (key.len() + value.len()) as u64;
-                }
+                self.summary.history_bytes += history_bytes(group, &key, &value);
             }
         }
         own.extend(self.rows.get(&meta::format_key(GroupId::MAIN))?.map(|format| (meta::format_key(group), format)));

@@ -13,6 +13,7 @@ mod actor;
 mod checked;
 mod cuts;
 mod disk_space;
+mod erase;
 mod error;
 mod fork;
 mod hash;

@@ -1,6 +1,6 @@
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -12,12 +12,13 @@ use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
-    Space, StateView, Superseded, api_keys, audit, changes, config, dedup, history, lists, namespace_changes,
-    namespace_history, namespaces, quotas, resources, space_of, terms,
+    StateView, Superseded, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
+    namespace_history, namespaces, quotas, resources, terms,
 };
 use crate::model::{
-    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, Counted, CursorKey, Effects, IdempotencyKey, Key,
-    KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Usage, View,
+    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, Counted, CursorKey, Effects, Erasure, IdempotencyKey,
+    Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource,
+    Usage, View,
 };
 
 limits! {
@@ -54,12 +55,12 @@ pub(super) enum OverlayRow {
 #[derive(Clone, Copy)]
 pub(super) struct RowDigest {
     hash: u128,
-    bytes: usize,
+    history_bytes: u64,
 }
 
 impl RowDigest {
-    fn new(key: &[u8], value: &[u8]) -> RowDigest {
-        RowDigest { hash: row_hash(key, value), bytes: key.len() + value.len() }
+    fn new(group: GroupId, key: &[u8], value: &[u8]) -> RowDigest {
+        RowDigest { hash: row_hash(key, value), history_bytes: history_bytes(group, key, value) }
     }
 }
 
@@ -128,16 +129,13 @@ impl<'a> Overlay<'a> {
         let mut batch = Batch::default();
         for (key, row) in rows.into_inner() {
             let OverlayRow::Written { stored, now } = row else { continue };
-            let is_history = space_of(group, &key).is_some_and(Space::is_history);
-            let digest = now.as_ref().map(|value| RowDigest::new(&key, value));
+            let digest = now.as_ref().map(|value| RowDigest::new(group, &key, value));
             let hash = |row: &Option<RowDigest>| row.as_ref().map_or(0, |row| row.hash);
             let delta = hash(&digest).wrapping_sub(hash(&stored));
             summary.state_hash = summary.state_hash.wrapping_add(delta);
             changed(&key, delta);
-            if is_history {
-                let bytes = |row: &Option<RowDigest>| row.as_ref().map_or(0, |row| row.bytes as u64);
-                summary.history_bytes = summary.history_bytes - bytes(&stored) + bytes(&digest);
-            }
+            let bytes = |row: &Option<RowDigest>| row.as_ref().map_or(0, |row| row.history_bytes);
+            summary.history_bytes = summary.history_bytes - bytes(&stored) + bytes(&digest);
             match now {
                 Some(value) => batch.put(key, value),
                 None if stored.is_some() => batch.remove(key),
@@ -176,8 +174,15 @@ impl<'a> Overlay<'a> {
                 Change::Trim { floor } => self.trim(floor)?,
                 Change::Registry(registry) => self.summary.registry = registry,
                 Change::Sweep => self.sweep()?,
-                Change::Resource(record) => self
-                    .write(resources::key(group, record.id.kind, &record.id.name), Some(resources::encode(&record)))?,
+                Change::Resource(record) => {
+                    if record.id.kind == Erasure::KIND.byte {
+                        self.erase(&record.body())?;
+                    }
+                    self.write(
+                        resources::key(group, record.id.kind, &record.id.name),
+                        Some(resources::encode(&record)),
+                    )?;
+                }
                 Change::DeleteResource(id) => self.write(resources::key(group, id.kind, &id.name), None)?,
             }
         }
@@ -283,7 +288,7 @@ impl<'a> Overlay<'a> {
         }
     }
 
-    fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), StoreError> {
+    pub(super) fn write(&mut self, key: Bytes, value: Option<Bytes>) -> Result<(), StoreError> {
         self.replace_row(key, value).map(|_| ())
     }
 
@@ -310,7 +315,7 @@ impl<'a> Overlay<'a> {
         };
         let bytes = entry.get().now().as_ref().map_or(0, |now| entry.key().len() + now.len());
         let stored = match entry.get() {
-            OverlayRow::Read(stored) => stored.as_ref().map(|stored| RowDigest::new(entry.key(), stored)),
+            OverlayRow::Read(stored) => stored.as_ref().map(|stored| RowDigest::new(self.group, entry.key(), stored)),
             OverlayRow::Written { stored, .. } => *stored,
         };
         entry.insert(OverlayRow::Written { stored, now: value });
@@ -489,6 +494,19 @@ impl View for Overlay<'_> {
             }
         }
         Ok(found)
+    }
+
+    fn changed_after(&self, index: LogIndex, limit: usize) -> Result<Option<BTreeSet<(Namespace, Key)>>, StoreError> {
+        if self.summary.floor.is_some_and(|floor| floor.index > index) {
+            return Ok(None);
+        }
+        let rows = self.scan(&changes::range_after(self.group, index), limit + 1)?;
+        let names = rows.iter().map(|(_, row)| changes::decode(row).map_err(|e| e.in_store(self.store_name)));
+        (rows.len() <= limit).then(|| names.collect()).transpose()
+    }
+
+    fn is_proposed(&self, namespace: &Namespace, key: &Key) -> Result<bool, StoreError> {
+        Ok(!self.changes_of(namespace, key)?.is_empty())
     }
 
     fn restored(&self) -> Option<LogIndex> {

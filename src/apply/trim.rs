@@ -108,7 +108,7 @@ impl Overlay<'_> {
         Ok((index, bytes))
     }
 
-    fn unreadable(&self, row: RowError) -> StoreError {
+    pub(super) fn unreadable(&self, row: RowError) -> StoreError {
         row.in_store(self.store_name)
     }
 }

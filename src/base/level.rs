@@ -27,8 +27,10 @@ impl Level {
     pub const REVIEWS: Level = Level(3);
     /// Namespaces can have parents, and entries can be secrets.
     pub const ENVIRONMENTS: Level = Level(3);
+    /// Resources can have annexes and conditions, old values can be erased, and approvals count for each namespace.
+    pub const TEAMS: Level = Level(4);
     /// The highest level that this version supports.
-    pub const NEWEST: Level = Level::REVIEWS;
+    pub const NEWEST: Level = Level::TEAMS;
 
     /// The version byte of a format whose version byte was `first` at [`Level::FIRST`].
     pub const fn version(self, first: u8) -> u8 {

@@ -93,6 +93,8 @@ enum Command {
     Diff(history::Diff),
     /// Roll an entry or a namespace back to an earlier revision.
     Rollback(history::Rollback),
+    /// Erase the earlier values of an entry for good.
+    Erase(entries::erase::Arguments),
     /// Copy the entries of one namespace to another, after showing what changes.
     Promote(promote::Arguments),
     /// Find a text in keys and values.
@@ -185,6 +187,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::History(arguments) => history::history(&arguments),
         Command::Diff(arguments) => history::diff(&arguments),
         Command::Rollback(arguments) => history::rollback(&arguments),
+        Command::Erase(arguments) => entries::erase::run(&arguments),
         Command::Promote(arguments) => promote::run(&arguments),
         Command::Search(arguments) => search::run(&arguments),
         Command::Secrets(arguments) => keyring::run(&arguments),

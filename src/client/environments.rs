@@ -102,4 +102,9 @@ impl Client {
     pub async fn rotate_keyring(&self, force: bool) -> Result<Keyring, Error> {
         self.change(Method::POST, "/api/v1/keyring/rotate".to_owned(), force, &serde_json::Map::new()).await
     }
+
+    /// Gives up a lost master key, and with it all secrets so far.
+    pub async fn reset_keyring(&self, force: bool) -> Result<Keyring, Error> {
+        self.change(Method::POST, "/api/v1/keyring/reset".to_owned(), force, &serde_json::Map::new()).await
+    }
 }

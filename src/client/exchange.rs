@@ -127,7 +127,7 @@ impl Client {
                 Kind::Write | Kind::ClusterChange => self.write_round(&mut operation).await,
             };
             let retries = match round {
-                Round::Done(result) => return result,
+                Round::Done(result) => return result.inspect(|response| self.note_warnings(response)),
                 Round::Failed(retries) => retries,
             };
             if let Some(refusal) = retries.iter().rfind(|retry| retry.status.is_some()) {

@@ -92,6 +92,7 @@ mod staleness;
 mod tests;
 mod transfer;
 mod verdict;
+mod warnings;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -162,6 +163,8 @@ struct Session {
     fallback: Option<Fallback>,
     /// See [`Client::take_staleness`].
     staleness: Option<Staleness>,
+    /// See [`Client::take_warnings`].
+    warnings: Vec<String>,
 }
 
 impl Client {

@@ -8,8 +8,8 @@ use super::environments::Shows;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
 use crate::wire::{
-    AuditEvent, Cluster, DiffItem, Entry, Health, HistoryItem, Namespace, Ready, RollbackRequest, SetNamespaceRequest,
-    SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType,
+    AuditEvent, Cluster, DiffItem, Entry, Erasure, Health, HistoryItem, Namespace, Ready, RollbackRequest,
+    SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType,
 };
 
 /// The result of a write.
@@ -51,7 +51,17 @@ impl Client {
     /// The revisions of an entry, including deletions, newest first. If the key was never set, the request is refused
     /// with [`Slug::NotFound`].
     pub fn history(&self, namespace: &str, key: &str) -> Result<Pages<HistoryItem>, Error> {
+        self.history_as(namespace, key)
+    }
+
+    pub(crate) fn history_as<T: DeserializeOwned>(&self, namespace: &str, key: &str) -> Result<Pages<T>, Error> {
         Ok(Pages::new(self.clone(), path::of_entry(namespace, key, "history")?, &[]).showing(Shows::Secrets))
+    }
+
+    /// Erases all earlier values of an entry for good. A dry run only returns the warnings.
+    pub async fn erase(&self, namespace: &str, key: &str, is_dry_run: bool) -> Result<Erasure, Error> {
+        let path = path::of_entry(namespace, key, "erase")? + if is_dry_run { "?dryRun=true" } else { "" };
+        parse(&self.must_find(&Call::write(Method::POST, path, Bytes::new())).await?, !is_dry_run)
     }
 
     /// The keys of a namespace whose type or value differs between two revisions or times, in byte order. An empty `to`
@@ -145,6 +155,11 @@ impl Client {
     /// The audit log of a namespace, newest first. `None` is the log of all namespaces, which requires an admin key.
     pub fn audit(&self, namespace: Option<&str>) -> Result<Pages<AuditEvent>, Error> {
         Ok(Pages::new(self.clone(), path::audit(namespace)?, &[]))
+    }
+
+    /// The events of a namespace, and those of its ancestors that have changed what it inherits.
+    pub fn effective_audit(&self, namespace: &str) -> Result<Pages<AuditEvent>, Error> {
+        Ok(Pages::new(self.clone(), path::audit(Some(namespace))?, &[("effective", "true")]))
     }
 
     /// The namespaces whose paths begin with `prefix`, in byte order. All pages show the same revision.

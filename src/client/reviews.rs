@@ -8,8 +8,9 @@ use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
 use crate::wire::{
-    ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, Hook, HookResponse, Policy, PolicyCheck,
-    SetHookRequest, SetPolicyRequest,
+    ChangeDetails, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName,
+    Extended, Hook, HookExtras, HookResponse, Policy, PolicyCheck, PolicyExtras, RotateHookRequest, SetHookRequest,
+    SetPolicyRequest, SkipMessageRequest, Warnings,
 };
 
 /// A kind of replicated resource, as the API shows it.
@@ -28,6 +29,14 @@ impl Resource for ChangeRequest {
 
 impl Resource for Hook {
     const COLLECTION: &'static str = "hooks";
+}
+
+impl Resource for ChangeDetails {
+    const COLLECTION: &'static str = ChangeRequest::COLLECTION;
+}
+
+impl<R: Resource, M: DeserializeOwned> Resource for Extended<R, M> {
+    const COLLECTION: &'static str = R::COLLECTION;
 }
 
 /// A step of a change request.
@@ -67,6 +76,24 @@ impl Client {
         self.change(Method::PUT, path::below(Policy::COLLECTION, prefix)?, force, policy).await
     }
 
+    /// Like [`Client::set_policy`], with all members. With `revision`, only if the policy still has that one.
+    pub async fn replace_policy(
+        &self,
+        prefix: &str,
+        policy: &Extended<SetPolicyRequest, PolicyExtras>,
+        revision: Option<&str>,
+        force: bool,
+    ) -> Result<Extended<Extended<Policy, PolicyExtras>, Warnings>, Error> {
+        let path = path::below(Policy::COLLECTION, prefix)? + if force { "?force=true" } else { "" };
+        let call = Call::cluster_change(Method::PUT, path, json(policy));
+        parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
+    }
+
+    /// Like [`Client::check_policy`], with the warnings.
+    pub async fn examine_policy(&self, prefix: &str) -> Result<Option<Extended<PolicyCheck, Warnings>>, Error> {
+        self.read(path::of_resource(Policy::COLLECTION, prefix, "check")?).await
+    }
+
     /// The current values that the schemas of a policy refuse. `None` if the prefix has no policy.
     pub async fn check_policy(&self, prefix: &str) -> Result<Option<PolicyCheck>, Error> {
         self.read(path::of_resource(Policy::COLLECTION, prefix, "check")?).await
@@ -77,6 +104,27 @@ impl Client {
         self.change(Method::PUT, path::below(Hook::COLLECTION, name)?, false, hook).await
     }
 
+    /// Like [`Client::set_hook`], with all members.
+    pub async fn replace_hook(
+        &self,
+        name: &str,
+        hook: &Extended<SetHookRequest, HookExtras>,
+    ) -> Result<Extended<Hook, HookExtras>, Error> {
+        self.change(Method::PUT, path::below(Hook::COLLECTION, name)?, false, hook).await
+    }
+
+    /// Gives up the message of a revision that a hook fails to deliver, by default that of its last failure.
+    pub async fn skip_message(&self, name: &str, revision: Option<&str>) -> Result<Hook, Error> {
+        let request = SkipMessageRequest { revision: revision.map(str::to_owned) };
+        self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "skip")?, false, &request).await
+    }
+
+    /// Gives a hook a new secret, which the result contains. The old one signs too for a time like `24h`.
+    pub async fn rotate_hook(&self, name: &str, keep_old: &str) -> Result<Hook, Error> {
+        let request = RotateHookRequest { keep_old: Some(keep_old.to_owned()) };
+        self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "rotate")?, false, &request).await
+    }
+
     /// Sends one message to the receiver of a hook.
     pub async fn test_hook(&self, name: &str) -> Result<HookResponse, Error> {
         let call = Call::cluster_change(Method::POST, path::of_resource(Hook::COLLECTION, name, "test")?, Bytes::new());
@@ -85,6 +133,10 @@ impl Client {
 
     /// The change requests in a namespace and below it, newest first. An empty namespace means all.
     pub fn changes(&self, namespace: &str, state: Option<ChangeState>) -> Pages<ChangeRequest> {
+        self.changes_as(namespace, state)
+    }
+
+    pub(crate) fn changes_as<R: Resource>(&self, namespace: &str, state: Option<ChangeState>) -> Pages<R> {
         let query = [("namespace", namespace), ("state", state.map_or("", ChangeState::as_str))];
         Pages::new(self.clone(), "/api/v1/changes".to_owned(), &query)
     }
@@ -97,14 +149,32 @@ impl Client {
 
     /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
     pub async fn review(&self, id: &str, step: ChangeStep) -> Result<ChangeRequest, Error> {
+        Ok(self.review_in_detail(id, step).await?.change.base)
+    }
+
+    /// Like [`ChangeStep::Edit`]. The operations on the entries `keep` stay as they are. With `revision`, only if the change
+    /// request still has that one.
+    pub async fn edit_change(
+        &self,
+        id: &str,
+        draft: &DraftRequest,
+        keep: &[(String, String)],
+        revision: Option<&str>,
+    ) -> Result<ChangeDetails, Error> {
+        let DraftRequest { reason, ops, compare, publish_at, confirm_within } = draft.clone();
+        let keep = keep.iter().cloned().map(|(namespace, key)| EntryName { namespace, key }).collect();
+        let body = json(&EditRequest { reason, ops, keep, compare, publish_at, confirm_within });
+        let call = Call::write(Method::PUT, path::below(ChangeRequest::COLLECTION, id)? + duplicates(draft), body);
+        parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
+    }
+
+    /// Like [`Client::review`], with all members.
+    pub async fn review_in_detail(&self, id: &str, step: ChangeStep) -> Result<ChangeDetails, Error> {
         let post = |what, body: Vec<u8>| {
             path::of_resource(ChangeRequest::COLLECTION, id, what).map(|path| Call::write(Method::POST, path, body))
         };
         let call = match step {
-            ChangeStep::Edit(draft) => {
-                let path = path::below(ChangeRequest::COLLECTION, id)? + duplicates(&draft);
-                Call::write(Method::PUT, path, json(&draft))
-            }
+            ChangeStep::Edit(draft) => return self.edit_change(id, &draft, &[], None).await,
             ChangeStep::Approve(digest) => post("approve", json(&DigestRequest { digest }))?,
             ChangeStep::Publish(digest) => post("publish", json(&DigestRequest { digest }))?,
             ChangeStep::Confirm => post("confirm", Vec::new())?,

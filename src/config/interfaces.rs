@@ -8,6 +8,8 @@ use super::section::Section;
 pub struct Interfaces {
     pub consul: bool,
     pub spring: bool,
+    /// Whether Spring gets no source that needs fewer approvals than its profile.
+    pub(crate) spring_needs_reviews: bool,
     /// `None` if the console offers only API keys.
     pub sign_in: Option<SignInConfig>,
 }
@@ -22,12 +24,17 @@ pub struct SignInConfig {
 
 impl Default for Interfaces {
     fn default() -> Interfaces {
-        Interfaces { consul: true, spring: true, sign_in: None }
+        Interfaces { consul: true, spring: true, spring_needs_reviews: false, sign_in: None }
     }
 }
 
 pub(super) fn read(top: &Section<'_, '_>) -> Interfaces {
     let protocols = top.section("protocols");
     let is_on = |key| protocols.choice(key, &[("on", true), ("off", false)]).unwrap_or(true);
-    Interfaces { consul: is_on("consul"), spring: is_on("spring"), sign_in: super::oidc::read_sign_in(top) }
+    Interfaces {
+        consul: is_on("consul"),
+        spring: is_on("spring"),
+        spring_needs_reviews: protocols.choice("springSources", &[("all", false), ("reviewed", true)]).unwrap_or(false),
+        sign_in: super::oidc::read_sign_in(top),
+    }
 }

@@ -13,7 +13,7 @@ use sha2::Sha256;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 
-use crate::api::AuditRecord;
+use crate::api::{AuditRecord, OpenHook};
 use crate::base::limits::limits;
 use crate::base::{LogId, WallTime, sha256};
 use crate::host::{Host, Receivers};
@@ -26,6 +26,8 @@ limits! {
     /// The number of events that a text for people names, and the length of each text of a user in it.
     LINES_MAX: usize = 20;
     QUOTED_CHARS_MAX: usize = 300;
+    /// Slack advises 4,000 characters for a text, and cuts it at 40,000.
+    SLACK_BYTES_MAX: usize = 3900;
 }
 
 /// Why a node without receivers sends nothing.
@@ -44,13 +46,42 @@ pub async fn send(
     revision: LogId,
     records: Vec<AuditRecord>,
 ) -> (Attempt, Option<Duration>) {
-    let (at, bytes, own) = (host.clock.wall(), records.iter().map(AuditRecord::bytes).sum(), hook.clone());
-    let events = move || Vec::from_iter(records.into_iter().map(AuditEvent::from));
-    let request = host.compute(bytes, move || request(&own, revision, &events(), at)).await;
+    let hook = OpenHook { hook: hook.clone(), old_secret: None };
+    send_message(host, receivers, Ok(hook), Message { revision, records, ..Message::default() }).await
+}
+
+/// The events of a revision, or some of them.
+#[derive(Clone, Default)]
+pub(crate) struct Message {
+    pub revision: LogId,
+    pub records: Vec<AuditRecord>,
+    /// Its number from 1 on, and the number of all parts.
+    pub part: Option<(usize, usize)>,
+    /// Whether it lacks values that are no secrets, although its hook wants them.
+    pub is_trimmed: bool,
+}
+
+impl Message {
+    /// At least its length as JSON.
+    pub fn bytes(&self) -> usize {
+        self.records.iter().map(AuditRecord::bytes).sum()
+    }
+}
+
+/// Like [`send`]. `hook` may say why its credentials cannot be read.
+pub(crate) async fn send_message(
+    host: &Host,
+    receivers: Option<&dyn Receivers>,
+    hook: Result<OpenHook, String>,
+    message: Message,
+) -> (Attempt, Option<Duration>) {
+    let (at, revision) = (host.clock.wall(), message.revision);
+    let invalid = || "the URL is invalid".to_owned();
+    let request = host.compute(message.bytes(), move || request(&hook?, message, at).ok_or_else(invalid)).await;
     let response = match (receivers, request) {
         (None, _) => Err(OFF.to_owned()),
-        (_, None) => Err("the URL is invalid".to_owned()),
-        (Some(receivers), Some(request)) => {
+        (_, Err(why)) => Err(why),
+        (Some(receivers), Ok(request)) => {
             let response = host.until(host.clock.now().after(TIMEOUT.get()), receivers.send(request)).await;
             response.unwrap_or_else(|| Err(format!("no response within {} s", TIMEOUT.get().as_secs())))
         }
@@ -68,26 +99,49 @@ fn retry_after(text: &str, now: WallTime) -> Option<Duration> {
     text.parse().ok().or_else(until_date).map(Duration::from_secs)
 }
 
-fn request(hook: &Hook, revision: LogId, events: &[AuditEvent], now: WallTime) -> Option<Request<Bytes>> {
-    let main = events.iter().rfind(|event| event.action.starts_with("change.")).or(events.last());
+fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: WallTime) -> Option<Request<Bytes>> {
+    let Message { revision, records, part, is_trimmed } = message;
+    let events = &Vec::from_iter(records.into_iter().map(AuditEvent::from));
+    // These only accompany another event.
+    let is_own =
+        |it: &&AuditEvent| !["policy.override", "change.reason", "change.approval-void"].contains(&&*it.action);
+    let mut own = events.iter().filter(is_own);
+    let main = own.clone().rfind(|event| event.action.starts_with("change.")).or(own.next_back()).or(events.last());
     let body = match hook.format {
-        HookFormat::Json => json!({
-            "type": main.map_or("hook.test", |event| &event.action),
-            "timestamp": main.map_or_else(|| now.to_string(), |event| event.timestamp.clone()),
-            "data": { "revision": revision.to_string(), "events": events },
-        }),
-        HookFormat::Slack => json!({ "text": slack_text(events), "mrkdwn": false }),
+        HookFormat::Json => {
+            let mut data = json!({ "revision": revision.to_string(), "events": events });
+            if let Some((number, count)) = part {
+                (data["part"], data["parts"]) = (number.into(), count.into());
+            }
+            if is_trimmed {
+                data["valuesTrimmed"] = true.into();
+            }
+            let timestamp = main.map_or_else(|| now.to_string(), |event| event.timestamp.clone());
+            json!({ "type": main.map_or("hook.test", |event| &event.action), "timestamp": timestamp, "data": data })
+        }
+        HookFormat::Slack => {
+            let part = part.map(|(number, count)| format!("\n(part {number} of {count})")).unwrap_or_default();
+            let trimmed = if is_trimmed { "\n(some values were trimmed)" } else { "" };
+            json!({ "text": slack_text(events) + &part + trimmed, "mrkdwn": false })
+        }
     };
     // A repeated message has the same id, and each test has its own.
-    let subject = if events.is_empty() { format!("test {}", now.0) } else { revision.to_string() };
+    let subject = match (events.first(), part) {
+        (None, _) => format!("test {}", now.0),
+        (_, None) => revision.to_string(),
+        (Some(first), Some((number, count))) => format!("{} {} {number} {count}", first.id, events.len()),
+    };
     let id = format!("msg_{}", hex::encode(&sha256(&[&hook.nonce.to_be_bytes(), subject.as_bytes()])[..16]));
     let (body, seconds) = (body.to_string(), now.0 / 1000);
-    let mut mac = Hmac::<Sha256>::new_from_slice(&hook.secret.0).expect("HMAC takes a key of any length");
-    mac.update(format!("{id}.{seconds}.").as_bytes());
-    mac.update(body.as_bytes());
+    let sign = |secret: &HookSecret| {
+        let mut mac = Hmac::<Sha256>::new_from_slice(&secret.0).expect("HMAC takes a key of any length");
+        mac.update(format!("{id}.{seconds}.").as_bytes());
+        mac.update(body.as_bytes());
+        format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes()))
+    };
+    let signature = Vec::from_iter([&hook.secret].into_iter().chain(old_secret).map(sign)).join(" ");
     let request = Request::post(&hook.url.0).header(CONTENT_TYPE, "application/json").header(CONNECTION, "close");
     let request = request.header("webhook-id", id).header("webhook-timestamp", seconds);
-    let signature = format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes()));
     request.header("webhook-signature", signature).body(body.into()).ok()
 }
 
@@ -103,6 +157,10 @@ fn slack_text(events: &[AuditEvent]) -> String {
         line
     };
     let mut lines = Vec::from_iter(events.iter().take(LINES_MAX.get()).map(line));
+    while lines.len() > 1 && lines.iter().map(|line| line.len() + 1).sum::<usize>() > SLACK_BYTES_MAX.get() {
+        lines.pop();
+    }
+    lines.iter_mut().for_each(|line| line.truncate(line.floor_char_boundary(SLACK_BYTES_MAX.get())));
     match events.len() - lines.len() {
         0 if lines.is_empty() => lines.push("This is a test of a Confman hook.".to_owned()),
         0 => {}

@@ -77,6 +77,11 @@ pub trait Store: Send + Sync {
     /// Writes all commits so far to the disk, so that the store still has them after a crash. Further commits can run
     /// in the meantime. An error has the same effect as that of a commit.
     fn persist(&self) -> Result<(), StoreError>;
+    /// Removes from the disk all that the commits so far have overwritten or removed. Returns false if an open view still
+    /// needs some of it. Further commits can run in the meantime.
+    fn shred(&self) -> Result<bool, StoreError> {
+        self.persist().map(|()| true)
+    }
 }
 
 /// A readable state of a store. Reads are short and bounded.

@@ -10,8 +10,8 @@ use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime};
 use crate::host::Row;
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
-    RowError, Space, api_keys, audit, changes, config, dedup, history, lists, namespace_changes, namespace_history,
-    namespaces, quotas, resources, space_of, terms,
+    RowError, Space, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
+    namespace_history, namespaces, quotas, resources, space_of, terms,
 };
 use crate::model::{KeyState, Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage};
 use crate::raft;
@@ -94,9 +94,7 @@ impl StateCheck {
         if space != Space::Meta {
             self.sum = self.sum.wrapping_add(row_hash(key, value));
         }
-        if space.is_history() {
-            self.found.history_bytes += (key.len() + value.len()) as u64;
-        }
+        self.found.history_bytes += history_bytes(self.group, key, value);
         if let Err(what) = self.read(space, key, value) {
             self.damaged(key, &what);
         }

@@ -1,7 +1,8 @@
-use super::{RowError, StateView, changes, namespace_changes};
+use super::{RowError, Space, StateView, changes, namespace_changes, resources, space_of};
 use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex};
+use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Direction, KeyRange, Row, StoreError};
+use crate::model::{ClosedBytes, ClosedChange, Resource};
 
 limits! {
     /// The number of changes of each kind that one call reads. This takes some milliseconds.
@@ -10,6 +11,23 @@ limits! {
 
 /// Decodes the index of a change, and the number of bytes that are freed when it is removed.
 type Read = fn(&StateView, &Row) -> Result<(LogIndex, u64), RowError>;
+
+/// What a row adds to the size of the history. The small row of a closed change request counts for the whole of it.
+pub(crate) fn history_bytes(group: GroupId, key: &[u8], value: &[u8]) -> u64 {
+    match space_of(group, key) {
+        Some(space) if space.is_history() => (key.len() + value.len()) as u64,
+        Some(Space::Resources) if key.starts_with(&resources::range(group, ClosedChange::KIND.byte).start) => {
+            closed_change(value).map_or(0, |(_, bytes)| bytes)
+        }
+        _ => 0,
+    }
+}
+
+fn closed_change(row: &[u8]) -> Result<(LogIndex, u64), RowError> {
+    let record = resources::decode(row)?;
+    let is_closed = record.id.kind == ClosedChange::KIND.byte;
+    Ok((record.revision.index, if is_closed { record.annexed::<ClosedBytes>().1.0 } else { 0 }))
+}
 
 impl StateView {
     /// The lowest floor that frees `bytes` of history, or a lower one on the way there. `None` if nothing changed above
@@ -54,7 +72,7 @@ impl StateView {
         self.applied().map(|applied| (first, applied.index)).filter(|(first, last)| first <= last)
     }
 
-    fn kinds(&self, first: LogIndex, last: LogIndex) -> [(KeyRange, Read); 2] {
+    fn kinds(&self, first: LogIndex, last: LogIndex) -> [(KeyRange, Read); 3] {
         let of_entries: Read = |view, (row_key, row)| {
             let size = (row_key.len() + row.len()) as u64;
             Ok((changes::decode_key(view.group, row_key)?.0, size + changes::decode_whole(row)?.2.bytes))
@@ -64,9 +82,13 @@ impl StateView {
             Ok((namespace_changes::decode_key(view.group, row_key)?.0, size + namespace_changes::decode(row)?.bytes))
         };
         let group = self.group;
+        // Those below the floor count too, until they are removed.
+        let mut closed = resources::range(group, ClosedChange::KIND.byte);
+        closed.end = resources::key(group, ClosedChange::KIND.byte, &format!("{:020}", last.next().0));
         [
             (changes::range(group, first, last), of_entries),
             (namespace_changes::range(group, first, last), of_namespaces),
+            (closed, |_, (_, row)| closed_change(row)),
         ]
     }
 

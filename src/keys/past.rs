@@ -155,7 +155,7 @@ impl StateView {
         to: LogIndex,
     ) -> Result<Option<Difference>, StoreError> {
         let (namespace, key) = config::decode_key(self.group, row_key).map_err(|e| self.unreadable(e))?;
-        let state = config::decode(namespace.clone(), key.clone(), row).map_err(|e| self.unreadable(e))?;
+        let state = config::decode(namespace, key, row).map_err(|e| self.unreadable(e))?;
         if state.revision().index <= from.min(to) {
             return Ok(None);
         }
@@ -163,7 +163,7 @@ impl StateView {
             if state.revision().index <= at {
                 return Ok(state.clone().live());
             }
-            Ok(self.superseded_at(&namespace, &key, at)?.and_then(KeyState::live))
+            Ok(self.superseded_at(&state, at)?.and_then(KeyState::live))
         };
         Ok(Difference::between(at(from)?, at(to)?, Difference::in_content))
     }

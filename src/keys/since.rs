@@ -122,7 +122,7 @@ impl StateView {
             let missing = || format!("revision {at} changed {namespace} {key}, but the resulting state is missing");
             let after = after.ok_or_else(|| StoreError::new(self.store_name(), missing()))?;
             let before = match at.0.checked_sub(1) {
-                Some(before) => self.superseded_at(namespace, key, LogIndex(before))?.and_then(KeyState::live),
+                Some(before) => self.key_state_at(namespace, key, LogIndex(before))?.and_then(KeyState::live),
                 None => None,
             };
             let before = before.filter(|entry| entry_bytes(entry) <= share);

@@ -9,14 +9,14 @@ use super::current::{Closed, Layered, MemoryOnly};
 use super::meta::{self, Summary};
 use super::{
     ApiKeys, CurrentRows, RowError, Space, Steps, audit, config, history, lists, namespace_history, namespaces, quotas,
-    terms,
+    resources, terms,
 };
 use crate::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES, ROWS_PASSED};
 use crate::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
 use crate::host::{Direction, Row, StoreError, StoreView};
 use crate::model::{
-    AuditEvent, ChainHash, Content, ContentFilter, Entry, EventId, Grants, Key, KeyState, Labels, Namespace,
-    NamespaceRecord, NamespaceState, QuotaState, Registry, Role,
+    AuditEvent, ChainHash, Content, ContentFilter, Entry, Erasure, EventId, Grants, Key, KeyState, Labels, Namespace,
+    NamespaceRecord, NamespaceState, QuotaState, Registry, Resource, Role,
 };
 
 /// The state at one revision. All reads of a view are consistent, whatever is applied in the meantime. Cheap to clone.
@@ -201,12 +201,19 @@ impl StateView {
         row.map(|row| config::decode(namespace.clone(), key.clone(), &row).map_err(|e| self.unreadable(e))).transpose()
     }
 
-    /// A key's state at the revision with this index, if history still has it.
+    /// A key's state at the revision with this index, if history still has it. If the entry is a secret now, its plain
+    /// values count as sealed too.
     pub fn key_state_at(&self, namespace: &Namespace, key: &Key, at: LogIndex) -> Result<Option<KeyState>, StoreError> {
         match self.key_state(namespace, key)? {
-            Some(state) if state.revision().index > at => self.superseded_at(namespace, key, at),
+            Some(state) if state.revision().index > at => self.superseded_at(&state, at),
             state => Ok(state),
         }
+    }
+
+    /// The revision of the last erasure in this group.
+    pub(crate) fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
+        let row = self.view.get(&resources::key(self.group, Erasure::KIND.byte, Erasure::NAME))?;
+        row.map(|row| resources::decode(&row).map(|record| record.revision).map_err(|e| self.unreadable(e))).transpose()
     }
 
     /// The entries with keys greater than `after`, either the current ones or those at the revision with the index
@@ -269,27 +276,27 @@ impl StateView {
         if state.revision().index <= at {
             return Ok(state.live());
         }
-        let (namespace, key) = match &state {
-            KeyState::Live(entry) => (&entry.namespace, &entry.key),
-            KeyState::Deleted(tombstone) => (&tombstone.namespace, &tombstone.key),
-        };
-        Ok(self.superseded_at(namespace, key, at)?.and_then(KeyState::live))
+        Ok(self.superseded_at(&state, at)?.and_then(KeyState::live))
     }
 
-    /// The newest superseded state of a key at the revision with this index.
-    pub(super) fn superseded_at(
-        &self,
-        namespace: &Namespace,
-        key: &Key,
-        at: LogIndex,
-    ) -> Result<Option<KeyState>, StoreError> {
+    /// The newest superseded state of a key at the revision with this index. All reads of the past but the history of a
+    /// key get their entries here.
+    pub(super) fn superseded_at(&self, current: &KeyState, at: LogIndex) -> Result<Option<KeyState>, StoreError> {
+        let (namespace, key, is_secret) = match current {
+            KeyState::Live(entry) => (&entry.namespace, &entry.key, entry.content.is_sealed),
+            KeyState::Deleted(tombstone) => (&tombstone.namespace, &tombstone.key, false),
+        };
         let mut range = history::range(self.group, namespace, key);
         if let Some(next) = at.0.checked_add(1) {
             range.end = history::key(self.group, namespace, key, LogIndex(next));
         }
         let row = self.view.scan(&range, 1, Direction::Backward)?.pop();
         let decode = |(_, row): Row| history::decode(namespace.clone(), key.clone(), &row);
-        row.map(|row| decode(row).map_err(|e| self.unreadable(e))).transpose()
+        let mut state = row.map(|row| decode(row).map_err(|e| self.unreadable(e))).transpose()?;
+        if let Some(KeyState::Live(old)) = state.as_mut().filter(|_| is_secret && self.level() >= Level::TEAMS) {
+            old.content.veil();
+        }
+        Ok(state)
     }
 
     /// The current state of a namespace.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -36,17 +36,22 @@ pub struct Queued {
 }
 
 pub enum Op {
-    Append { entries: Vec<LogEntry>, first_ticket: u64 },
+    Append {
+        entries: Vec<LogEntry>,
+        first_ticket: u64,
+    },
     Truncate(Option<LogId>),
     Vote(Bytes),
     Purge(LogId),
+    /// Begins a new segment, and sets the highest index in the earlier ones.
+    Roll(Arc<OnceLock<LogIndex>>),
 }
 
 impl Op {
     fn payload_bytes(&self) -> usize {
         match self {
             Op::Append { entries, .. } => entries.iter().map(|entry| entry.payload.len()).sum(),
-            Op::Truncate(_) | Op::Vote(_) | Op::Purge(_) => 0,
+            Op::Truncate(_) | Op::Vote(_) | Op::Purge(_) | Op::Roll(_) => 0,
         }
     }
 }
@@ -225,6 +230,10 @@ impl Flusher {
             Op::Truncate(to) => drop(self.put(&Record::Truncate(*to)).await?),
             Op::Vote(vote) => drop(self.put(&Record::Vote(vote.clone())).await?),
             Op::Purge(upto) => drop(self.put(&Record::Purge(*upto)).await?),
+            Op::Roll(highest) => {
+                self.roll(0).await?;
+                highest.get_or_init(|| self.writer.highest_index());
+            }
         }
         Ok(())
     }
@@ -243,13 +252,18 @@ impl Flusher {
 
     async fn put(&mut self, record: &Record) -> Result<(u32, u32), LogError> {
         if !self.writer.has_room(record.bytes()) {
-            self.write_and_sync().await?;
-            let segment = self.writer.roll(record.bytes()).await?;
-            self.shared.lock().segments.insert(segment.seq, segment);
+            self.roll(record.bytes()).await?;
         } else if self.writer.is_full() {
             self.write_out().await?;
         }
         Ok(self.writer.push(record))
+    }
+
+    async fn roll(&mut self, record_bytes: u64) -> Result<(), LogError> {
+        self.write_and_sync().await?;
+        let segment = self.writer.roll(record_bytes).await?;
+        self.shared.lock().segments.insert(segment.seq, segment);
+        Ok(())
     }
 
     async fn write_out(&mut self) -> Result<(), LogError> {

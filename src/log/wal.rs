@@ -172,6 +172,13 @@ impl Wal {
         self.submit_and_wait(Op::Purge(upto), |state| state.index.purge(upto)).await
     }
 
+    /// Begins a new segment. A purge up to the returned index removes all earlier ones.
+    pub(crate) async fn roll(&self) -> io::Result<LogIndex> {
+        let highest = Arc::<std::sync::OnceLock<LogIndex>>::default();
+        self.submit_and_wait(Op::Roll(highest.clone()), |_| {}).await?;
+        Ok(*highest.get().expect("the flusher sets it before it is done"))
+    }
+
     /// The last durable vote.
     pub fn vote(&self) -> Option<Bytes> {
         self.shared.lock().vote.clone()

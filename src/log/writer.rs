@@ -72,6 +72,11 @@ impl Writer {
         &self.meta
     }
 
+    /// Of all entries in the segments, including truncated ones.
+    pub fn highest_index(&self) -> LogIndex {
+        self.highest.values().filter_map(|(_, highest)| *highest).max().unwrap_or_default()
+    }
+
     /// Whether a record of this length fits into the active segment.
     pub fn has_room(&self, record_bytes: u64) -> bool {
         let end = self.offset + self.buffer.len() as u64 + record_bytes;

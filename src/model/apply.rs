@@ -1,13 +1,17 @@
 mod api_keys;
+mod erasure;
 mod groups;
+mod heirs;
+mod hooks;
 mod inheritance;
 mod namespaces;
+mod policies;
 mod quotas;
 mod resources;
 mod reviews;
 mod secrets;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
@@ -16,9 +20,9 @@ use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
     Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, Counted, CursorKey, Digest,
-    Effects, Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Notes,
-    Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn, TxnOp,
-    Usage,
+    Effects, Entry, EventId, ExtraOp, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord,
+    Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn,
+    TxnOp, Usage,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
@@ -82,6 +86,19 @@ pub trait View {
     /// The same, of those whose names begin with a prefix.
     fn resources_named(&self, _kind: u8, _prefix: &str, _limit: usize) -> Result<Vec<Record>, Self::Error> {
         Ok(Vec::new())
+    }
+    /// The entries that have changed after an index. `None` if there are more than `limit` changes, or history does not
+    /// have them all.
+    fn changed_after(
+        &self,
+        _index: LogIndex,
+        _limit: usize,
+    ) -> Result<Option<BTreeSet<(Namespace, Key)>>, Self::Error> {
+        Ok(None)
+    }
+    /// Whether any change request has an operation on this entry.
+    fn is_proposed(&self, _namespace: &Namespace, _key: &Key) -> Result<bool, Self::Error> {
+        Ok(false)
     }
     /// The last entry of the backup from which the group was last restored.
     fn restored(&self) -> Option<LogIndex> {
@@ -212,7 +229,14 @@ impl<V: View> Transition<'_, V> {
             return Ok(refusal);
         }
         let outcome = self.execute_op()?;
-        Ok(self.use_quotas(Quotas::Enforced)?.unwrap_or(outcome))
+        let outcome = self.use_quotas(Quotas::Enforced)?.unwrap_or(outcome);
+        self.tell_reviewed_heirs()?;
+        Ok(outcome)
+    }
+
+    /// Whether the rules of format level 4 apply.
+    fn has_teams(&self) -> bool {
+        self.view.level() >= Level::TEAMS
     }
 
     fn execute_op(&mut self) -> Result<Outcome, V::Error> {
@@ -253,6 +277,9 @@ impl<V: View> Transition<'_, V> {
                 // Two successive leaders may both raise it.
                 if *level > self.view.level() {
                     self.effects.changes.push(Change::Level { level: *level, by: by.clone() });
+                    if !self.has_teams() && *level >= Level::TEAMS {
+                        self.bind_existing_connections()?;
+                    }
                 }
                 Ok(Outcome::None)
             }
@@ -263,9 +290,23 @@ impl<V: View> Transition<'_, V> {
             Op::DeleteQuota { prefix } => self.delete_quota(prefix),
             Op::Group(op) => self.change_registry(op),
             Op::Inherit { changes, anchor } => Ok(self.inherit(changes, anchor.as_deref())),
+            Op::Resource(op) if let Some(extra) = ExtraOp::of(op) => self.execute_extra(extra),
             Op::Resource(op) => self.change_resource(op),
-            Op::Review(review) => self.review(review),
-            Op::Delivered(progress) => self.advance_hook(progress),
+            Op::Review(review) => self.review(review, None),
+            Op::Delivered(progress) => self.advance_hooks(std::slice::from_ref(progress)),
+        }
+    }
+
+    fn execute_extra(&mut self, op: ExtraOp) -> Result<Outcome, V::Error> {
+        match op {
+            ExtraOp::Erase(namespace, key) => self.erase(&namespace, &key, true),
+            ExtraOp::EraseCopies(namespace, key) => self.erase(&namespace, &key, false),
+            ExtraOp::Approve(review, key) => self.review(&review, Some(key)),
+            ExtraOp::VoidApprovals { id, keys, .. } => self.void_approvals(&id, &keys, None).map(|()| Outcome::None),
+            ExtraOp::Delivered(progress) => self.advance_hooks(&progress),
+            ExtraOp::SkipMessage { hook, revision } => self.skip_message(&hook, revision),
+            ExtraOp::RotateHook { hook, secret, keep_old } => self.rotate_hook(&hook, secret, keep_old),
+            ExtraOp::SealHook { hook, revision, url, secrets } => self.seal_hook(&hook, revision, url, secrets),
         }
     }
 
@@ -419,6 +460,7 @@ impl<V: View> Transition<'_, V> {
             return Ok(Outcome::PreconditionFailed { current });
         }
         match (old, before) {
+            (KeyState::Live(old), _) if old.content.is_erased() => Ok(Outcome::Compacted { oldest: self.at }),
             (KeyState::Live(old), before) => {
                 // A rollback also removes labels that were added later.
                 let content = Content { labels: Some(old.content.labels.unwrap_or_default()), ..old.content };
@@ -495,6 +537,13 @@ struct ChangeDetails<'a> {
     old_digest: Option<Digest>,
     new_digest: Option<Digest>,
     old_revision: Option<LogId>,
+}
+
+impl<'a> ChangeDetails<'a> {
+    /// Without digests.
+    fn bare(action: Action, namespace: Option<&'a Namespace>, key: Option<&'a Key>) -> ChangeDetails<'a> {
+        ChangeDetails { action, namespace, key, old_digest: None, new_digest: None, old_revision: None }
+    }
 }
 
 #[cfg(test)]

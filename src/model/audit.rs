@@ -214,6 +214,18 @@ impl Digest {
 }
 
 impl AuditEvent {
+    /// Whether it is about an entry, or changes parents.
+    #[cfg(feature = "node")]
+    pub(crate) fn is_inheritable(&self) -> bool {
+        self.action.as_str().starts_with("config.") || self.is_of_parents()
+    }
+
+    #[cfg(feature = "node")]
+    pub(crate) fn is_of_parents(&self) -> bool {
+        let has_detail = self.notes.as_ref().is_some_and(|notes| notes.detail.is_some());
+        has_detail && matches!(self.action, Action::NamespaceSet | Action::NamespaceDelete)
+    }
+
     /// The bytes of the event in its hash, which come after the previous hash.
     pub fn canonical(&self) -> Vec<u8> {
         // RFC 8785 sorts the members by name (section 3.2.3). All are strings, which are written as section 3.2.2.2

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Compare, Content, Digest, Entry, Key, KeyState, Namespace, NewValues, Op, Policies, Reach, Record, Resource,
-    ResourceKind, Role, Scope, Txn, TxnOp, View,
+    Annex, Compare, Content, Digest, Entry, Namespace, NewValues, Op, Policies, Record, Resource, ResourceKind, Role,
+    Scope, Txn, TxnOp, View,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -98,29 +98,6 @@ pub enum Step {
     Fire(WallTime),
 }
 
-/// A change request, compared with the current entries and policies.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangeView {
-    pub id: String,
-    pub revision: LogId,
-    pub updated_at: WallTime,
-    pub change: ChangeRequest,
-    pub approvals_needed: u32,
-    /// The entries that prevent its publishing.
-    pub moved: Vec<Moved>,
-    /// For each operation, while the change request is open.
-    pub reach: Vec<Reach>,
-}
-
-/// An entry that has changed since a change request has recorded it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Moved {
-    pub namespace: Namespace,
-    pub key: Key,
-    /// `None` if it is absent, or if the entries before it have more than [`CHANGE_BYTES_MAX`].
-    pub live: Option<Entry>,
-}
-
 /// A small row for each open change request, for limits, timers and splits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenChange {
@@ -132,6 +109,23 @@ pub struct OpenChange {
 /// the queue of what is removed with the history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClosedChange(pub String);
+
+/// The size of a closed change request, which counts as history.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ClosedBytes(pub u64);
+
+/// A row for each change request whose last step was a failed timer. It raises an alarm.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FailedChange;
+
+impl Annex for ClosedBytes {
+    type Of = ClosedChange;
+}
+
+impl Resource for FailedChange {
+    const KIND: ResourceKind =
+        ResourceKind { byte: 10, noun: "failed change", level: Level::TEAMS, ..ClosedChange::KIND };
+}
 
 impl Resource for ChangeRequest {
     const KIND: ResourceKind = ResourceKind {
@@ -155,6 +149,8 @@ impl Resource for ChangeRequest {
             "change.comment",
             "change.publish-failed",
             "change.revert-failed",
+            "change.reason",
+            "change.approval-void",
         ],
     };
 }
@@ -262,8 +258,12 @@ impl ChangeRequest {
 
     /// The number of approvals that count under these policies.
     pub fn approvals_under(&self, policies: &Policies) -> u32 {
-        let counts = |principal| policies.allow_self_approval() || !self.writers.contains(principal);
-        self.approvals.iter().filter(|(principal, _)| counts(principal)).count() as u32
+        self.approvers_under(policies).count() as u32
+    }
+
+    pub(super) fn approvers_under(&self, policies: &Policies) -> impl Iterator<Item = &String> {
+        let counts = |principal: &&String| policies.allow_self_approval() || !self.writers.contains(*principal);
+        self.approvals.iter().map(|(principal, _)| principal).filter(counts)
     }
 
     /// The revisions that its entries must have for publishing.
@@ -302,37 +302,4 @@ impl ChangeRequest {
 
 fn compare(op: &TxnOp, revision: Option<LogId>) -> Compare {
     Compare { namespace: op.name().0.clone(), key: op.name().1.clone(), revision }
-}
-
-/// The entries that do not have these revisions.
-pub(super) fn moved<V: View>(view: &V, expected: Vec<Compare>) -> Result<Vec<Moved>, V::Error> {
-    let (mut moved, mut bytes) = (Vec::new(), 0);
-    for Compare { namespace, key, revision } in expected {
-        let live = view.key(&namespace, &key)?.and_then(KeyState::live);
-        if live.as_ref().map(|entry| entry.revision) != revision {
-            bytes += live.as_ref().map_or(0, |entry| entry.content.value.len());
-            moved.push(Moved { namespace, key, live: live.filter(|_| bytes <= CHANGE_BYTES_MAX) });
-        }
-    }
-    Ok(moved)
-}
-
-impl ChangeView {
-    pub fn of<V: View>(view: &V, record: &Record) -> Result<ChangeView, V::Error> {
-        let change = ChangeRequest::of(record, view.restored());
-        let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
-        let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
-        let (id, revision, updated_at) = (record.id.name.clone(), record.revision, record.updated_at);
-        let reach = if change.state.is_open() { Reach::of(view, change.draft.txn.ops())? } else { Vec::new() };
-        Ok(ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach })
-    }
-
-    /// The size of its values and comments.
-    pub fn bytes(&self) -> usize {
-        let live = self.moved.iter().filter_map(|moved| moved.live.as_ref());
-        let entries = self.change.base.iter().flatten().chain(live).map(|entry| entry.content.value.len());
-        let comments = self.change.comments.iter().map(|comment| comment.text.len());
-        let reached = self.reach.iter().flat_map(|reach| &reach.named).map(|namespace| namespace.as_str().len());
-        entries.chain(reached).chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
-    }
 }

@@ -5,9 +5,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
-    ApiKeyName, ApiKeyState, AuditEvent, Change, ChangeView, Clearance, Condition, Content, Credential, Denial, Entry,
-    FailedCompare, GroupOp, HookProgress, Key, Limits, Namespace, NamespaceState, NewApiKey, Once, OpResult,
-    QuotaState, Record, ResourceKind, ResourceOp, Review, SecretHash, Settings, Step, Txn, TxnOp,
+    ApiKeyName, ApiKeyState, AuditEvent, Change, ChangeView, Checked, Clearance, Condition, Content, Credential,
+    Denial, Entry, FailedCompare, GroupOp, HookProgress, Key, Limits, Namespace, NamespaceState, NewApiKey, Once,
+    OpResult, QuotaState, Record, ResourceOp, Review, SecretHash, Settings, Step, Txn, TxnOp,
 };
 use crate::base::limits::{TRIMMED_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::base::{GroupId, Level, LogId, RequestId, WallTime};
@@ -90,7 +90,20 @@ impl Write {
     pub fn level(&self) -> Level {
         let of_credential = if self.credential.is_some() { Level::API_KEYS } else { Level::FIRST };
         let of_clearance = if self.clearance.is_some() { Level::REVIEWS } else { Level::FIRST };
+        // Older nodes would ignore both.
+        let is_qualified = || self.condition != Condition::default() || self.override_reason().is_some();
+        if matches!(self.op, Op::Resource(_) | Op::Review(_)) && is_qualified() {
+            return Level::TEAMS;
+        }
         self.op.level().max(of_credential).max(of_clearance)
+    }
+
+    pub(super) fn override_reason(&self) -> Option<&String> {
+        self.clearance.as_ref()?.override_reason.as_ref()
+    }
+
+    pub(crate) fn checked(&self) -> Option<&Checked> {
+        self.clearance.as_ref()?.checked.as_ref()
     }
 
     /// See [`Clearance::is_dry_run`].
@@ -252,7 +265,8 @@ pub enum Outcome {
     },
     /// The key has no such revision. Nothing changed.
     NoSuchRevision,
-    /// The revision is below the history floor, and the state that it created is no longer kept. Nothing changed.
+    /// The revision is below the history floor, and the state that it created is no longer kept. If `oldest` is the
+    /// command itself, that state was erased. Nothing changed.
     Compacted {
         oldest: LogId,
     },
@@ -315,7 +329,7 @@ impl Op {
             Op::CreateApiKey(_) | Op::RotateApiKey { .. } | Op::RevokeApiKey { .. } => Level::API_KEYS,
             Op::SetQuota { .. } | Op::DeleteQuota { .. } => Level::QUOTAS,
             Op::Group(_) | Op::Inherit { .. } => Level::GROUPS,
-            Op::Resource(op) => ResourceKind::of(op.id.kind).map_or(Level::NEWEST, |kind| kind.level),
+            Op::Resource(op) => op.level(),
             Op::Review(_) | Op::Delivered(_) => Level::REVIEWS,
             Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }

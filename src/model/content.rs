@@ -18,6 +18,10 @@ pub struct Content {
     pub is_sealed: bool,
 }
 
+/// Two more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
+const ERASED: char = '#';
+const VEILED: char = '!';
+
 impl Content {
     pub fn new(value: impl Into<String>, value_type: ValueType) -> Content {
         Content { value: value.into(), value_type, labels: None, is_sealed: false }
@@ -32,6 +36,29 @@ impl Content {
     /// Replaces the value with its encrypted form.
     pub fn seal(&mut self, sealed: String) {
         (self.value, self.is_sealed) = (sealed, true);
+    }
+
+    /// Removes the value for good. The values of different revisions stay different.
+    #[cfg(feature = "node")]
+    pub(crate) fn erase(&mut self, revision: crate::base::LogId) {
+        self.seal(format!("{ERASED}{revision}"));
+    }
+
+    pub(crate) fn is_erased(&self) -> bool {
+        self.is_sealed && self.value.starts_with(ERASED)
+    }
+
+    /// Makes an old plain value of an entry that is now a secret read like a secret. Reads do that: no entry is stored so.
+    pub(crate) fn veil(&mut self) {
+        if !self.is_sealed {
+            self.seal(format!("{VEILED}{}", self.value));
+        }
+    }
+
+    /// The plain text, if it is only [veiled](Self::veil).
+    #[cfg(feature = "node")]
+    pub(crate) fn unveiled(&self) -> Option<&str> {
+        self.value.strip_prefix(VEILED).filter(|_| self.is_sealed)
     }
 
     /// The lowest format level whose nodes can read it.

@@ -43,3 +43,11 @@ pub enum Denial {
     /// The node cannot use the master key with this id. It has not proposed the write.
     Locked(String),
 }
+
+impl Denial {
+    /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure. This
+    /// type cannot grow, and no limit is 0.
+    pub(super) fn change_conflict(why: impl Into<String>) -> Denial {
+        Denial::TooMany { what: why.into(), max: 0 }
+    }
+}

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{AuditEvent, Namespace, Record, Registry, Resource, ResourceKind, Role, Scope, key_matches};
+use super::{Annex, AuditEvent, Namespace, Record, Registry, Resource, ResourceKind, Role, Scope, key_matches};
 use crate::base::{GroupId, Level, LogId, LogIndex, WallTime};
 
 /// The number of attempts that a hook remembers.
@@ -28,10 +28,34 @@ pub struct Hook {
     pub attempts: Vec<Attempt>,
 }
 
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HookAnnex {
+    /// Whether it also gets the events of what its namespaces inherit. In a command, `None` keeps what the hook has.
+    pub is_effective: Option<bool>,
+    /// The encrypted URL. The hook itself then has only the host.
+    pub url: Option<String>,
+    /// They replace the secret of the hook itself: the current one, and the one before its rotation.
+    pub secrets: Vec<SigningSecret>,
+    /// Until when the second one signs too.
+    pub overlap_until: Option<WallTime>,
+}
+
+/// Stored: the order is fixed.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SigningSecret {
+    Plain(HookSecret),
+    Sealed(String),
+}
+
+/// A deleted hook that has not told its receiver yet. The revision of this record is that of the deletion.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct EndedHook(pub Record);
+
 /// Which events a hook gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventFilter {
-    /// With all namespaces below it.
+    /// With all namespaces below it, and the policies above it.
     pub namespace: Option<Namespace>,
     /// Patterns like `change.*`. Empty for all actions.
     pub actions: BTreeSet<String>,
@@ -81,7 +105,7 @@ impl Resource for Hook {
         changed_by: Role::Admin,
         count_max: Some(256),
         is_named_by_time: false,
-        actions: &["hook.set", "hook.delete"],
+        actions: &["hook.set", "hook.delete", "hook.skip", "hook.rotate"],
     };
 
     fn describe(&self) -> String {
@@ -100,6 +124,38 @@ impl Resource for Hook {
     }
 }
 
+impl Resource for EndedHook {
+    const KIND: ResourceKind =
+        ResourceKind { byte: 13, noun: "ended hook", level: Level::TEAMS, actions: &[], ..Hook::KIND };
+}
+
+impl Annex for HookAnnex {
+    type Of = Hook;
+
+    fn describe(&self) -> String {
+        self.is_effective.map(|is| format!(", effective: {is}")).unwrap_or_default()
+    }
+
+    fn replacing(self, before: Option<HookAnnex>) -> HookAnnex {
+        let is_effective = self.is_effective.or(before.as_ref().and_then(|it| it.is_effective)).filter(|is| *is);
+        HookAnnex { is_effective, url: self.url.clone(), ..before.unwrap_or(self) }
+    }
+}
+
+impl HookAnnex {
+    /// The current one first.
+    pub fn secrets_of(&self, hook: &Hook) -> Vec<SigningSecret> {
+        if self.secrets.is_empty() { vec![SigningSecret::Plain(hook.secret)] } else { self.secrets.clone() }
+    }
+
+    /// Replaces the credentials of a hook with their encrypted forms.
+    pub fn seal(&mut self, hook: &mut Hook, url: String, secrets: Vec<SigningSecret>) {
+        (self.url, self.secrets) = (Some(url), secrets);
+        let scheme = hook.url.0.split(':').next().unwrap_or_default();
+        (hook.url, hook.secret) = (HookUrl(format!("{scheme}://{}/", hook.url)), HookSecret([0; 32]));
+    }
+}
+
 impl Hook {
     /// Whether it was last set before a restore. It sends nothing until it is set again.
     pub fn is_paused(record: &Record, restored: Option<LogIndex>) -> bool {
@@ -114,6 +170,11 @@ impl Hook {
     pub fn has_reached(&self, group: GroupId, registry: &Registry) -> bool {
         let delivered = self.position(GroupId::MAIN).index;
         group == GroupId::MAIN || registry.groups.get(&group).is_some_and(|it| it.birth.index <= delivered)
+    }
+
+    /// The attempts that have failed, and whose messages still wait. Oldest first.
+    pub(super) fn failures(&self) -> impl DoubleEndedIterator<Item = &Attempt> {
+        self.attempts.iter().filter(|it| !it.is_delivered() && it.revision > self.position(it.revision.group()))
     }
 
     /// The report of an earlier leader can arrive late.
@@ -137,9 +198,14 @@ impl Attempt {
 
 impl EventFilter {
     pub fn matches(&self, event: &AuditEvent) -> bool {
-        let is_within = |top: &Namespace| event.namespace.as_ref().is_some_and(|it| it.is_within(top));
-        self.namespace.as_ref().is_none_or(is_within)
-            && (self.actions.is_empty() || self.actions.iter().any(|it| key_matches(it, event.action.as_str())))
+        let is_of_policy = matches!(event.action.as_str(), "policy.set" | "policy.delete");
+        let concerns =
+            |top: &Namespace| event.namespace.iter().any(|it| it.is_within(top) || (is_of_policy && top.is_within(it)));
+        self.namespace.as_ref().is_none_or(concerns) && self.has_action(event.action.as_str())
+    }
+
+    pub(crate) fn has_action(&self, action: &str) -> bool {
+        self.actions.is_empty() || self.actions.iter().any(|pattern| key_matches(pattern, action))
     }
 }
 

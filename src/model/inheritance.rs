@@ -35,8 +35,7 @@ pub struct Inheritance {
     pub child: Namespace,
 }
 
-/// The prefixes of the policies whose schemas apply to a namespace only because of its descendants. With it, a write
-/// does not depend on their number.
+/// The prefixes of the policies whose rules apply to a namespace only because of its descendants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeirPolicies(pub BTreeSet<Namespace>);
 
@@ -112,6 +111,12 @@ pub fn lineage_in<V: View>(view: &V, first: &[Namespace]) -> Result<Vec<Namespac
     lineage(first, |namespace| parents_of(view, namespace))
 }
 
+/// The namespaces that inherit from this one, also through others.
+pub(super) fn descendants_of<V: View>(view: &V, namespace: &Namespace) -> Result<BTreeSet<Namespace>, V::Error> {
+    let all = lineage(std::slice::from_ref(namespace), |it| Inheritance::children(view, it, usize::MAX))?;
+    Ok(all.into_iter().skip(1).collect())
+}
+
 /// The namespaces that an operation of a change request reaches by inheritance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reach {
@@ -125,8 +130,7 @@ impl Reach {
     pub fn of<V: View>(view: &V, ops: &[TxnOp]) -> Result<Vec<Reach>, V::Error> {
         let mut descendants = BTreeMap::new();
         for namespace in BTreeSet::from_iter(ops.iter().map(|op| op.name().0)) {
-            let all = lineage(std::slice::from_ref(namespace), |it| Inheritance::children(view, it, usize::MAX))?;
-            descendants.insert(namespace, BTreeSet::from_iter(all.into_iter().skip(1)));
+            descendants.insert(namespace, descendants_of(view, namespace)?);
         }
         let checks: usize = ops.iter().map(|op| descendants[op.name().0].len()).sum();
         let is_set = BTreeMap::from_iter(ops.iter().map(|op| (op.name(), matches!(op, TxnOp::Set { .. }))));

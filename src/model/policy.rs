@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Content, Counted, HeirPolicies, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Scope, TxnOp, View,
+    Annex, Content, Counted, HeirPolicies, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Rule,
+    Scope, TxnOp, View,
 };
 use crate::base::{Level, LogId};
 
@@ -30,7 +31,7 @@ impl Resource for Policy {
         changed_by: Role::Admin,
         count_max: None,
         is_named_by_time: false,
-        actions: &["policy.set", "policy.delete"],
+        actions: &["policy.set", "policy.delete", "policy.override"],
     };
 
     fn describe(&self) -> String {
@@ -39,6 +40,33 @@ impl Resource for Policy {
 
     fn audited(&self) -> String {
         serde_json::to_string(self).expect("texts always become JSON")
+    }
+}
+
+/// In a command, `None` keeps what the policy has.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct PolicyAnnex {
+    /// Whether the keyword `format` refuses values.
+    pub checks_formats: Option<bool>,
+    /// The keys that no namespace may lose.
+    pub required: Option<BTreeSet<Key>>,
+}
+
+impl Annex for PolicyAnnex {
+    type Of = Policy;
+
+    fn describe(&self) -> String {
+        let formats = self.checks_formats.map(|checks| format!(", checkFormats: {checks}"));
+        let required = self.required.as_ref().map(|keys| Vec::from_iter(keys.iter().map(Key::as_str)).join(" "));
+        formats.into_iter().chain(required.map(|keys| format!(", required: {keys}"))).collect()
+    }
+
+    fn replacing(self, before: Option<PolicyAnnex>) -> PolicyAnnex {
+        let before = before.unwrap_or_default();
+        PolicyAnnex {
+            checks_formats: self.checks_formats.or(before.checks_formats).filter(|checks| *checks),
+            required: self.required.or(before.required).filter(|keys| !keys.is_empty()),
+        }
     }
 }
 
@@ -81,9 +109,11 @@ impl Policies {
 #[derive(Clone, Debug, Default)]
 pub struct SchemaPolicies {
     pub policies: Policies,
-    /// The last change of [`HeirPolicies`] for one of the namespaces.
+    /// The last change of what the descendants ask of one of the namespaces.
     pub heirs: Option<LogId>,
     of_heirs: BTreeMap<Namespace, HeirPolicies>,
+    /// From format level 4 on: for each namespace, the policies and patterns of the schemas that bind it.
+    binding: BTreeMap<Namespace, BTreeSet<(Namespace, String)>>,
 }
 
 impl SchemaPolicies {
@@ -105,7 +135,50 @@ impl SchemaPolicies {
             of_heirs.insert(namespace.clone(), prefixes);
         }
         policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
-        Ok(SchemaPolicies { policies, heirs, of_heirs })
+        Ok(SchemaPolicies { policies, heirs, of_heirs, binding: BTreeMap::new() })
+    }
+
+    /// Those for a write of these entries. From format level 4 on, it has one policy of the descendants for each distinct
+    /// schema that binds one of the entries.
+    pub(crate) fn of_entries<V: View>(
+        view: &V,
+        mut policies: Policies,
+        names: &[(&Namespace, &Key)],
+    ) -> Result<SchemaPolicies, V::Error> {
+        let namespaces = BTreeSet::from_iter(names.iter().map(|(namespace, _)| *namespace));
+        if view.level() < Level::TEAMS {
+            return SchemaPolicies::new(view, policies, namespaces);
+        }
+        policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
+        let mut found = SchemaPolicies { policies, ..SchemaPolicies::default() };
+        for namespace in namespaces {
+            let Some(record) = view.resource(HeirRules::KIND.byte, namespace.as_str())? else { continue };
+            for (rule, prefix) in record.body::<HeirRules>().binding {
+                let Rule::Schema { pattern, .. } = rule else { continue };
+                if !names.iter().any(|(of, key)| *of == namespace && key_matches(&pattern, key.as_str())) {
+                    continue;
+                }
+                if !found.policies.0.contains_key(&prefix) {
+                    let policy = view.resource(Policy::KIND.byte, prefix.as_str())?;
+                    found.policies.0.extend(policy.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
+                }
+                found.heirs = found.heirs.max(Some(record.revision));
+                found.binding.entry(namespace.clone()).or_default().insert((prefix, pattern));
+            }
+        }
+        Ok(found)
+    }
+
+    /// The policies and patterns of the schemas that an entry must satisfy.
+    pub(crate) fn matching<'a>(
+        &'a self,
+        namespace: &'a Namespace,
+        key: &'a Key,
+    ) -> impl Iterator<Item = (&'a Namespace, &'a String)> {
+        let whole = self.policies.0.iter().filter(move |(prefix, _)| self.applies(prefix, namespace));
+        let whole = whole.flat_map(|(prefix, (_, policy))| policy.schemas.keys().map(move |pattern| (prefix, pattern)));
+        let single = self.binding.get(namespace).into_iter().flatten().map(|(prefix, pattern)| (prefix, pattern));
+        whole.chain(single).filter(|(_, pattern)| key_matches(pattern, key.as_str()))
     }
 
     pub fn is_empty(&self) -> bool {
@@ -154,7 +227,7 @@ pub struct SealedValues {
 pub struct Checked {
     /// See [`Policies::with_schemas`].
     pub policies: BTreeMap<Namespace, LogId>,
-    /// See [`NewValues::source`].
+    /// See [`NewValues::source`]. For a new policy or new parents, the state whose entries were checked.
     pub source: Option<LogId>,
     pub violations: Vec<Violation>,
     /// See [`SchemaPolicies::heirs`].
@@ -171,6 +244,14 @@ pub struct Violation {
     /// The place within the value (RFC 6901).
     pub pointer: String,
     pub message: String,
+}
+
+impl Violation {
+    pub(crate) const REQUIRED: &'static str = "the key is required";
+
+    pub(crate) fn required(namespace: Namespace, key: Key, policy: Namespace) -> Violation {
+        Violation { namespace, key, policy, pointer: String::new(), message: Violation::REQUIRED.to_owned() }
+    }
 }
 
 /// The values that an operation writes or proposes.

@@ -7,22 +7,26 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::change_request::{ClosedChange, OpenChange};
 use super::{
-    Action, ChangeRequest, Digest, Grants, HeirPolicies, Hook, Inheritance, Keyring, Missing, Namespace, Op, Policy,
-    Role, Routes, View,
+    Action, ApprovalTerms, ApprovingKeys, ClosedBytes, Connections, Digest, EndedHook, Erasure, ExtraOp, FailedChange,
+    Grants, HeirRules, HookAnnex, Inheritance, Keyring, Missing, Namespace, Op, PolicyAnnex, Role, Routes, View,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
 static KINDS: &[Declared] = &[
-    declared::<Policy>(),
-    declared::<ChangeRequest>(),
-    declared::<OpenChange>(),
-    declared::<ClosedChange>(),
-    declared::<Hook>(),
+    annexed::<PolicyAnnex>(),
+    annexed::<ApprovalTerms>(),
+    annexed::<ApprovingKeys>(),
+    annexed::<ClosedBytes>(),
+    annexed::<HookAnnex>(),
     declared::<Keyring>(),
     declared::<Inheritance>(),
-    declared::<HeirPolicies>(),
+    annexed::<Connections>(),
+    declared::<ExtraOp>(),
+    declared::<FailedChange>(),
+    declared::<Erasure>(),
+    declared::<HeirRules>(),
+    declared::<EndedHook>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.
@@ -41,6 +45,22 @@ pub trait Resource: Serialize + DeserializeOwned {
 
     /// What is stored when it replaces another one.
     fn replacing(self, _before: Self) -> Self {
+        self
+    }
+}
+
+/// What format level 4 adds to a released kind, whose type cannot grow. Its encoding follows that of the resource, unless
+/// it is the default.
+pub(crate) trait Annex: Serialize + DeserializeOwned + Default + PartialEq {
+    type Of: Resource;
+
+    /// Continues [`Resource::describe`] and [`Resource::audited`].
+    fn describe(&self) -> String {
+        String::new()
+    }
+
+    /// What is stored when it replaces another one, or none.
+    fn replacing(self, _before: Option<Self>) -> Self {
         self
     }
 }
@@ -115,16 +135,42 @@ pub(super) struct Declared {
     pub kind: ResourceKind,
     /// The description and the digest.
     pub audit: fn(&[u8]) -> Option<(String, Digest)>,
-    pub replacing: fn(&[u8], &[u8]) -> Option<Bytes>,
-    is_valid: fn(&[u8]) -> bool,
+    pub replacing: Replacing,
+    /// The lowest format level whose nodes can read it.
+    level: fn(&[u8]) -> Option<Level>,
 }
+
+type Replacing = fn(&[u8], Option<&[u8]>) -> Option<Bytes>;
 
 const fn declared<R: Resource>() -> Declared {
     Declared {
         kind: R::KIND,
         audit: |body| decode::<R>(body).map(|it| (it.describe(), Digest::of(R::KIND.noun, it.audited().as_bytes()))),
-        replacing: |new, before| Some(encode(&decode::<R>(new)?.replacing(decode(before)?))),
-        is_valid: |body| decode::<R>(body).is_some(),
+        replacing: |new, before| Some(encode(&replacing::<R>(decode(new)?, before.and_then(decode)))),
+        level: |body| decode::<R>(body).map(|_| R::KIND.level),
+    }
+}
+
+const fn annexed<A: Annex>() -> Declared {
+    Declared {
+        kind: A::Of::KIND,
+        audit: |body| {
+            let (resource, annex) = decode_annexed::<A>(body)?;
+            let audited = resource.audited() + &annex.describe();
+            Some((resource.describe() + &annex.describe(), Digest::of(A::Of::KIND.noun, audited.as_bytes())))
+        },
+        replacing: |new, before| {
+            let ((resource, annex), before) = (decode_annexed::<A>(new)?, before.and_then(decode_annexed::<A>).unzip());
+            Some(encode_annexed(&replacing(resource, before.0), &annex.replacing(before.1)))
+        },
+        level: |body| Some(if decode_annexed::<A>(body)?.1 == A::default() { A::Of::KIND.level } else { Level::TEAMS }),
+    }
+}
+
+fn replacing<R: Resource>(new: R, before: Option<R>) -> R {
+    match before {
+        Some(before) => new.replacing(before),
+        None => new,
     }
 }
 
@@ -136,8 +182,20 @@ pub(super) fn encode(resource: &impl Resource) -> Bytes {
     postcard::to_stdvec(resource).expect("plain data into memory always encodes").into()
 }
 
-fn decode<R: Resource>(body: &[u8]) -> Option<R> {
+pub(super) fn decode<R: DeserializeOwned>(body: &[u8]) -> Option<R> {
     postcard::take_from_bytes(body).ok().filter(|(_, rest)| rest.is_empty()).map(|(resource, _)| resource)
+}
+
+pub(crate) fn encode_annexed<A: Annex>(resource: &A::Of, annex: &A) -> Bytes {
+    if *annex == A::default() {
+        return encode(resource);
+    }
+    postcard::to_stdvec(&(resource, annex)).expect("plain data into memory always encodes").into()
+}
+
+pub(super) fn decode_annexed<A: Annex>(body: &[u8]) -> Option<(A::Of, A)> {
+    let (resource, rest) = postcard::take_from_bytes(body).ok()?;
+    Some((resource, if rest.is_empty() { A::default() } else { decode(rest)? }))
 }
 
 impl ResourceKind {
@@ -180,13 +238,20 @@ impl ResourceId {
 impl Record {
     /// Whether its kind is known, and its body is of that kind. Invalid rows are never read.
     pub fn is_valid(&self) -> bool {
-        declaration(self.id.kind).is_some_and(|declared| (declared.is_valid)(&self.body))
+        declaration(self.id.kind).is_some_and(|declared| (declared.level)(&self.body).is_some())
     }
 
     /// # Panics
     /// If it is of another kind.
     pub fn body<R: Resource>(&self) -> R {
-        decode(&self.body).filter(|_| self.id.kind == R::KIND.byte).expect("a record is checked when it is read")
+        let body = postcard::from_bytes(&self.body).ok().filter(|_| self.id.kind == R::KIND.byte);
+        body.expect("a record is checked when it is read")
+    }
+
+    /// Like [`Record::body`], with its annex.
+    pub(crate) fn annexed<A: Annex>(&self) -> (A::Of, A) {
+        let both = decode_annexed(&self.body).filter(|_| self.id.kind == A::Of::KIND.byte);
+        both.expect("a record is checked when it is read")
     }
 
     pub fn is_readable(&self, grants: &Grants) -> bool {
@@ -208,12 +273,27 @@ impl ResourceOp {
         Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<R>(name), set }))
     }
 
+    #[cfg(feature = "node")]
+    pub(crate) fn set_annexed<A: Annex>(name: &str, namespace: Option<Namespace>, resource: &A::Of, annex: &A) -> Op {
+        let set = Some((namespace.into_iter().collect(), encode_annexed(resource, annex)));
+        Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<A::Of>(name), set }))
+    }
+
+    /// See [`Op::level`].
+    pub(super) fn level(&self) -> Level {
+        let Some(declared) = declaration(self.id.kind) else { return Level::NEWEST };
+        self.set.as_ref().and_then(|(_, body)| (declared.level)(body)).unwrap_or(declared.kind.level)
+    }
+
     pub fn delete<R: Resource>(name: &str) -> Op {
         Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<R>(name), set: None }))
     }
 
     /// Apply also checks the namespaces of the resource that it replaces.
     pub(super) fn require(&self, grants: &Grants) -> Result<(), Missing> {
+        if let Some(extra) = ExtraOp::of(self) {
+            return extra.require(grants);
+        }
         let role = ResourceKind::of(self.id.kind).map_or(Role::Admin, |kind| kind.changed_by);
         match &self.set {
             Some((namespaces, _)) => require_all(grants, role, namespaces),

@@ -115,7 +115,7 @@ impl Txn {
         &self.ops
     }
 
-    pub(super) fn contents_mut(&mut self) -> Vec<(&Namespace, &Key, &mut Content)> {
+    pub(crate) fn contents_mut(&mut self) -> Vec<(&Namespace, &Key, &mut Content)> {
         let sets = self.ops.iter_mut().filter_map(|op| match op {
             TxnOp::Set { namespace, key, content } => Some((&*namespace, &*key, content)),
             TxnOp::Delete { .. } => None,

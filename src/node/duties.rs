@@ -8,7 +8,7 @@ use super::{deliveries, retention, timers, upgrade};
 use crate::api::{ApiHandle, Formats, Groups, HistoryLimits, LeaderRequest, OnFollower, WriteError};
 use crate::apply::{ApplyHandle, model_view};
 use crate::base::limits::limits;
-use crate::base::{Level, RequestId};
+use crate::base::{GroupId, Level, RequestId};
 use crate::config::NodeConfig;
 use crate::host::{Host, Work};
 use crate::keys::StateView;
@@ -37,7 +37,12 @@ impl Duties {
         let Duties { host, api, raft, apply, .. } = &self;
         let (finish_after, limits) = (config.upgrade.finish_after, HistoryLimits::of(&config.history));
         api.publish_formats(Formats { newest: config.storage.newest, finish_after });
-        host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after));
+        match apply.group() {
+            GroupId::MAIN => {
+                host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after))
+            }
+            _ => host.spawn("upgrades", upgrade::follow(self.clone())),
+        };
         api.publish_history(limits);
         host.spawn(
             "retention",

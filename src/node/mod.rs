@@ -20,6 +20,7 @@
 //! | `duties` | starts what the leader of any group does by itself: the next four |
 //! | `timers` | publishes and reverts change requests at their times |
 //! | `deliveries` | sends audit events to hooks |
+//! | `shredder` | removes erased values from the files |
 //! | `upgrade` | enables the formats of a new version |
 //! | `retention` | decides how much history is kept |
 
@@ -39,6 +40,7 @@ mod retention;
 pub mod salvage;
 mod served;
 mod service;
+mod shredder;
 mod small_file;
 mod startup;
 mod storage;

@@ -84,7 +84,9 @@ impl Replica {
             None => (api.groups(), apply.clone()),
         };
         groups.listen_to(&apply);
-        Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups, main }.start(config);
+        let duties = Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups, main };
+        host.spawn("shredder", super::shredder::run(duties.clone(), storage.wal.clone()));
+        duties.start(config);
         Ok(Replica { api, raft, server, audit, storage })
     }
 }

@@ -1,8 +1,18 @@
 //! The leader publishes scheduled change requests, reverts unconfirmed ones, and removes closed ones with the history.
 
+use std::time::Duration;
+
 use super::duties::{CHECK_INTERVAL, Duties};
+use crate::api::TimerTrouble;
 use crate::base::WallTime;
-use crate::model::{ClosedChange, Op, OpenChange, Review, Step};
+use crate::base::limits::limits;
+use crate::model::{ClosedChange, FailedChange, Op, OpenChange, Record, Review, Step};
+
+limits! {
+    /// A timer that is later than this raises a warning.
+    OVERDUE_AFTER: Duration = Duration::from_secs(5);
+    FAILED_REPORTED_MAX: usize = 100;
+}
 
 pub(super) async fn run(duties: Duties) {
     loop {
@@ -10,14 +20,28 @@ pub(super) async fn run(duties: Duties) {
         // It warns once if this node lacks the master key.
         drop(duties.groups.vault().keys().await);
         if duties.leads() {
-            fire(&duties).await;
+            let open = duties.records::<OpenChange>(&duties.apply, usize::MAX).await.unwrap_or_default();
+            duties.api.publish_timers(trouble(&duties, &open).await);
+            for op in open.iter().filter_map(|change| duties.groups.voiding(change)) {
+                drop(duties.write(&duties.api, op).await);
+            }
+            fire(&duties, open).await;
             remove_closed(&duties).await;
+        } else {
+            duties.api.publish_timers(TimerTrouble::default());
         }
     }
 }
 
-async fn fire(duties: &Duties) {
-    let open = duties.records::<OpenChange>(&duties.apply, usize::MAX).await.unwrap_or_default();
+async fn trouble(duties: &Duties, open: &[Record]) -> TimerTrouble {
+    let failed = duties.records::<FailedChange>(&duties.apply, FAILED_REPORTED_MAX.get()).await.unwrap_or_default();
+    let limit = duties.host.clock.wall().before(OVERDUE_AFTER.get());
+    let overdue = open.iter().filter(|record| record.body::<OpenChange>().timer.is_some_and(|timer| timer.due < limit));
+    let id = |record: &Record| record.id.name.clone();
+    TimerTrouble { failed: failed.iter().map(id).collect(), overdue: overdue.map(id).collect() }
+}
+
+async fn fire(duties: &Duties, open: Vec<Record>) {
     let (restored, log_time) = (duties.apply.view().summary().restored, duties.apply.status().log_time);
     let now = log_time.max(duties.host.clock.wall());
     let timers = open.into_iter().filter_map(|record| Some((record.body::<OpenChange>().timer?, record.id)));
@@ -30,9 +54,15 @@ async fn fire(duties: &Duties) {
     let agreed: Option<WallTime> = duties.api.ask_voters().await.time;
     for (timer, id) in due {
         let (Some(agreed), Some(home)) = (agreed.filter(|agreed| timer.due <= *agreed), id.home) else { return };
+        if duties.groups.void_revoked_approvals(duties.apply.group(), &id.name).await.is_err() {
+            continue;
+        }
         let review = Review { home, id: id.name, step: Step::Fire(agreed) };
         if let Err(error) = duties.write(&duties.api, review.into()).await {
-            return tracing::debug!(%error, "cannot fire the timer of a change yet");
+            tracing::debug!(%error, "cannot fire the timer of a change yet");
+            if !duties.leads() {
+                return;
+            }
         }
     }
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::api::ApiHandle;
+use super::duties::Duties;
+use crate::api::{ApiHandle, Upgrade};
 use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
 use crate::host::Host;
@@ -44,5 +45,20 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 Err(error) => tracing::debug!(%error, "cannot finish the upgrade yet"),
             }
         }
+    }
+}
+
+/// Gives another group the level of group 0, while this node leads it.
+pub(super) async fn follow(duties: Duties) {
+    loop {
+        let own = duties.api.upgrade_of(&[]);
+        if own.waits.is_none() {
+            return;
+        }
+        let next = Upgrade { newest: duties.groups.level(), ..own };
+        if duties.leads() && next.newest > next.level {
+            drop(duties.write(&duties.api, next.finish()).await);
+        }
+        duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
     }
 }

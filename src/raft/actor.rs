@@ -76,6 +76,7 @@ pub(super) enum Msg {
     FinishChange,
     TransferLeadership,
     Campaign,
+    Purge(LogIndex),
     ShareHeartbeats,
     Stop {
         stopped: oneshot::Sender<()>,
@@ -184,6 +185,11 @@ impl RaftHandle {
     /// Begins an election without waiting for the timeout. It does not disturb a leader that a quorum follows.
     pub async fn campaign(&self) {
         self.inbox.send(Msg::Campaign).await.ok();
+    }
+
+    /// Takes the next step towards a log without the entries up to an applied index: a snapshot, or the purge.
+    pub(crate) async fn purge(&self, upto: LogIndex) {
+        self.inbox.send(Msg::Purge(upto)).await.ok();
     }
 
     /// From now on, uses timers that cost less if a node has several groups.
@@ -315,6 +321,7 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::Message(Msg::TransferLeadership) => self.transfer_leadership().await,
                 Next::Message(Msg::Change { request, waiter }) => self.change_members(request, waiter),
                 Next::Message(Msg::Campaign) => drop(self.raft.trigger().elect(true).await),
+                Next::Message(Msg::Purge(upto)) => self.purge(upto).await,
                 Next::Message(Msg::ShareHeartbeats) => self.has_groups.store(true, Ordering::Relaxed),
                 Next::Message(Msg::Stop { stopped }) => {
                     self.raft.shutdown().await.ok();
@@ -413,6 +420,16 @@ impl<R: AsyncRuntime> Actor<R> {
         {
             tracing::debug!(%stopped, "cannot transfer the leadership: consensus has stopped");
         }
+    }
+
+    async fn purge(&self, upto: LogIndex) {
+        let has_snapshot =
+            self.raft.metrics().borrow_watched().snapshot.as_ref().is_some_and(|last| last.index >= upto.0);
+        drop(if has_snapshot {
+            self.raft.trigger().purge_log(upto.0).await
+        } else {
+            self.raft.trigger().snapshot().await
+        });
     }
 
     /// Returns an error if a member may be unable to read this write.

@@ -25,6 +25,8 @@ pub const SECRET_BYTES_MAX: usize = 512 << 10;
 /// The first byte of an encrypted value. The number of its data key follows, in four bytes.
 const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 5;
+/// Stands for a data key that was lost, so that no number is used twice.
+const LOST: Secret = [0; 32];
 const KEYRING: &[u8] = b"keyring";
 
 /// The content of a [`Keyring`].
@@ -52,6 +54,20 @@ impl DataKeys {
     /// With one more data key, which encrypts from now on.
     pub fn rotated(&self, rng: &mut Rng) -> DataKeys {
         DataKeys { data: self.data.iter().copied().chain([rng.random()]).collect(), ..*self }
+    }
+
+    /// The successor of a keyring whose master key is lost.
+    pub(crate) fn after_loss(lost: &Keyring, rng: &mut Rng) -> DataKeys {
+        DataKeys { fingerprints: rng.random(), data: vec![LOST; lost.data_keys as usize] }.rotated(rng)
+    }
+
+    pub(crate) fn has_losses(&self) -> bool {
+        self.data[0] == LOST
+    }
+
+    /// Whether the data key of a value was lost.
+    pub(crate) fn has_lost(&self, sealed: &str) -> bool {
+        key_number(sealed).and_then(|number| self.data.get(number)) == Some(&LOST)
     }
 
     pub fn wrap(&self, master: &MasterKey, rng: &mut Rng) -> Keyring {
@@ -85,10 +101,7 @@ impl DataKeys {
 
     /// False if the value was encrypted with a newer data key.
     pub fn has_key_of(&self, sealed: &str) -> bool {
-        // Eight digits are the header, and one more byte.
-        let start = sealed.get(..8).and_then(|digits| BASE64.decode(digits).ok()).unwrap_or_default();
-        let number = start.get(1..HEADER_BYTES).and_then(|number| number.try_into().ok()).map(u32::from_be_bytes);
-        number.is_none_or(|number| (number as usize) < self.data.len())
+        key_number(sealed).is_none_or(|number| number < self.data.len())
     }
 
     /// A fingerprint that does not allow to test guesses of its request. Rotation does not change it.
@@ -101,4 +114,10 @@ impl DataKeys {
 /// No name contains a zero byte.
 fn context(header: &[u8], (namespace, key): (&Namespace, &Key)) -> Vec<u8> {
     [header, namespace.as_str().as_bytes(), &[0], key.as_str().as_bytes()].concat()
+}
+
+fn key_number(sealed: &str) -> Option<usize> {
+    // Eight digits are the header, and one more byte.
+    let start = BASE64.decode(sealed.get(..8)?).ok()?;
+    Some(u32::from_be_bytes(start.get(1..HEADER_BYTES)?.try_into().ok()?) as usize)
 }

@@ -13,8 +13,8 @@ use crate::base::limits::limits;
 use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Host, StoreError, Work};
-use crate::keys::Changed;
-use crate::model::{Key, Namespace};
+use crate::keys::{Changed, ChangedPage, KeyChange};
+use crate::model::{Entry, Key, Namespace};
 
 limits! {
     /// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
@@ -190,6 +190,10 @@ impl Shared {
             }
             Ok(budget) => match self.source.changed_since(upto.index, &|_, _| true, WATCH_BYTES.get())? {
                 Since::Changed(page) => {
+                    if self.hides_old_values(upto, &page)? {
+                        let woken = self.recent().reset(upto);
+                        wake(&woken);
+                    }
                     let revisions = self.encode_revisions(page.revisions, budget);
                     self.recent().extend(revisions, page.upto)
                 }
@@ -200,6 +204,15 @@ impl Shared {
         };
         wake(&woken);
         Ok(None)
+    }
+
+    /// Whether the events in memory may have values that were erased since, or whose entry has become a secret.
+    fn hides_old_values(&self, upto: LogId, next: &ChangedPage) -> Result<bool, StoreError> {
+        let is_encrypted =
+            |entry: Option<&Entry>| entry.is_some_and(|it| it.content.is_sealed && it.content.unveiled().is_none());
+        let mut changes = next.revisions.iter().flat_map(|revision| &revision.changes).map(KeyChange::entries);
+        Ok(changes.any(|[before, after]| is_encrypted(after) && !is_encrypted(before))
+            || self.source.last_erasure()?.is_some_and(|erasure| erasure.index > upto.index))
     }
 
     /// The changes after `after`, once it is this watcher's turn, and the last log id that they cover.

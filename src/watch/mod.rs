@@ -171,6 +171,10 @@ pub trait Source: Send + Sync {
     fn before_last(&self, entries: u64) -> Result<LogId, StoreError>;
     /// Returns true once `index` is applied, or false if it never will be.
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool>;
+    /// The revision of the last erasure.
+    fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
+        Ok(None)
+    }
     /// Gets the changes that [`Source::changed_since`] has reported as [`Since::Elsewhere`].
     fn fetch(&self, _after: LogIndex, _filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
         Box::pin(std::future::ready(Ok(Since::Elsewhere)))

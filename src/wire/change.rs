@@ -1,7 +1,8 @@
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::object::objects;
-use super::{Compare, Entry, Labels, TxnOp, ValueType};
+use super::{Compare, Entry, Extended, Labels, TxnOp, ValueType};
 #[cfg(feature = "node")]
 use crate::base::limits::TXN_OPS_MAX;
 
@@ -29,6 +30,47 @@ pub struct DraftRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["10m"], "pattern" = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$")))]
     pub confirm_within: Option<String>,
+}
+
+/// The new content of a change. It needs at least one item in `ops` or `keep`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct EditRequest {
+    /// Why it is needed.
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
+    pub reason: String,
+    /// As in a transaction. The old and new values may have 4 MiB together.
+    #[serde(default, deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX)))]
+    pub ops: Vec<TxnOp>,
+    /// The entries whose operations stay as they are, so that secrets need not be sent again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX), extend("examples" = [])))]
+    pub keep: Vec<EntryName>,
+    /// As in a transaction. They must hold now, and when it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX), extend("examples" = [])))]
+    pub compare: Vec<Compare>,
+    /// Publishing only schedules it for this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub publish_at: Option<String>,
+    /// It is reverted unless it is confirmed within this time after its publishing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["10m"], "pattern" = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$")))]
+    pub confirm_within: Option<String>,
+}
+
+/// Names an entry.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct EntryName {
+    pub namespace: String,
+    pub key: String,
 }
 
 /// The version of a change that its reviewer has seen.
@@ -84,6 +126,7 @@ impl ChangeState {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<ChangeExtras>))]
 pub struct ChangeRequest {
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
     pub id: String,
@@ -138,6 +181,7 @@ pub struct ChangeRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<DiffExtras>))]
 pub struct ChangeDiff {
     pub namespace: String,
     pub key: String,
@@ -200,4 +244,85 @@ pub struct Comment {
     pub timestamp: String,
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["Is the replica ready?"])))]
     pub text: String,
+}
+
+/// More members of a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ChangeExtras {
+    /// The namespaces that lack approvals, until it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub approvals_missing: Vec<MissingApprovals>,
+}
+
+/// How many more publishers of a namespace must approve.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct MissingApprovals {
+    pub namespace: String,
+    pub count: u64,
+}
+
+/// More members of an item of a diff.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct DiffExtras {
+    /// The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after
+    /// 4 MiB of such values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub inherited: Option<InheritedValue>,
+    /// Which of `base` and `proposed` have lost their value in an erasure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub erased: Vec<String>,
+}
+
+/// The value of an ancestor.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct InheritedValue {
+    /// The namespace that stores it.
+    pub from: String,
+    #[serde(flatten)]
+    pub content: Proposed,
+}
+
+/// A change with all its members.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "Value")]
+#[non_exhaustive]
+pub struct ChangeDetails {
+    pub change: Extended<ChangeRequest, ChangeExtras>,
+    /// For each item of its diff.
+    pub diff: Vec<DiffExtras>,
+}
+
+impl TryFrom<Value> for ChangeDetails {
+    type Error = serde_json::Error;
+
+    fn try_from(json: Value) -> Result<ChangeDetails, serde_json::Error> {
+        Ok(ChangeDetails { diff: Vec::deserialize(&json["diff"])?, change: Extended::deserialize(json)? })
+    }
+}
+
+impl Serialize for ChangeDetails {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if self.diff.iter().all(|more| *more == DiffExtras::default()) {
+            return self.change.serialize(serializer);
+        }
+        let mut all = json!(self.change);
+        all["diff"] =
+            self.change.diff.iter().zip(&self.diff).map(|(base, more)| json!(Extended { base, more })).collect();
+        all.serialize(serializer)
+    }
 }

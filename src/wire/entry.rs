@@ -330,6 +330,7 @@ impl schemars::JsonSchema for EntryView<'_> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::HistoryExtras>))]
 pub struct HistoryItem {
     pub namespace: String,
     pub key: String,

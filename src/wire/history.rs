@@ -70,3 +70,29 @@ pub struct RollbackRequest {
     /// A revision from the entry's history.
     pub revision: String,
 }
+
+/// More members of a revision in a history.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HistoryExtras {
+    /// Present if the value was erased.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub erased: Option<bool>,
+}
+
+/// The result of an erasure.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Erasure {
+    pub namespace: String,
+    pub key: String,
+    pub revision: String,
+    /// What it cannot undo.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [["old backups still have the values"]])))]
+    pub warnings: Vec<String>,
+}

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<HookExtras>))]
 pub struct SetHookRequest {
     /// The receiver. The setting `hooks.allow` must name it.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://[!-~]{1,2000}$", "examples" = ["https://ci.example.org/confman"])))]
@@ -38,6 +39,7 @@ pub enum HookFormat {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<HookExtras>))]
 pub struct Hook {
     pub name: String,
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://", "examples" = ["https://ci.example.org/confman"])))]
@@ -48,7 +50,7 @@ pub struct Hook {
     pub actions: Vec<String>,
     pub format: HookFormat,
     pub values: bool,
-    /// The key for signatures. Only the response that creates the hook has it.
+    /// The key for signatures. Only the responses that create the hook or rotate its secret have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub secret: Option<String>,
@@ -84,4 +86,39 @@ pub struct HookResponse {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub error: Option<String>,
+}
+
+/// More members of a hook.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HookExtras {
+    /// Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub effective: Option<bool>,
+}
+
+/// A new signing secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RotateHookRequest {
+    /// How long messages also have the signature of the old secret. By default `24h`.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["24h"], "pattern" = "^[0-9]{1,9}(ms|s|m|h|d)$")))]
+    pub keep_old: Option<String>,
+}
+
+/// A message to give up.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct SkipMessageRequest {
+    /// That of a response that has failed. By default the last one.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    pub revision: Option<String>,
 }

@@ -11,6 +11,7 @@ mod change;
 mod cluster;
 mod documents;
 mod entry;
+mod extended;
 mod file;
 mod groups;
 mod history;
@@ -36,15 +37,17 @@ mod whole;
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
 pub use change::{
-    Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest, Proposed,
+    Approval, ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, ChangeState, Comment, CommentRequest, DiffExtras,
+    DigestRequest, DraftRequest, EditRequest, EntryName, InheritedValue, MissingApprovals, Proposed,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
 pub use entry::{Entry, EntryView, HistoryItem, Labels, NewValue, SetRequest};
+pub use extended::Extended;
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
-pub use history::{DiffChange, DiffItem, DiffList, HistoryList, RollbackRequest};
-pub use hook::{Hook, HookFormat, HookResponse, SetHookRequest};
+pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryExtras, HistoryList, RollbackRequest};
+pub use hook::{Hook, HookExtras, HookFormat, HookResponse, RotateHookRequest, SetHookRequest, SkipMessageRequest};
 pub use identity::{IdentityProvider, Me, SignIn};
 pub use keyring::{Keyring, NodeKeys};
 pub use list::{EntryList, Pagination};
@@ -58,7 +61,7 @@ pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceReq
 pub use object::from_json;
 pub use op::TxnOp;
 pub use plan::{Plan, PlanEdit, PlanFile, PlanNote, PlanPromotion, PlanRequest, PlanRollback, PlanStep, PlanValue};
-pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
+pub use policy::{Policy, PolicyCheck, PolicyExtras, ResourceList, SetPolicyRequest, Violation, Warnings};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
 pub use search::{SearchItem, SearchList};
@@ -69,6 +72,11 @@ pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
 
 pub use crate::syntax::InvalidValue;
 pub use crate::syntax::yaml::parseable_yaml;
+
+/// The warning of a write that makes a plain entry a secret. The commands have one of their own, with its name.
+#[cfg(feature = "node")]
+pub(crate) const OLD_VALUES_WARNING: &str =
+    "the old values of this entry remain readable in its history, the audit log and backups: change the password";
 
 #[cfg(test)]
 mod tests {

@@ -11,6 +11,7 @@ use crate::model;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<PolicyExtras>))]
 pub struct SetPolicyRequest {
     /// How many principals must approve a change. From 1 on, entries cannot be written directly.
     #[serde(default, deserialize_with = "whole")]
@@ -19,7 +20,7 @@ pub struct SetPolicyRequest {
     /// Whether the approval of an author counts.
     #[serde(default)]
     pub self_approval: bool,
-    /// A JSON Schema (2020-12) for each pattern of keys. `*` matches any characters.
+    /// A JSON Schema for each pattern of keys. `*` matches any characters.
     #[serde(default)]
     pub schemas: BTreeMap<String, Value>,
 }
@@ -28,6 +29,8 @@ pub struct SetPolicyRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<PolicyExtras>))]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<Warnings>))]
 pub struct Policy {
     pub prefix: String,
     pub approvals: u64,
@@ -36,6 +39,34 @@ pub struct Policy {
     pub updated_at: String,
     pub updated_by: String,
     pub revision: String,
+}
+
+/// More members of a policy.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PolicyExtras {
+    /// Whether the keyword `format` refuses values. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub check_formats: Option<bool>,
+    /// The keys that no namespace may lose. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(length(max = 256), extend("examples" = [])))]
+    pub required: Option<Vec<String>>,
+}
+
+/// More members of the response that sets or checks a policy.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Warnings {
+    /// Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub warnings: Vec<String>,
 }
 
 /// A page of policies, changes or hooks.
@@ -72,6 +103,7 @@ pub struct Violation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<Warnings>))]
 pub struct PolicyCheck {
     /// At most 1000.
     pub violations: Vec<Violation>,

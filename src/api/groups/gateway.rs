@@ -38,7 +38,7 @@ enum Unanswered {
 
 impl Groups {
     /// The last applied entry of a replica that is new enough.
-    pub(in crate::api) async fn head(&self, group: GroupId, wanted: &Wanted) -> Result<LogId, ReadError> {
+    pub(crate) async fn head(&self, group: GroupId, wanted: &Wanted) -> Result<LogId, ReadError> {
         self.ask(group, wanted, Question::Head).await
     }
 

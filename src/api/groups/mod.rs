@@ -21,10 +21,13 @@
 //! | `status` | the state of the groups, for operators |
 
 mod age;
+mod approvals;
 mod audit;
 mod backup;
 mod changes;
+mod erasure;
 mod gateway;
+pub(super) mod inherited;
 pub(super) mod lists;
 mod read;
 pub(super) mod replica;
@@ -34,7 +37,7 @@ mod state;
 mod status;
 mod streams;
 mod tree;
-mod violations;
+pub(super) mod violations;
 mod watcher;
 mod write;
 

@@ -1,6 +1,7 @@
 //! What a node can ask of a group's replica, and how that answers. These types are sent between nodes
 //! ([`FrameKind::Group`](crate::peer::FrameKind)), so the order of their fields and variants is fixed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 
 use super::audit::AuditQuery;
+use super::inherited::Inheritors;
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
 use super::violations::{Check, Heirs};
@@ -17,12 +19,13 @@ use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::read::watch::Changes;
 use crate::api::replica::write::forward;
 use crate::api::service::search::SearchQuery;
+use crate::api::service::warnings::Written;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError};
 use crate::base::limits::{WATCH_BYTES, limits};
 use crate::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, WallTime};
 use crate::host::{BoxFuture, Work};
 use crate::keys::{Detail, Scope};
-use crate::model::{AuditEvent, EventFilter, Grants, Namespace, Write};
+use crate::model::{AuditEvent, EventFilter, Grants, Key, Namespace, Write};
 use crate::watch::Source;
 
 limits! {
@@ -106,6 +109,16 @@ pub(in crate::api) enum Question {
     Search(SearchQuery),
     /// The last applied entry, and a [`Branch`](crate::keys::Branch).
     Branch(Arc<Scope>, Detail),
+    /// A list of namespaces. This and the next ones need format level 4.
+    AncestorsEver(Namespace),
+    /// For each event, whether it was inherited.
+    InheritedBy(Inheritors, Vec<AuditEvent>),
+    /// Like `Lag`, with inherited events.
+    EffectiveLag(EventFilter, LogId),
+    /// The violations of the namespaces below a prefix that lack one of these keys.
+    Lacking(Namespace, BTreeSet<Key>),
+    /// A list of texts.
+    Warnings(Written),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -223,7 +236,17 @@ impl Groups {
                 let found = api.branch(scope, detail).await?;
                 host.compute(found.1.bytes, move || forward::encode(&found)).await
             }
-            Question::Lag(filter, position) => forward::encode(&api.lag(filter, position).await?),
+            Question::Lag(filter, position) => forward::encode(&self.lag(api, &filter, false, position).await?),
+            Question::EffectiveLag(filter, position) => forward::encode(&self.lag(api, &filter, true, position).await?),
+            Question::AncestorsEver(heir) => {
+                forward::encode(&api.look(&api.view()?, move |view| Ok(view.ancestors_ever(&heir)?)).await?)
+            }
+            Question::InheritedBy(heirs, events) => {
+                let view = api.view()?;
+                forward::encode(&host.offload(Work::Read, move || heirs.have_inherited(&view, &events)).await?)
+            }
+            Question::Lacking(prefix, keys) => forward::encode(&api.lacking(prefix, keys).await?),
+            Question::Warnings(written) => forward::encode(&self.warnings_in(api, written).await?),
             Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),
             Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
@@ -16,7 +17,9 @@ use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
 use crate::base::{GroupId, Level, LogId, VersionVector};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, resources};
-use crate::model::{ChangeRequest, ChangeState, ChangeView, Grants, Namespace, Record, Resource, ResourceKind, Scope};
+use crate::model::{
+    ChangeRequest, ChangeState, ChangeView, Grants, Namespace, OpenChange, Record, Resource, ResourceKind, Scope,
+};
 
 limits! {
     /// A page of a list by time ends early after it has skipped this much.
@@ -94,7 +97,14 @@ impl ResourceQuery {
             }
             return Ok(page);
         }
-        let mut range = resources::range(view.group(), self.kind);
+        // The rows of open change requests lead past all closed ones.
+        let scanned = if self.state.is_some_and(ChangeState::is_open) { OpenChange::KIND.byte } else { self.kind };
+        let whole = |row: Bytes| match scanned == self.kind {
+            true => Ok(Some(row)),
+            false => view.raw().get(&key(&decode(&row)?.id.name)),
+        };
+        let key = |name: &str| resources::key(view.group(), scanned, name);
+        let mut range = resources::range(view.group(), scanned);
         match &self.after {
             Some(after) if self.is_backward() => range.end = key(after),
             Some(after) => range.start = [&key(after)[..], &[0]].concat().into(),
@@ -104,6 +114,7 @@ impl ResourceQuery {
         let (mut bytes, mut skipped, mut last) = (0, 0, None);
         while !steps.is_done() {
             for (_, row) in steps.next(view.raw(), usize::MAX)? {
+                let Some(row) = whole(row)? else { continue };
                 let record = decode(&row)?;
                 let name = record.id.name.clone();
                 let found = self.select(view, record)?;
@@ -153,10 +164,15 @@ impl ApiHandle {
 impl Groups {
     /// Whether the cluster can have resources. Nodes of older versions do not understand questions about them.
     pub async fn has_resources(&self) -> Result<bool, ReadError> {
-        if self.main.view()?.level() < Level::REVIEWS {
+        self.has_level(Level::REVIEWS).await
+    }
+
+    /// Whether the cluster has reached a format level, even if this node lags.
+    pub(crate) async fn has_level(&self, level: Level) -> Result<bool, ReadError> {
+        if self.main.view()?.level() < level {
             self.head(GroupId::MAIN, &Wanted { linearizable: true, ..Wanted::default() }).await?;
         }
-        Ok(self.main.view()?.level() >= Level::REVIEWS)
+        Ok(self.main.view()?.level() >= level)
     }
 
     /// A page of resources, and the versions of the groups that were read. Resources have no history, so each group

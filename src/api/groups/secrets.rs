@@ -67,6 +67,13 @@ impl Groups {
             .with_rng(|rng| old.map(|old| old.rotated(rng)).unwrap_or_else(|| DataKeys::new(rng)).wrap(master, rng)))
     }
 
+    /// A keyring with the newest master key of this node, that has none of the data keys so far. The caller writes it.
+    pub(crate) fn keyring_after_loss(&self, lost: &Keyring) -> Result<Keyring, SubmitError> {
+        let masters = self.vault().master_keys();
+        let master = masters.newest().ok_or_else(no_master_key)?;
+        Ok(self.vault().with_rng(|rng| DataKeys::after_loss(lost, rng).wrap(master, rng)))
+    }
+
     /// Encrypts a response with secrets for its way to a gateway.
     pub async fn seal_response(&self, text: String) -> Result<String, ReadError> {
         let (Keys::Open(keys), vault) = (self.vault().keys().await?, self.vault().clone()) else {

@@ -1,25 +1,21 @@
 //! Checks current entries against schemas: those below a prefix, and those that namespaces inherit.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::slice::from_ref;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::replica::Question;
 use super::{Groups, Wanted};
-use crate::api::replica::prepare::schemas::violations;
+use crate::api::replica::prepare::schemas::{compile, violations};
 use crate::api::{ApiHandle, ReadError};
 use crate::apply::model_view;
 use crate::base::GroupId;
 use crate::base::limits::{WATCH_BYTES, limits};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, config};
-use crate::model::{
-    Content, Grants, Inheritance, Key, Namespace, Policies, Role, SchemaPolicies, Violation, lineage_in,
-};
-use crate::schema::{Budget, Schemas};
+use crate::model::{Content, Grants, Key, Namespace, NewChecks, Role, SchemaSet, Violation};
+use crate::schema::Budget;
 
 limits! {
     /// A check of current entries ends when it has found so many violations.
@@ -28,6 +24,18 @@ limits! {
 
 /// The texts of schemas, by their patterns.
 type Texts = BTreeMap<String, String>;
+
+/// Among [`Texts`], this says that formats are checked. No pattern is empty, and the frames have no other place for it.
+const CHECKS_FORMATS: String = String::new();
+
+pub(in crate::api) fn texts_of(SchemaSet { mut texts, checks_formats }: SchemaSet) -> Texts {
+    texts.extend((checks_formats && !texts.is_empty()).then_some((CHECKS_FORMATS, String::new())));
+    texts
+}
+
+fn schemas_of(mut texts: Texts) -> SchemaSet {
+    SchemaSet { checks_formats: texts.remove(&CHECKS_FORMATS).is_some(), texts }
+}
 
 /// The schemas of a policy, and the entries to check against them. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
@@ -52,22 +60,14 @@ pub(in crate::api) enum Heirs {
 impl Heirs {
     fn checks(self, view: &StateView) -> Result<Vec<Check>, StoreError> {
         let view = &model_view(view);
-        let (ancestors, policies) = match self {
-            Heirs::Below(prefix, schemas) => {
-                let rows = Inheritance::all(view)?.into_iter().filter(|row| row.child.is_within(&prefix));
-                (lineage_in(view, &Vec::from_iter(rows.map(|row| row.parent)))?, vec![(prefix, schemas)])
-            }
-            Heirs::With(namespace, parents) => {
-                let known = BTreeSet::from_iter(lineage_in(view, from_ref(&namespace))?);
-                let new = lineage_in(view, &parents)?.into_iter().filter(|it| !known.contains(it)).collect();
-                let found = SchemaPolicies::new(view, Policies::above(view, [&namespace])?, [&namespace])?.policies.0;
-                (new, found.into_iter().map(|(prefix, (_, policy))| (prefix, policy.schemas)).collect())
-            }
+        let NewChecks { ancestors, schemas: policies, .. } = match self {
+            Heirs::Below(prefix, schemas) => NewChecks::of_policy(view, &prefix, schemas_of(schemas))?,
+            Heirs::With(namespace, parents) => NewChecks::of_parents(view, &namespace, &parents)?,
         };
         let checks = policies.iter().flat_map(|(prefix, schemas)| {
             ancestors.iter().filter(|it| !it.is_within(prefix)).map(|ancestor| Check {
                 prefix: prefix.clone(),
-                schemas: schemas.clone(),
+                schemas: texts_of(schemas.clone()),
                 ancestor: Some(ancestor.clone()),
                 skips_secrets: true,
             })
@@ -77,6 +77,29 @@ impl Heirs {
 }
 
 impl ApiHandle {
+    /// If no namespace exists yet, the prefix itself lacks the keys.
+    pub(super) async fn lacking(&self, prefix: Namespace, keys: BTreeSet<Key>) -> Result<Vec<Violation>, ReadError> {
+        let view = self.view()?;
+        let read = move || {
+            let (mut existing, mut all) = (Vec::new(), Vec::new());
+            for namespace in view.namespaces_within(&prefix)? {
+                existing.extend(view.namespace(&namespace)?.map(|_| namespace));
+            }
+            existing.extend(existing.is_empty().then(|| prefix.clone()));
+            for namespace in existing {
+                let Some(lineage) = view.lineage(&namespace, None)? else { continue };
+                for key in &keys {
+                    if all.len() < VIOLATIONS_MAX.get() && view.effective_entry(&lineage, key)?.is_none() {
+                        let violation = Violation::required(namespace.clone(), key.clone(), prefix.clone());
+                        all.push(Violation { message: violation.message + ", and is missing", ..violation });
+                    }
+                }
+            }
+            Ok(all)
+        };
+        self.shared.host.offload(Work::Read, read).await
+    }
+
     pub(super) async fn checks_of(&self, heirs: Heirs) -> Result<Vec<Check>, ReadError> {
         let view = self.view()?;
         Ok(self.shared.host.offload(Work::Read, move || heirs.checks(&view)).await?)
@@ -84,6 +107,21 @@ impl ApiHandle {
 }
 
 impl Groups {
+    /// Adds the namespaces below a prefix that neither have nor inherit one of these keys. Returns whether there may be more.
+    pub(in crate::api) async fn add_lacking(
+        &self,
+        prefix: &Namespace,
+        keys: &BTreeSet<Key>,
+        found: &mut Vec<Violation>,
+    ) -> Result<bool, ReadError> {
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let ask =
+            || self.ask::<Vec<_>>(self.group_of(prefix), &newest, Question::Lacking(prefix.clone(), keys.clone()));
+        found.extend(self.between_splits(ask).await?);
+        found.truncate(VIOLATIONS_MAX.get());
+        Ok(found.len() == VIOLATIONS_MAX.get())
+    }
+
     /// The current entries below a prefix that these schemas refuse, and whether there may be more.
     pub async fn violations(&self, prefix: &Namespace, schemas: &Texts) -> Result<(Vec<Violation>, bool), ReadError> {
         let check = Check { prefix: prefix.clone(), schemas: schemas.clone(), ancestor: None, skips_secrets: false };
@@ -157,9 +195,8 @@ impl Groups {
         let keys = self.host().until(replica.read_deadline(), self.vault().keys_for(&values)).await;
         let keys = keys.ok_or(ReadError::Overloaded)??;
         let run = move || {
-            let schemas = [(check.prefix, Arc::new(Schemas::compile(&check.schemas)))];
-            let of_one = |one| violations(&schemas, |_, _| true, (one, &keys), &mut Budget::of_write());
-            Vec::from_iter(values.chunks(1).flat_map(of_one))
+            let schemas = [(check.prefix, compile(&schemas_of(check.schemas)))];
+            Vec::from_iter(values.iter().flat_map(|one| violations(&schemas, one, &keys, &mut Budget::of_write())))
         };
         Ok((self.host().offload(Work::Compute, run).await, next))
     }

@@ -9,7 +9,7 @@ use super::{Groups, Wanted};
 use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
-use crate::model::{Applied, Credential, Op, Outcome, Write};
+use crate::model::{Applied, ApprovingKey, Credential, ExtraOp, Op, Outcome, Review, Step, Write};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.
@@ -22,12 +22,22 @@ impl Groups {
     /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never [`Outcome::Moved`].
     pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         // A node of an older version cannot say that it has not executed such a write.
-        if request.operation.level() >= Level::REVIEWS
+        let level = request.operation.level();
+        if level >= Level::REVIEWS
             && !matches!(request.operation.op, Op::RaiseLevel { .. })
-            && !self.has_resources().await.map_err(|_| WriteError::NoLeader)?
+            && !self.has_level(level).await.map_err(|_| WriteError::NoLeader)?
         {
             return Err(WriteError::UpgradeInProgress);
         }
+        if let Op::Resource(op) = &request.operation.op
+            && let Some(ExtraOp::Erase(namespace, key)) = ExtraOp::of(op).filter(|_| !request.operation.is_dry_run())
+        {
+            return Box::pin(self.erase(request, namespace, key)).await;
+        }
+        self.route(request).await
+    }
+
+    pub(super) async fn route(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         let mut request = request.map(Arc::new);
         if self.group_for(&request.operation) == GroupId::MAIN {
             let applied = self.main.write(request.clone()).await?;
@@ -53,7 +63,7 @@ impl Groups {
         groups.first().copied().filter(|_| groups.len() == 1).unwrap_or(GroupId::MAIN)
     }
 
-    async fn write_elsewhere(
+    pub(super) async fn write_elsewhere(
         &self,
         group: GroupId,
         mut request: LeaderRequest<Arc<Write>>,
@@ -64,8 +74,34 @@ impl Groups {
             let Some(key) = self.main.api_key(secret) else {
                 return Ok(Applied { revision: LogId::default(), outcome: Outcome::Refused });
             };
-            Arc::make_mut(&mut request.operation).credential = Some(Box::new(Credential::Token(key.grants.clone())));
+            let write = Arc::make_mut(&mut request.operation);
+            write.credential = Some(Box::new(Credential::Token(key.grants.clone())));
+            if let Op::Review(review) = &write.op
+                && matches!(review.step, Step::Approve(_))
+                && self.level() >= Level::TEAMS
+            {
+                let op = ExtraOp::Approve(Review::clone(review), ApprovingKey::of(&key)).into();
+                match self.write_in(group, request.clone().map(|it| Arc::new(Write { op, ..Write::clone(&it) }))).await
+                {
+                    // A group reaches a new level a moment after group 0.
+                    Err(WriteError::UpgradeInProgress) => {}
+                    done => return done,
+                }
+            }
         }
+        if let Op::Review(review) = &request.operation.op
+            && matches!(review.step, Step::Publish(_))
+        {
+            self.void_revoked_approvals(group, &review.id).await?;
+        }
+        self.write_in(group, request).await
+    }
+
+    pub(super) async fn write_in(
+        &self,
+        group: GroupId,
+        request: LeaderRequest<Arc<Write>>,
+    ) -> Result<Applied, WriteError> {
         match self.local(group) {
             Some(replica) => replica.write(request).await,
             None => self.write_remote(group, LeaderRequest { on_follower: OnFollower::Forward, ..request }).await,

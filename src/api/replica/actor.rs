@@ -13,8 +13,10 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
 use super::backup::BACKUPS_MAX;
+use super::cluster::health::TimerTrouble;
 use super::cluster::upgrade::Formats;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
+use super::prepare::schemas::SchemaChecks;
 use super::read::watch::{self, Changes};
 use super::tickets::Tickets;
 use super::vault::Vault;
@@ -81,6 +83,10 @@ pub(in crate::api) struct Shared {
     pub open_backup_at: OnceLock<crate::api::OpenBackupAt>,
     /// The highest share of a quota that is used, as the bits of an `f64`.
     pub quota_used: AtomicU64,
+    /// The schemas of descendants that only warn.
+    pub advice: Arc<SchemaChecks>,
+    /// See [`ApiHandle::publish_timers`].
+    pub timers: Mutex<TimerTrouble>,
     pub watches: Hub,
     pub tickets: Tickets,
     pub log_time: LogTime,
@@ -148,6 +154,8 @@ impl ApiHandle {
             last_backup: AtomicU64::new(0),
             open_backup_at: OnceLock::new(),
             quota_used: AtomicU64::new(0),
+            advice: Arc::default(),
+            timers: Mutex::default(),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
             watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),

@@ -64,6 +64,21 @@ impl ApiHandle {
             "Replicas on this node that are stale and make no progress.",
             health.stalled.len() as f64,
         )?;
+        report.gauge(
+            "confman_master_key_missing",
+            "1 if this node lacks the master key of the cluster.",
+            f64::from(health.missing_key.is_some()),
+        )?;
+        report.gauge(
+            "confman_changes_failed",
+            "Changes that were not published or reverted at their time, in the groups that this node leads.",
+            health.timers.failed.len() as f64,
+        )?;
+        report.gauge(
+            "confman_changes_overdue",
+            "Changes that still wait after their time, in the groups that this node leads.",
+            health.timers.overdue.len() as f64,
+        )?;
         let round_trips = self.shared.backend.peers.round_trips();
         report.gauges(
             "confman_link_round_trip_seconds",

@@ -79,6 +79,11 @@ impl Vault {
         self.lock().masters.clone()
     }
 
+    /// The master key of the cluster, if this node lacked it at its last look.
+    pub(in crate::api) fn missing_key(&self) -> Option<String> {
+        if let Some((_, Keys::Locked(master_key))) = &self.lock().known { Some(master_key.clone()) } else { None }
+    }
+
     /// The keys by the newest state of this node.
     pub async fn keys(&self) -> Result<Keys, ReadError> {
         let view = self.state.view();

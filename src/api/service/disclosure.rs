@@ -55,6 +55,9 @@ pub enum Hidden {
 }
 
 impl Hidden {
+    /// In [`Hidden::Locked`], stands for a master key that was given up with `confman secrets reset`.
+    pub(crate) const LOST: &'static str = "lost";
+
     /// `None` for a secret that a list leaves out.
     pub fn withheld<T>(shown: Result<T, Hidden>) -> Result<Option<T>, ReadError> {
         match shown {
@@ -92,6 +95,8 @@ impl Keys {
     /// The plain text of a secret, whoever asks.
     pub fn open(&self, Entry { namespace, key, content, .. }: &Entry) -> Result<String, Hidden> {
         match self {
+            Keys::Open(_) if let Some(plain) = content.unveiled() => Ok(plain.to_owned()),
+            Keys::Open(keys) if keys.has_lost(&content.value) => Err(Hidden::Locked(Hidden::LOST.to_owned())),
             Keys::Open(keys) => keys.open((namespace, key), &content.value).map_err(|why| match why {
                 Unopened::NewerKey => Hidden::Failed(ReadError::Overloaded),
                 Unopened::Damaged => {
@@ -112,6 +117,9 @@ impl Disclosure {
 
     /// The plain text of a secret. `None` for another entry, and if the reader does not want it.
     pub fn plain(&self, entry: &Entry) -> Result<Option<String>, Hidden> {
+        if entry.content.is_erased() {
+            return Err(Hidden::Failed(ReadError::erased(entry, entry.revision)));
+        }
         if !entry.content.is_sealed || !self.audience.reveal {
             return Ok(None);
         }

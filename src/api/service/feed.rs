@@ -155,6 +155,10 @@ impl Feed {
 
     async fn add(&self, namespace: &Namespace, difference: Difference, message: &mut Message) -> Result<(), ReadError> {
         let Difference { key, before, after } = difference;
+        if let Some(erased) = after.as_ref().filter(|entry| entry.content.is_erased()) {
+            return Err(ReadError::erased(erased, message.id));
+        }
+        let before = before.filter(|entry| !entry.content.is_erased());
         let action = if after.is_some() { WatchAction::Set } else { WatchAction::Delete };
         let entry = self.show(after, namespace).await?;
         if action == WatchAction::Set && entry.is_none() {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::api::groups::Groups;
 use crate::api::{LeaderRequest, Vault, WriteError};
-use crate::base::SessionToken;
+use crate::base::{LogId, SessionToken};
 use crate::model::{
-    Applied, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing, Namespace,
-    Once, Op, Write,
+    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing,
+    Namespace, Once, Op, Write,
 };
 use crate::secrets::DataKeys;
 
@@ -16,6 +16,8 @@ use crate::secrets::DataKeys;
 pub struct Submission {
     op: Op,
     credential: Option<Credential>,
+    /// See [`Checked::source`].
+    pub(crate) checked_at: Option<LogId>,
     pub condition: Condition,
     /// Ignored in a dry run.
     pub idempotency_key: Option<IdempotencyKey>,
@@ -49,6 +51,7 @@ impl Submission {
         Ok(Submission {
             op,
             credential,
+            checked_at: None,
             condition,
             idempotency_key: None,
             override_reason: None,
@@ -56,6 +59,10 @@ impl Submission {
             secrecy,
             session,
         })
+    }
+
+    pub(crate) fn op(&self) -> &Op {
+        &self.op
     }
 
     /// Whether a repeat returns the result of the first attempt.
@@ -71,7 +78,8 @@ impl Submission {
             Box::new(Once { key, fingerprint })
         });
         let plain = secrecy.iter().filter(|(_, is_secret)| !**is_secret).map(|(name, _)| name.clone()).collect();
-        let clearance = Clearance { override_reason, is_dry_run, plain, ..Clearance::default() };
+        let checked = self.checked_at.map(|at| Checked { source: Some(at), ..Checked::default() });
+        let clearance = Clearance { checked, override_reason, is_dry_run, plain, ..Clearance::default() };
         let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
         let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance };
         if let Some(keys) = keys {

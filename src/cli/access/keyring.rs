@@ -11,9 +11,10 @@ use super::secrets;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Screen, plain};
 use crate::cli::{Failure, input};
+use crate::client::Client;
 use crate::config::Loaded;
 use crate::secrets::MasterKeys;
-use crate::wire::{Keyring, NodeKeys};
+use crate::wire::{ChangeState, Hook, Keyring, NodeKeys};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -54,6 +55,17 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
+    /// Give up a lost master key, and all secrets with it. Give all nodes a new key first.
+    Reset {
+        /// Do not ask. Without a terminal, this is required.
+        #[arg(long, short)]
+        yes: bool,
+        /// Also if a member lacks the new key, or does not respond.
+        #[arg(long)]
+        force: bool,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
 }
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -62,10 +74,45 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Status { connection } => {
             show(connection.format()?, &connection.run(async |client| Ok(client.keyring().await?))?)
         }
+        Command::Reset { yes, force, connection } => {
+            let (format, lost) =
+                (connection.format()?, connection.run_linearizable(async |client| unreadable(&client).await)?);
+            lost.iter().for_each(|what| output::note(&format!("unreadable: {what}")));
+            output::confirm_loss("Start a new keyring? These stay unreadable, even if the old key is found.", *yes)?;
+            let keyring = connection.run(async |client| Ok(client.reset_keyring(*force).await?))?;
+            output::note("set each of these secrets again. Set each of these hooks again, and rotate its secret");
+            show(format, &keyring)
+        }
         Command::Rotate { force, connection } => {
             show(connection.format()?, &connection.run(async |client| Ok(client.rotate_keyring(*force).await?))?)
         }
     }
+}
+
+/// All that is encrypted, if no node has the master key.
+async fn unreadable(client: &Client) -> Result<Vec<String>, Failure> {
+    let Keyring { master_key, nodes, .. } = client.keyring().await?;
+    let needed = master_key.ok_or_else(|| Failure::refused("nothing was changed: the cluster has no keyring yet"))?;
+    if let Some(NodeKeys { node, .. }) = nodes.iter().find(|it| it.master_keys.iter().flatten().any(|id| *id == needed))
+    {
+        return Err(Failure::refused(format!(
+            "nothing was changed: the master key {needed} is not lost. Node {node} has it"
+        )));
+    }
+    let mut all = Vec::new();
+    for namespace in client.namespaces("").all().await? {
+        let secrets = client.masked().list(&namespace.path, "")?.all().await?.into_iter().filter(|entry| entry.secret);
+        all.extend(secrets.map(|entry| format!("secret {}/{}", entry.namespace, entry.key)));
+    }
+    for state in [ChangeState::Draft, ChangeState::Scheduled, ChangeState::Unconfirmed] {
+        let mut open = client.changes("", Some(state)).all().await?;
+        open.retain(|change| change.diff.iter().any(|it| it.proposed.as_ref().is_some_and(|new| new.value.is_none())));
+        all.extend(open.iter().map(|change| format!("the secrets of change {}", change.id)));
+    }
+    // No URL that can be read has a space.
+    let hooks = client.resources::<Hook>().all().await?.into_iter().filter(|hook| hook.url.contains(' '));
+    all.extend(hooks.map(|hook| format!("the URL and the secret of hook {}", hook.name)));
+    Ok(all)
 }
 
 fn add_key(file: &Path) -> Result<(), Failure> {

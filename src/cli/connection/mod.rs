@@ -186,6 +186,9 @@ fn run_boxed<'a>(
     runtime.block_on(async {
         let client = Client::new(config, host);
         work(client.clone()).await;
+        for warning in client.take_warnings().iter().filter(|warning| *warning != crate::wire::OLD_VALUES_WARNING) {
+            output::note(&format!("warning: {warning}"));
+        }
         if let Some(staleness) = client.take_staleness() {
             output::note(&staleness.to_string());
         }

@@ -9,7 +9,9 @@ use crate::cli::output::{self, Cell, Listing, plain};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::client::{Client, Error, RolledBack};
 use crate::plan::{Pace, Wish};
-use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType};
+use crate::wire::{
+    DiffItem, Entry, Extended, HistoryExtras, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType,
+};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -108,8 +110,8 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     let History { namespace, key, limit, connection } = arguments;
     let format = connection.format()?;
     let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
-    let row = |item: HistoryItem| {
-        let action = if item.deleted { "deleted" } else { "set" };
+    let row = |Extended { base: item, more }: Extended<HistoryItem, HistoryExtras>| {
+        let action = if item.deleted { "deleted" } else { more.erased.map_or("set", |_| "erased") };
         let kind =
             if item.secret.is_some() { "secret" } else { item.value_type.map_or("", ValueType::as_str) }.to_owned();
         let version = item.version.map(|version| version.to_string()).unwrap_or_default();
@@ -118,7 +120,7 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     };
     connection.run(async |client| {
         let refused = |error| or_not_found(error, || not_found(namespace, key));
-        listing.print_pages(for_output(client, format).history(namespace, key)?, *limit, row, refused).await
+        listing.print_pages(for_output(client, format).history_as(namespace, key)?, *limit, row, refused).await
     })?;
     listing.end()
 }

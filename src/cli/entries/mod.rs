@@ -1,5 +1,6 @@
 //! Entries on the command line: `confman get`, `set`, `delete` and `list`.
 
+pub(super) mod erase;
 pub(super) mod history;
 pub(super) mod search;
 pub(super) mod txn;

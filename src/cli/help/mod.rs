@@ -9,7 +9,7 @@ use clap::Command;
 
 /// Each heading, the folder in `cli/` that has its code, and its commands.
 const HEADINGS: &[(&str, &str, &[&str])] = &[
-    ("Entries", "entries", &["get", "set", "delete", "list", "txn", "history", "diff", "rollback", "search"]),
+    ("Entries", "entries", &["get", "set", "delete", "list", "txn", "history", "diff", "rollback", "erase", "search"]),
     ("Many entries at once", "bulk", &["export", "import", "pull", "apply", "promote"]),
     ("Applications", "applications", &["run", "render", "watch"]),
     ("Namespaces", "namespaces", &["namespaces", "quota"]),

@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal};
 use clap::builder::PossibleValue;
 use clap::{Subcommand, ValueEnum};
 
-use self::editor::{Sheet, Workspace};
+use self::editor::{Edited, Sheet, Workspace};
 pub(in crate::cli) use self::text::result as result_line;
 use crate::base::limits::TXN_OPS_MAX;
 use crate::cli::Failure;
@@ -16,7 +16,7 @@ use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
 use crate::cli::output::{self, Listing, plain};
 use crate::client::{ChangeStep, Client};
-use crate::wire::{ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+use crate::wire::{ChangeDetails, ChangeRequest, ChangeState, DraftRequest, Extended, TxnOp, TxnRequest};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -73,7 +73,13 @@ enum Command {
     /// Confirm a published change, so that it is not reverted at its deadline.
     Confirm(Step),
     /// Restore what a change has replaced. Where approvals are needed, this creates a draft.
-    Revert(Step),
+    Revert {
+        /// Revert at once, without approvals. Only an admin of the policies may, and the audit log shows the reason.
+        #[arg(long = "override", value_name = "REASON")]
+        override_reason: Option<String>,
+        #[command(flatten)]
+        step: Step,
+    },
     /// Add a comment to a change.
     Comment {
         /// The id of the change.
@@ -109,6 +115,9 @@ struct Edit {
     /// Why the change is needed [default: its current reason].
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
+    /// Keep all operations, and open no editor: only rebase the change, or set its reason or its times.
+    #[arg(long, conflicts_with = "file")]
+    keep: bool,
     #[command(flatten)]
     content: Content,
     #[command(flatten)]
@@ -202,7 +211,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let heading = &["ID", "STATE", "AUTHOR", "UPDATED", "APPROVALS", "ENTRIES", "REASON"];
             let mut listing = Listing::new(connection.format()?, heading);
             connection.run_linearizable(async |client| {
-                let pages = client.changes(namespace.as_deref().unwrap_or_default(), *state);
+                let pages = client.changes_as(namespace.as_deref().unwrap_or_default(), *state);
                 listing.print_pages(pages, None, row, Failure::from).await
             })?;
             listing.end()
@@ -216,19 +225,24 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Publish(decision) => decide(decision, "Publish", ChangeStep::Publish),
         Command::Reject(Step { id, options }) => step(options, id, ChangeStep::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeStep::Confirm),
-        Command::Revert(Step { id, options }) => step(options, id, ChangeStep::Revert),
+        Command::Revert { override_reason, step: Step { id, options } } => step_as(
+            options,
+            id,
+            ChangeStep::Revert,
+            &ReviewOptions { propose: None, override_reason: override_reason.clone() },
+        ),
         Command::Comment { id, text, options } => step(options, id, ChangeStep::Comment(text.clone())),
     }
 }
 
-fn row(change: ChangeRequest) -> Vec<output::Cell> {
+fn row(ChangeDetails { change: Extended { base: change, more }, .. }: ChangeDetails) -> Vec<output::Cell> {
     let (state, entries) = (text::state(&change), change.diff.len().to_string());
-    let approvals = format!("{}/{}", change.approvals.len(), change.approvals_needed);
+    let approvals = format!("{}/{}", text::counted(&change, &more), change.approvals_needed);
     [change.id, state, change.author, change.updated_at, approvals, entries, change.reason].map(plain).to_vec()
 }
 
-async fn fetch(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
-    client.resource::<ChangeRequest>(id).await?.ok_or_else(|| Failure::not_found(format!("change not found: {id}")))
+async fn fetch(client: &Client, id: &str) -> Result<ChangeDetails, Failure> {
+    client.resource(id).await?.ok_or_else(|| Failure::not_found(format!("change not found: {id}")))
 }
 
 fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
@@ -264,20 +278,22 @@ pub(in crate::cli) fn created_line(change: &ChangeRequest) -> String {
 }
 
 /// Submits the transaction of a file, or the one that the user makes of a sheet in the editor.
-fn compose(
+fn compose<T>(
     content: &Content,
     sheet: impl FnOnce() -> Result<Sheet, Failure>,
-    submit: impl FnOnce(TxnRequest) -> Result<ChangeRequest, Failure>,
-) -> Result<ChangeRequest, Failure> {
-    let submit = |txn: TxnRequest| check_size(&txn).and_then(|()| submit(txn));
+    submit: impl FnOnce(Edited) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let submit = |edited: Edited| check_size(&edited.txn).and_then(|()| submit(edited));
     if let Some(file) = &content.file {
-        return submit(txn::read(file)?);
+        return submit(Edited { txn: txn::read(file)?, keep: Vec::new() });
     }
     let sheet = sheet()?;
     let workspace = Workspace::new(sheet.text())?;
-    let edited = workspace.edit().and_then(|text| sheet.transaction(&text).map_err(Failure::invalid));
+    let edited = workspace.edit().and_then(|text| sheet.edited(&text).map_err(Failure::invalid));
     let submitted = match edited {
-        Ok(txn) if txn.ops.is_empty() => return Err(Failure::failed("no entry differs, so no change was saved")),
+        Ok(Edited { txn, keep }) if txn.ops.is_empty() && keep.is_empty() => {
+            return Err(Failure::failed("no entry differs, so no change was saved"));
+        }
         edited => edited.and_then(submit),
     };
     submitted.map_err(|failure| workspace.keep(failure))
@@ -304,7 +320,7 @@ fn new(arguments: &New) -> Result<(), Failure> {
             Ok(sheet)
         })
     };
-    let submit = |txn: TxnRequest| {
+    let submit = |Edited { txn, .. }| {
         let draft = content.draft(reason, txn, None);
         options.run(async |client| Ok(client.propose(&draft).await?))
     };
@@ -312,15 +328,10 @@ fn new(arguments: &New) -> Result<(), Failure> {
 }
 
 fn edit(arguments: &Edit) -> Result<(), Failure> {
-    let Edit { id, reason, content, options } = arguments;
+    let Edit { id, reason, keep, content, options } = arguments;
     let format = options.format()?;
-    let old = options.run(async |client| fetch(&client, id).await)?;
+    let old = options.run(async |client| fetch(&client, id).await)?.change.base;
     let read = || {
-        if let Some(item) = old.diff.iter().find(|item| item.proposed.as_ref().is_some_and(|new| new.value.is_none())) {
-            let what =
-                format!("the change sets the secret {}/{}, which an editor cannot show", item.namespace, item.key);
-            return Err(Failure::invalid(what).advise("Send all its operations with --file, or propose a new change"));
-        }
         options.run(async |client| {
             let mut sheet = Sheet::for_edit();
             for item in &old.diff {
@@ -340,12 +351,17 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
             Ok(sheet)
         })
     };
-    let submit = |txn: TxnRequest| {
+    let submit = |Edited { txn, keep }| {
         let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old));
-        review(options, id, ChangeStep::Edit(draft))
+        // What it keeps must be what it has read.
+        let revision = (!keep.is_empty()).then_some(old.revision.as_str());
+        options.run(async |client| client.edit_change(id, &draft, &keep, revision).await.map_err(Failure::of_resource))
     };
-    let change = compose(content, read, submit)?;
-    output::print_result(format, &change, &text::result("edited", &change))
+    let change = match keep {
+        true => read().and_then(|sheet| sheet.edited(sheet.text()).map_err(Failure::invalid)).and_then(submit)?,
+        false => compose(content, read, submit)?,
+    };
+    output::print_result(format, &change, &text::result("edited", &change.change))
 }
 
 /// Makes a step that names a digest.
@@ -359,20 +375,28 @@ fn decide(decision: &Decision, verb: &str, with_digest: fn(String) -> ChangeStep
                 output::remark(&text::describe(&change));
                 output::confirm(&format!("{verb} this change?"))?;
             }
-            change.digest
+            change.change.base.digest
         }
     };
     step(options, id, with_digest(digest))
 }
 
-fn review(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<ChangeRequest, Failure> {
-    options.run(async |client| client.review(id, step).await.map_err(Failure::of_resource))
-}
-
 /// Makes a step, and prints its result.
 fn step(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<(), Failure> {
+    step_as(options, id, step, &ReviewOptions { propose: None, override_reason: None })
+}
+
+fn step_as(options: &WriteOptions, id: &str, step: ChangeStep, review: &ReviewOptions) -> Result<(), Failure> {
     let format = options.format()?;
-    let change = review(options, id, step.clone())?;
+    let details = options.run(async |client| {
+        review.writer(client).review_in_detail(id, step.clone()).await.map_err(Failure::of_resource)
+    })?;
+    let change = &details.change;
+    if step == ChangeStep::Revert && change.state == ChangeState::Draft {
+        output::note(
+            "nothing is reverted until this draft is approved and published. In an emergency, use --override REASON",
+        );
+    }
     let did = match step {
         ChangeStep::Edit(_) => "edited",
         ChangeStep::Approve(_) => "approved",
@@ -384,5 +408,5 @@ fn step(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<(), Failur
         ChangeStep::Reject => "rejected",
         ChangeStep::Comment(_) => "commented on",
     };
-    output::print_result(format, &change, &text::result(did, &change))
+    output::print_result(format, &details, &text::result_with(did, change, &change.more))
 }

@@ -9,7 +9,9 @@ use serde_json::json;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
-use crate::wire::{Hook, HookFormat, HookResponse, SetHookRequest};
+use crate::wire::{Extended, Hook, HookExtras, HookFormat, HookResponse, SetHookRequest};
+
+type Whole = Extended<Hook, HookExtras>;
 
 /// The default of `--timeout` for a test. The node waits for the receiver.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -61,11 +63,30 @@ enum Command {
         /// Include the values of entries.
         #[arg(long)]
         values: bool,
+        /// Also send the events of what the namespace and those below it inherit.
+        #[arg(long)]
+        effective: bool,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
     /// Send one message to the receiver.
     Test(Named),
+    /// Give up a message that fails, and continue with the next one.
+    Skip {
+        #[command(flatten)]
+        hook: Named,
+        /// The revision of the message [default: that of the last failure].
+        #[arg(long, value_name = "REVISION")]
+        revision: Option<String>,
+    },
+    /// Give a hook a new signing secret, which is printed only once.
+    Rotate {
+        #[command(flatten)]
+        hook: Named,
+        /// How long messages also have the signature of the old secret.
+        #[arg(long, value_name = "DURATION", default_value = "24h")]
+        keep_old: String,
+    },
     /// Delete a hook.
     Delete(Named),
 }
@@ -101,21 +122,27 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let heading = &["NAME", "HOST", "NAMESPACE", "ACTIONS", "FORMAT", "STATE"];
             let mut listing = Listing::new(connection.format()?, heading);
             connection.run_linearizable(async |client| {
-                listing.print_pages(client.resources::<Hook>(), None, row, Failure::from).await
+                listing.print_pages(client.resources::<Whole>(), None, row, Failure::from).await
             })?;
             listing.end()
         }
         Command::Show(Named { name, connection }) => {
             let format = connection.format()?;
-            let hook = connection.run_linearizable(async |client| Ok(client.resource::<Hook>(name).await?))?;
+            let hook = connection.run_linearizable(async |client| Ok(client.resource::<Whole>(name).await?))?;
             let hook = hook.ok_or_else(|| not_found(name))?;
             output::print_result(format, &hook, &describe(&hook))
         }
-        Command::Set { name, url, namespace, actions, format, values, connection } => {
+        Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
             let request = SetHookRequest { url, namespace, actions, format: *format, values: *values };
             let format = connection.format()?;
-            let hook = connection.run(async |client| Ok(client.set_hook(name, &request).await?))?;
+            let hook = connection.run_linearizable(async |client| {
+                // Older nodes refuse the member.
+                let has_member =
+                    *effective || client.resource::<Whole>(name).await?.is_some_and(|old| old.more.effective.is_some());
+                let more = HookExtras { effective: has_member.then_some(*effective) };
+                Ok(client.replace_hook(name, &Extended::new(request, more)).await?)
+            })?;
             let text = match &hook.secret {
                 Some(secret) => {
                     output::note("save the secret now: it is not shown again");
@@ -136,6 +163,24 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 output::print_json(&response)?;
             }
             Err(Failure::refused(outcome(&response)))
+        }
+        Command::Skip { hook: Named { name, connection }, revision } => {
+            let format = connection.format()?;
+            let hook = connection.run(async |client| {
+                client.skip_message(name, revision.as_deref()).await.map_err(Failure::of_resource)
+            })?;
+            output::print_result(
+                format,
+                &hook,
+                &format!("skipped a message of hook {name}: it is now at {}\n", hook.position),
+            )
+        }
+        Command::Rotate { hook: Named { name, connection }, keep_old } => {
+            let format = connection.format()?;
+            let hook = connection
+                .run(async |client| client.rotate_hook(name, keep_old).await.map_err(Failure::of_resource))?;
+            output::note(&format!("save the secret now: it is not shown again. The old one signs too for {keep_old}"));
+            output::print_result(format, &hook, &format!("secret {}\n", hook.secret.as_deref().unwrap_or_default()))
         }
         Command::Delete(Named { name, connection }) => {
             let format = connection.format()?;
@@ -176,13 +221,13 @@ fn outcome(response: &HookResponse) -> String {
     format!("{}{status}{error}", if response.delivered { "delivered" } else { "not delivered" })
 }
 
-fn row(hook: Hook) -> Vec<Cell> {
+fn row(hook: Whole) -> Vec<Cell> {
     let (namespace, actions) = (hook.namespace.as_deref().unwrap_or("*"), actions(&hook));
     let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, format_name(hook.format), state(&hook)];
     cells.map(plain).to_vec()
 }
 
-fn describe(hook: &Hook) -> String {
+fn describe(hook: &Whole) -> String {
     let mut fields = vec![
         ("hook", hook.name.clone()),
         ("state", state(hook).to_owned()),
@@ -191,6 +236,7 @@ fn describe(hook: &Hook) -> String {
         ("actions", actions(hook)),
         ("format", format_name(hook.format).to_owned()),
         ("values", if hook.values { "yes" } else { "no" }.to_owned()),
+        ("effective", if hook.more.effective.is_some() { "yes" } else { "no" }.to_owned()),
         ("position", hook.position.clone()),
         ("lag", hook.lag.map_or("unknown".to_owned(), |lag| lag.to_string())),
         ("updated", format!("{} by {}", hook.updated_at, hook.updated_by)),

@@ -1,14 +1,14 @@
 //! `confman policy`.
 
-use std::collections::BTreeMap;
+mod write;
 
 use clap::Subcommand;
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, Screen, count, plain};
-use crate::cli::{Failure, input};
-use crate::wire::{Policy, PolicyCheck, SetPolicyRequest, Violation};
+use crate::cli::output::{self, Cell, Listing, count, plain};
+use crate::wire::{Extended, Policy, PolicyCheck, PolicyExtras, Violation, Warnings};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -23,6 +23,7 @@ role admin on the prefix.
 
 Examples:
   confman policy set payments --approvals 1 --schema limits=limits.schema.json --schema '*.port=port.schema.json'
+  confman policy update payments --require db.url
   confman policy show payments
   confman policy check
   confman policy delete payments
@@ -44,25 +45,10 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Set a policy. Replaces the whole earlier policy: approvals and schemas that you do not repeat are removed.
-    Set {
-        /// The namespace of the policy.
-        prefix: String,
-        /// How many principals must approve a change. From 1 on, entries cannot be written directly.
-        #[arg(long, value_name = "COUNT", default_value_t = 0)]
-        approvals: u64,
-        /// Count the approval of the author.
-        #[arg(long)]
-        self_approval: bool,
-        /// Check the keys of this pattern with the JSON Schema in this file. * matches any characters. Can be repeated.
-        #[arg(long = "schema", value_name = "PATTERN=FILE")]
-        schemas: Vec<String>,
-        /// Set the policy even if a schema refuses current values.
-        #[arg(long)]
-        force: bool,
-        #[command(flatten)]
-        connection: ConnectionOptions,
-    },
+    /// Set a policy. Replaces the whole earlier policy: all that you do not repeat is removed.
+    Set(write::Set),
+    /// Change only the named parts of a policy.
+    Update(write::Update),
     /// Delete a policy. Entries do not change.
     Delete {
         /// The namespace of the policy.
@@ -70,7 +56,7 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// List the current values that a schema refuses.
+    /// List the current values that a schema refuses, and the required keys that are missing.
     Check {
         /// The namespace of the policy [default: all policies].
         prefix: Option<String>,
@@ -79,6 +65,8 @@ enum Command {
     },
 }
 
+type Whole = Extended<Policy, PolicyExtras>;
+
 const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS"];
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -86,24 +74,18 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);
             connection.run_linearizable(async |client| {
-                listing.print_pages(client.resources::<Policy>(), None, row, Failure::from).await
+                listing.print_pages(client.resources::<Whole>(), None, row, Failure::from).await
             })?;
             listing.end()
         }
         Command::Show { prefix, connection } => {
             let format = connection.format()?;
-            let policy = connection.run_linearizable(async |client| Ok(client.resource::<Policy>(prefix).await?))?;
+            let policy = connection.run_linearizable(async |client| Ok(client.resource::<Whole>(prefix).await?))?;
             let policy = policy.ok_or_else(|| not_found(prefix))?;
             output::print_result(format, &policy, &describe(&policy))
         }
-        Command::Set { prefix, approvals, self_approval, schemas, force, connection } => {
-            let format = connection.format()?;
-            let schemas = read_schemas(schemas)?;
-            let request = SetPolicyRequest { approvals: *approvals, self_approval: *self_approval, schemas };
-            let policy = connection.run(async |client| Ok(client.set_policy(prefix, &request, *force).await?))?;
-            let text = Screen::stdout().table(HEADING, &[row(policy.clone())]);
-            output::print_painted_result(format, &policy, &text)
-        }
+        Command::Set(arguments) => write::set(arguments),
+        Command::Update(arguments) => write::update(arguments),
         Command::Delete { prefix, connection } => {
             let format = connection.format()?;
             let deleted = connection.run(async |client| Ok(client.delete_resource::<Policy>(prefix).await?))?;
@@ -115,43 +97,34 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-fn not_found(prefix: &str) -> Failure {
-    Failure::not_found(format!("namespace {prefix} has no policy of its own"))
+fn warn(Warnings { warnings }: &Warnings) {
+    warnings.iter().for_each(|warning| output::note(&format!("warning: {warning}")));
 }
 
-fn read_schemas(options: &[String]) -> Result<BTreeMap<String, Value>, Failure> {
-    let mut schemas = BTreeMap::new();
-    for option in options {
-        let (pattern, file) = option.split_once('=').ok_or_else(|| {
-            Failure::invalid(format!("invalid --schema {option:?}: use PATTERN=FILE, like limits=limits.json"))
-        })?;
-        let text = if file == "-" { input::stdin() } else { input::file(file.as_ref()) };
-        let text = text.map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?;
-        let schema: Value = serde_json::from_str(&text)
-            .map_err(|error| Failure::invalid(format!("invalid JSON in {file}: {error}")))?;
-        if schemas.insert(pattern.to_owned(), schema).is_some() {
-            return Err(Failure::invalid(format!("the pattern {pattern:?} has two schemas")));
-        }
-    }
-    Ok(schemas)
+fn not_found(prefix: &str) -> Failure {
+    Failure::not_found(format!("namespace {prefix} has no policy of its own"))
 }
 
 fn check(prefix: Option<&str>, connection: &ConnectionOptions) -> Result<(), Failure> {
     let format = connection.format()?;
     let found = connection.run_linearizable(async |client| {
         if let Some(prefix) = prefix {
-            return client.check_policy(prefix).await?.ok_or_else(|| not_found(prefix));
+            return client.examine_policy(prefix).await?.ok_or_else(|| not_found(prefix));
         }
-        let mut all = PolicyCheck { violations: Vec::new(), has_more: false };
+        let mut all = Extended::new(PolicyCheck { violations: Vec::new(), has_more: false }, Warnings::default());
         for policy in client.resources::<Policy>().all().await? {
             // Somebody may have deleted the policy in the meantime.
-            if let Some(PolicyCheck { violations, has_more }) = client.check_policy(&policy.prefix).await? {
-                all.violations.extend(violations);
-                all.has_more |= has_more;
+            if let Some(Extended { base, more }) = client.examine_policy(&policy.prefix).await? {
+                all.base.violations.extend(base.violations);
+                all.base.has_more |= base.has_more;
+                all.more
+                    .warnings
+                    .extend(more.warnings.iter().map(|warning| format!("policy {}: {warning}", policy.prefix)));
             }
         }
         Ok(all)
     })?;
+    warn(&found.more);
     let lines: Vec<String> = found.violations.iter().map(|it| violation_line(it) + "\n").collect();
     // A closed pipe must not turn the exit code into 0.
     let mut report = output::ProgressLines::new();
@@ -174,7 +147,7 @@ pub(in crate::cli) fn violation_line(violation: &Violation) -> String {
     format!("{namespace}/{key}{at}{pointer}: {message} (policy {policy})").replace('\n', "\\n")
 }
 
-fn row(policy: Policy) -> Vec<Cell> {
+fn row(Extended { base: policy, .. }: Whole) -> Vec<Cell> {
     let patterns = Vec::from_iter(policy.schemas.into_keys()).join(", ");
     let own = if policy.self_approval { "yes" } else { "no" }.to_owned();
     [policy.prefix, policy.approvals.to_string(), own, policy.updated_at, policy.updated_by, patterns]
@@ -182,10 +155,12 @@ fn row(policy: Policy) -> Vec<Cell> {
         .to_vec()
 }
 
-fn describe(policy: &Policy) -> String {
+fn describe(Extended { base: policy, more }: &Whole) -> String {
     let Policy { prefix, approvals, self_approval, schemas, updated_at, updated_by, revision } = policy;
     let own = if *self_approval { "yes" } else { "no" };
     let mut text = format!("policy         {prefix}\napprovals      {approvals}\nself-approval  {own}\n");
+    text.extend(more.check_formats.map(|_| "check-formats  yes\n"));
+    text.extend(more.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
     text += &format!("updated        {updated_at} by {updated_by}\nrevision       {revision}\n");
     text.extend(schemas.iter().map(|(pattern, schema)| format!("\nschema {pattern}\n{schema:#}\n")));
     text

@@ -149,6 +149,17 @@ pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
     if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
 }
 
+/// Like [`confirm`], for what cannot be undone. Without a terminal, only `--yes` agrees.
+pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Failure> {
+    match (yes, io::stdin().is_terminal() && io::stderr().is_terminal()) {
+        (true, _) => Ok(()),
+        (false, true) => confirm(question),
+        (false, false) => {
+            Err(Failure::invalid("nothing was changed: this cannot be undone. Add --yes, or use a terminal"))
+        }
+    }
+}
+
 /// A number with its noun: `1 change`, `2 changes`.
 pub(in crate::cli) fn count(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })

@@ -300,6 +300,12 @@ pub static SETTINGS: &[Setting] = &[
         "The [API of Spring Cloud Config](spring.md), at `/spring`.",
     ),
     setting(
+        "protocols.springSources",
+        Form::OneOf(&["all", "reviewed"]),
+        Value("all"),
+        "`reviewed` leaves out the [sources](spring.md#reviews) that need fewer approvals than the profile.",
+    ),
+    setting(
         "hooks.allow",
         Form::Text,
         Other("none: hooks are off"),

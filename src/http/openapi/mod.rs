@@ -159,6 +159,7 @@ fn responses(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
         if is_read || endpoint.effect == Effect::Write {
             headers.extend([&shape::VERSION, &session::HEADER]);
         }
+        headers.extend((endpoint.effect == Effect::Write).then_some(&shape::WARNING));
         headers.extend(is_read.then_some(&stale::HEADER));
         // A deleted resource has no ETag.
         if endpoint.has_etag && answer.status != 204 {

@@ -225,7 +225,7 @@ fn problem() -> Value {
                  have changed."
             },
             "policy": text("Of change-required: the namespace with the policy."),
-            "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden: the secret." },
+            "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden or compacted: the secret." },
             "from": text("Of not-found: the namespace from which the entry is inherited."),
             "state": text("Of change-conflict: the state of the change."),
             "violations": {
@@ -242,6 +242,7 @@ fn problem() -> Value {
                 "description": "Of precondition-failed: the current revision, null if there is none. Of compacted: the \
                  newest revision."
             },
+            "erased": text("Of compacted: the entry whose value was erased. `oldest` is the revision of that value."),
             "oldest": text("Of compacted: the oldest revision that can still be read."),
             "version": text("Of version-unknown: the version that is not in the history of this cluster."),
             "failed": {

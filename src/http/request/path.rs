@@ -9,7 +9,7 @@
 //! This has some consequences:
 //!
 //! - The key `-` is at `/config/teams/-/-`, because `/config/teams/-` is the list of the namespace.
-//! - `/history` and `/rollback` of a key require the `%2F` form, because everything after `/-/` is the key.
+//! - `/history`, `/rollback` and `/erase` of a key require the `%2F` form, because everything after `/-/` is the key.
 //! - The audit log of a namespace called `verify` is at `/audit/verify/-`, because `/audit/verify` verifies the log.
 
 use std::borrow::Cow;

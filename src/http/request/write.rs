@@ -8,10 +8,9 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use super::auth;
 use super::query::{HOP, Query};
 use super::{conditional, session};
-use crate::api::Caller;
-use crate::api::{LeaderRequest, OnFollower, Submission, SubmitError, WriteError};
-use crate::base::GroupId;
+use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, Written};
 use crate::base::limits::limits;
+use crate::base::{GroupId, Level};
 use crate::config::FollowerWrites;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
@@ -54,6 +53,8 @@ pub(crate) const OVERRIDE: Parameter = in_query(
 limits! {
     /// The length of a reason or a comment.
     NOTE_CHARS_MAX: usize = 4096;
+    /// How often the check of a policy or of parents begins, if others change them meanwhile.
+    CHECKS_MAX: usize = 8;
 }
 
 /// Checks a reason or a comment.
@@ -102,13 +103,39 @@ pub(crate) async fn write_values(
     (op, secrecy): (Op, Secrecy),
 ) -> Result<Applied, Problem> {
     let caller = caller.expect("a write is on no open route");
+    let mut submission = submission(headers, context, &caller, op)?;
+    submission.secrecy = secrecy;
+    execute(state, context, (&caller, headers, hop), submission, on_follower(state, headers)).await
+}
+
+/// Like [`write()`], of a policy or of parents. `check` refuses the current entries that they would bring under a schema.
+pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
+    state: &HttpState,
+    (headers, context, caller, hop): (&HeaderMap, &Context, &Caller, usize),
+    (namespace, op): (&Namespace, Op),
+    check: impl Fn() -> F,
+) -> Result<Applied, Problem> {
+    let (groups, newest) = (state.groups(), Wanted { linearizable: true, ..Wanted::default() });
+    for _ in 0..CHECKS_MAX.get() {
+        let mut submission = submission(headers, context, caller, op.clone())?;
+        let at = groups.head(groups.group_of(namespace), &newest).await?;
+        submission.checked_at = (groups.level() >= Level::TEAMS).then_some(at);
+        check().await?;
+        let applied = execute(state, context, (caller, headers, hop), submission, on_follower(state, headers)).await?;
+        if applied.outcome != Outcome::None {
+            return Ok(applied);
+        }
+    }
+    Err(WriteError::Overloaded.into())
+}
+
+fn submission(headers: &HeaderMap, context: &Context, caller: &Caller, op: Op) -> Result<Submission, Problem> {
     let submission = Submission::new(op, &caller.grants, caller.credential());
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
-    submission.secrecy = secrecy;
     clearance(context, &mut submission)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
-    execute(state, context, (&caller, headers, hop), submission, on_follower(state, headers)).await
+    Ok(submission)
 }
 
 /// Submits a write. The outcomes that refuse any kind of write become problems.
@@ -120,6 +147,7 @@ pub(crate) async fn execute(
     on_follower: OnFollower,
 ) -> Result<Applied, Problem> {
     let (is_once, actor, request_id) = (submission.is_once(), caller.principal.clone(), context.request_id.clone());
+    let written = Written::by(submission.op(), &caller.rights).filter(|_| !submission.is_dry_run);
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
     let applied = state.groups().submit(request).await.map_err(|error| match error {
@@ -131,6 +159,9 @@ pub(crate) async fn execute(
         error => refused(error, caller, headers, context, hop),
     })?;
     context.progress.written(applied.revision);
+    if let Some(written) = written {
+        context.warn(state.groups().warnings(written, &applied).await);
+    }
     match applied.outcome {
         Outcome::PreconditionFailed { current } => Err(conditional::failed(current).version(Some(applied.revision))),
         Outcome::IdempotencyMismatch => Err(Problem::new(

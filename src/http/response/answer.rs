@@ -2,7 +2,7 @@
 //! and the log line.
 
 use std::borrow::Cow;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use axum::Router;
 use axum::body::Body;
@@ -71,6 +71,8 @@ pub(crate) struct Context {
     pub uri: Uri,
     pub progress: Progress,
     pub disclosed: Disclosed,
+    /// See [`Context::warn`].
+    warnings: Mutex<Vec<String>>,
     /// The span of the request. If this node does not record it, the span of the client.
     pub trace: Option<TraceContext>,
     /// The route that the request matched, for the log and the metrics.
@@ -90,7 +92,22 @@ pub(crate) struct Matched {
 impl Context {
     pub fn new(request_id: RequestId, uri: Uri, trace: Option<TraceContext>) -> Context {
         let (progress, disclosed) = Default::default();
-        Context { request_id, uri, progress, disclosed, trace, matched: OnceLock::new() }
+        Context { request_id, uri, progress, disclosed, trace, warnings: Mutex::default(), matched: OnceLock::new() }
+    }
+
+    /// Adds to the header `X-Confman-Warning` of the response.
+    pub fn warn(&self, warnings: impl IntoIterator<Item = String>) {
+        self.warnings.lock().expect("no holder of this lock can panic").extend(warnings);
+    }
+
+    /// Proxies limit the size of headers, and some clients read only one line of a header.
+    fn warning(&self) -> Option<HeaderValue> {
+        let all = std::mem::take(&mut *self.warnings.lock().expect("no holder of this lock can panic"));
+        let printable = |c: char| if c.is_ascii_graphic() || c == ' ' { c } else { '?' };
+        let first = all.iter().take(3).map(|text| String::from_iter(text.chars().take(600).map(printable)));
+        let text =
+            Vec::from_iter(first.chain((all.len() > 3).then(|| format!("and {} more", all.len() - 3)))).join("; ");
+        HeaderValue::try_from(text).ok().filter(|_| !all.is_empty())
     }
 
     /// Records the route.
@@ -176,6 +193,9 @@ pub(crate) fn complete(response: &mut Response, context: &Context, method: &Meth
     if says_no_length {
         // The framework sets a length, which would be wrong for these responses (RFC 9110, section 8.6).
         headers.remove(header::CONTENT_LENGTH);
+    }
+    if let Some(warning) = context.warning() {
+        headers.insert(super::shape::X_CONFMAN_WARNING, warning);
     }
     headers.insert(header::CACHE_CONTROL, if context.disclosed.is_marked() { NO_STORE } else { CACHE_CONTROL });
     headers.insert(header::VARY, VARY);

@@ -20,7 +20,16 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
                 .rest_advice(&advice)
                 .member("policy", prefix.to_string())
         }
+        Denial::Violations(ref found)
+            if let [one] = &found[..]
+                && one.message == Violation::REQUIRED =>
+        {
+            let why =
+                format!("the policy of {} requires the key {}, and a namespace would lose it", one.policy, one.key);
+            refuse(Slug::SchemaViolation, why).member("violations", json!([wire::Violation::from(one.clone())]))
+        }
         Denial::Violations(found) => violations(found, "Correct the values"),
+        Denial::TooMany { what, max: 0 } => refuse(Slug::ChangeConflict, what),
         Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
         Denial::TooLarge => refuse(
             Slug::PayloadTooLarge,

@@ -160,7 +160,8 @@ impl From<WriteError> for Problem {
             .member("freeBytes", free_bytes),
             WriteError::UpgradeInProgress => Problem::new(
                 Slug::UpgradeInProgress,
-                "nothing was written: parents, secrets, policies, changes, hooks, dry runs, API keys of the cluster, \
+                "nothing was written: erasures, parents, secrets, policies, changes, hooks, their newer options, dry runs, \
+                 API keys of the cluster, \
                  tokens of an identity provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
                  need the new version on all nodes. See `confman status` for what the upgrade waits for",
             ),
@@ -293,6 +294,7 @@ impl From<ReadError> for Problem {
             )
             .rest_advice(". Try again after the time in Retry-After. If this persists, see GET /api/v1/groups")
             .retry_later(),
+            ref failed if let Some((at, name)) = failed.as_erased() => erased(name, at),
             ReadError::Failed(reason) => Problem::internal(&reason),
         }
     }
@@ -308,6 +310,13 @@ pub(crate) fn compacted(oldest: LogId, current: LogId) -> Problem {
         .member("oldest", oldest.to_string())
         .member("current", current.to_string())
         .version(Some(current))
+}
+
+/// The request needs the value that an entry got at this revision. A watch can continue from there.
+pub(crate) fn erased(name: &str, revision: &str) -> Problem {
+    let detail =
+        format!("the value that {name} got at {revision} was erased: use a later state, or leave this key out");
+    Problem::new(Slug::Compacted, detail).member("erased", name).member("oldest", revision)
 }
 
 /// `what` states the effect on the request.

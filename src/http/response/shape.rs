@@ -24,7 +24,7 @@ pub(crate) const X_CONFMAN_WARNING: HeaderName = HeaderName::from_static("x-conf
 
 pub(crate) const WARNING: Header = Header {
     name: "X-Confman-Warning",
-    description: "Why the groups of a backup are not at one moment, or that a new secret has plain values in its history.",
+    description: "What the client should know, although its request has succeeded. Several warnings are joined by `; `.",
     example: "the groups are not at one moment",
     required: false,
 };

@@ -57,7 +57,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Revoke an API key",
         description: "Writes with this key that come later in the log have no effect. Other nodes refuse its reads as \
                       soon as they have applied this.",
-        answers: &[answer(204, "The key was revoked.", &[]).with(&[shape::VERSION])],
+        answers: &[answer(204, "The key was revoked.", &[]).with(&[shape::VERSION, shape::WARNING])],
         problems: &[Slug::NotFound, Slug::UpgradeInProgress],
         ..administers("DELETE", KEY, MANAGES, |s, c| Box::pin(revoke(s, c)))
     },
@@ -165,9 +165,16 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn revoke(state: HttpState, call: Call) -> Result<Response, Problem> {
     let name = name(&call)?;
+    let (context, hooks) =
+        (call.context.clone(), state.groups().hooks_of_key(&name, call.caller().grants.clone()).await);
+    let warning =
+        format!("these hooks stay, and {name} has set them: {}. Check them, or delete them", hooks.join(", "));
     let applied = change(&state, call, Op::RevokeApiKey { name }).await?;
     match applied.outcome {
-        Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),
+        Outcome::Deleted => {
+            context.warn((!hooks.is_empty()).then_some(warning));
+            Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision)))
+        }
         Outcome::Absent => Err(absent(Some(applied.revision))),
         _ => Err(Problem::internal("the revocation of an API key had an outcome of another operation")),
     }

@@ -7,7 +7,8 @@ use crate::api::Verification;
 use crate::base::GroupId;
 use crate::host::Work;
 use crate::http::HttpState;
-use crate::http::endpoint::{Access, Endpoint, answer, json, reads};
+use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads};
+use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::session;
@@ -42,9 +43,17 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "List the events of a namespace",
         description: "Newest first, the same on every node. An unknown namespace is an empty list. The events of a \
                       namespace called `verify` are at `/api/v1/audit/verify/-`.",
-        parameters: &[LIMIT, CURSOR],
+        parameters: &[
+            in_query(
+                "effective",
+                forms::flag,
+                "Also the events of ancestors that have changed what the namespace inherits.",
+            ),
+            LIMIT,
+            CURSOR,
+        ],
         answers: &[answer(200, "A page.", &[json::<AuditList>()])],
-        problems: &[Slug::InvalidCursor],
+        problems: &[Slug::InvalidCursor, Slug::UpgradeInProgress],
         spans_groups: true,
         ..reads("/api/v1/audit/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(of_namespace(s, c)))
     },
@@ -105,7 +114,10 @@ pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
     let page = call.query.page()?;
-    let (revisions, value, until) = call.reader(&state).events(namespace, page).await?;
+    let (revisions, value, until) = match (namespace, call.query.is_true("effective")?) {
+        (Some(heir), true) => call.reader(&state).effective_events(&heir, page).await?,
+        (namespace, _) => call.reader(&state).events(namespace, page).await?,
+    };
     let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
     let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.

@@ -1,17 +1,17 @@
 //! Change requests: drafts, and their steps.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::json;
 
+use super::change_details::details;
 use super::resources::{self, Served};
 use super::txn;
-use crate::api::{Found, ResourceFilter};
-use crate::base::WallTime;
-use crate::config::{format_duration, parse_duration};
+use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
+use crate::base::{Level, WallTime};
+use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{
     Access, Answer, Endpoint, Handler, Parameter, answer, in_path, in_query, json, reads, writes,
@@ -19,14 +19,18 @@ use crate::http::endpoint::{
 use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
-use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{DRY_RUN, Secrecy, note, write_values};
+use crate::http::request::query::{CURSOR, LIMIT, Query};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, note, write_values};
 use crate::http::response::problem::Problem;
+use crate::http::response::shape;
 use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Compare, Digest, Draft, Grants, Namespace, Outcome, Review, Role, Step,
+    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Outcome, Review, Role, Step, Txn,
     TxnOp,
 };
-use crate::wire::{self, CommentRequest, DigestRequest, DraftRequest, ResourceList, Slug, TxnRequest};
+use crate::wire::{
+    self, ChangeDetails, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName, ResourceList, Slug,
+    TxnRequest,
+};
 
 const CHANGES: &str = "/api/v1/changes";
 const CHANGE: &str = "/api/v1/changes/{id}";
@@ -55,6 +59,7 @@ const fn step(path: &'static str, role: Role, handler: Handler) -> Endpoint {
         parameters: &[ID],
         answers: &[STEPPED],
         problems: PROBLEMS,
+        has_etag: true,
         ..writes("POST", path, Access::Somewhere(role), handler)
     }
 }
@@ -81,7 +86,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Stores a transaction with a reason, and records the revisions of its entries. No entry changes.",
         parameters: &[txn::DUPLICATES, DRY_RUN],
         body: &[json::<DraftRequest>()],
-        answers: &[CREATED],
+        answers: &[CREATED.with(&[shape::ETAG])],
+        has_etag: false,
         ..step(CHANGES, Role::Writer, |s, c| Box::pin(create(s, c)))
     },
     Endpoint {
@@ -89,7 +95,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Get a change",
         description: "A stale change also shows the current entries.",
         parameters: &[ID],
-        answers: &[answer(200, "The change.", &[json::<wire::ChangeRequest>()])],
+        answers: &[answer(200, "The change.", &[json::<wire::ChangeRequest>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         spans_groups: true,
         ..reads(CHANGE, Access::Somewhere(Role::Reader), |s, c| Box::pin(resources::get::<ChangeRequest>(s, c)))
@@ -101,13 +107,14 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Records the current revisions of its entries. It gets a new digest, all approvals are void, and a \
                       scheduled change is a draft again.",
         parameters: &[ID, txn::DUPLICATES],
-        body: &[json::<DraftRequest>()],
+        body: &[json::<EditRequest>()],
         ..step(CHANGE, Role::Writer, |s, c| Box::pin(edit(s, c)))
     },
     Endpoint {
         id: "approveChange",
         summary: "Approve a change",
-        description: "Whoever wrote or edited it cannot approve it, unless all its policies have `selfApproval`.",
+        description: "It counts for the namespaces on which the key has the role publisher. The approval of an author or \
+                      editor counts only where all policies have `selfApproval`.",
         body: &[json::<DigestRequest>()],
         ..step("/api/v1/changes/{id}/approve", Role::Publisher, |s, c| Box::pin(with_digest(s, c, Step::Approve)))
     },
@@ -128,7 +135,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "revertChange",
         summary: "Revert a change",
         description: "Restores what it has replaced, unless an entry has changed since. Where approvals are needed, this \
-                      creates a draft, unless the change is still unconfirmed.",
+                      creates a draft, unless the change is still unconfirmed, or with `override`.",
+        parameters: &[ID, OVERRIDE],
         answers: &[STEPPED, CREATED],
         ..step("/api/v1/changes/{id}/revert", Role::Writer, |s, c| Box::pin(make(s, c, Step::Revert)))
     },
@@ -148,7 +156,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 impl Served for ChangeRequest {
-    type Wire = wire::ChangeRequest;
+    type Wire = ChangeDetails;
 
     fn name(call: &Call) -> Result<String, Problem> {
         let id = call.param("id");
@@ -156,8 +164,8 @@ impl Served for ChangeRequest {
         if is_valid { Ok(id.to_owned()) } else { Err(resources::absent::<ChangeRequest>(None)) }
     }
 
-    fn show(_: &HttpState, grants: &Grants, found: Found) -> Option<wire::ChangeRequest> {
-        if let Found::Change(_, change) = found { Some(of_wire(*change, grants)) } else { None }
+    fn show(_: &HttpState, _: &Keys, grants: &Grants, found: Found) -> Option<ChangeDetails> {
+        if let Found::Change(_, change) = found { Some(details(*change, grants)) } else { None }
     }
 }
 
@@ -173,10 +181,10 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     resources::page::<ChangeRequest>(state, call, only).await
 }
 
-async fn draft(state: &HttpState, call: &mut Call) -> Result<(Draft, Secrecy), Problem> {
-    let example = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
-    let DraftRequest { reason, ops, compare, publish_at, confirm_within } =
-        body::json(state.host(), &call.headers, std::mem::take(&mut call.body), example).await?;
+const EXAMPLE: &str = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
+
+async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<(Draft, Secrecy), Problem> {
+    let DraftRequest { reason, ops, compare, publish_at, confirm_within } = asked;
     let time = |text: String| {
         WallTime::parse(&text).ok_or_else(|| Problem::invalid("publishAt is a time like 2030-01-02T03:04:05Z"))
     };
@@ -187,19 +195,47 @@ async fn draft(state: &HttpState, call: &mut Call) -> Result<(Draft, Secrecy), P
     let (publish_at, confirm_within): (_, Option<Duration>) =
         (publish_at.map(time).transpose()?, confirm_within.map(duration).transpose()?);
     let (reason, (txn, secrecy)) =
-        (note("reason", reason)?, txn::checked(state, &call.query, TxnRequest { compare, ops }).await?);
+        (note("reason", reason)?, txn::checked(state, query, TxnRequest { compare, ops }).await?);
     Ok((Draft { reason, txn, publish_at, confirm_within }, secrecy))
 }
 
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let (draft, secrecy) = draft(&state, &mut call).await?;
+    let asked = body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let (draft, secrecy) = draft(&state, &call.query, asked).await?;
     send(&state, call, Review::create(draft), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let (draft, secrecy) = draft(&state, &mut call).await?;
-    let review = locate(&state, &mut call, Step::Edit(draft)).await?;
-    send(&state, call, review, secrecy).await
+    let EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within } =
+        body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let sent = ops.len();
+    // They hold the places of the kept operations while names and limits are checked.
+    ops.extend(keep.into_iter().map(|EntryName { namespace, key }| wire::TxnOp::Delete { namespace, key }));
+    let (mut draft, secrecy) =
+        draft(&state, &call.query, DraftRequest { reason, ops, compare, publish_at, confirm_within }).await?;
+    if draft.txn.ops().len() > sent {
+        resources::require(&state, Level::TEAMS).await?;
+        call.wanted.linearizable = true;
+    }
+    let (home, old) = locate(&state, &mut call).await?;
+    let mut ops = draft.txn.ops().to_vec();
+    for op in &mut ops[sent..] {
+        *op = kept(&old.change.draft, op.name())?;
+    }
+    draft.txn = Txn::new(draft.txn.compare().to_vec(), ops).map_err(|error| Problem::invalid(error.to_string()))?;
+    send(&state, call, Review { home, id: old.id, step: Step::Edit(draft) }, secrecy).await
+}
+
+fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Problem> {
+    let why = match old.txn.ops().iter().find(|op| op.name() == (namespace, key)) {
+        Some(TxnOp::Set { content, .. }) if content.unveiled().is_some() => "has a plain value for the secret",
+        Some(op) => return Ok(op.clone()),
+        None => "has no operation on",
+    };
+    Err(Problem::new(
+        Slug::ChangeConflict,
+        format!("nothing was written: the change {why} {namespace}/-/{key}. Send it again"),
+    ))
 }
 
 async fn with_digest(state: HttpState, mut call: Call, step: fn(Digest) -> Step) -> Result<Response, Problem> {
@@ -218,12 +254,12 @@ async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> 
 
 async fn make(state: HttpState, mut call: Call, step: Step) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "add a comment to say why").await?;
-    let review = locate(&state, &mut call, step).await?;
-    send(&state, call, review, Secrecy::new()).await
+    let (home, change) = locate(&state, &mut call).await?;
+    send(&state, call, Review { home, id: change.id, step }, Secrecy::new()).await
 }
 
-/// The step, for the group that has the change request.
-async fn locate(state: &HttpState, call: &mut Call, step: Step) -> Result<Review, Problem> {
+/// The change request, and its home.
+async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namespace, Box<ChangeView>), Problem> {
     let found = match resources::find::<ChangeRequest>(state, call).await {
         Ok(found) => found,
         // This node may not have applied it yet.
@@ -234,7 +270,7 @@ async fn locate(state: &HttpState, call: &mut Call, step: Step) -> Result<Review
         }
     };
     let (_, Found::Change(home, change)) = found else { return Err(resources::absent::<ChangeRequest>(None)) };
-    Ok(Review { home, id: change.id, step })
+    Ok((home, change))
 }
 
 async fn send(state: &HttpState, call: Call, review: Review, secrecy: Secrecy) -> Result<Response, Problem> {
@@ -248,75 +284,16 @@ async fn send(state: &HttpState, call: Call, review: Review, secrecy: Secrecy) -
     match applied.outcome {
         Outcome::Reviewed { change, created } => {
             let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(resources::respond(state, status, version, of_wire(*change, &grants)).await)
+            for (op, inherited) in change.change.draft.txn.ops().iter().zip(change.inherited()) {
+                let is_plain = matches!(op, TxnOp::Set { content, .. } if !content.is_sealed);
+                let secret = inherited.as_ref().filter(|entry| is_plain && entry.content.is_sealed);
+                call.context.warn(secret.map(|secret| plain_over_secret(op.name().0, secret)));
+            }
+            let response = resources::respond(state, status, version, details(*change, &grants)).await;
+            Ok(resources::tagged(response, applied.revision))
         }
         Outcome::CompareFailed { failed } => Err(txn::compare_failed(&compares, &failed).version(version)),
         Outcome::Absent => Err(resources::absent::<ChangeRequest>(version)),
         _ => Err(Problem::internal("a step of a change had an outcome of another operation")),
-    }
-}
-
-fn of_wire(
-    ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach }: ChangeView,
-    grants: &Grants,
-) -> wire::ChangeRequest {
-    let stale = !moved.is_empty();
-    let mut moved = BTreeMap::from_iter(moved.into_iter().map(|it| ((it.namespace, it.key), it.live)));
-    let mut reach = reach.into_iter();
-    let diff = change.draft.txn.ops().iter().zip(change.base).map(|(op, base)| {
-        let (namespace, key) = op.name();
-        let live = moved.remove(&(namespace.clone(), key.clone()));
-        let proposed = match op.clone() {
-            TxnOp::Set { content, .. } => Some(wire::Proposed {
-                value: (!content.is_sealed).then_some(content.value),
-                secret: content.is_sealed.then_some(true),
-                value_type: content.value_type.into(),
-                labels: content.labels.map(Into::into),
-            }),
-            TxnOp::Delete { .. } => None,
-        };
-        let (namespace, key, base, stale) =
-            (namespace.to_string(), key.to_string(), base.map(Into::into), live.is_some());
-        let reach = reach.next().unwrap_or_default();
-        let reaches =
-            Vec::from_iter(reach.named.iter().filter(|it| grants.allow(Role::Reader, it)).map(Namespace::to_string));
-        let reaches_others = Some(reach.count - reaches.len() as u64).filter(|count| *count > 0);
-        let live = live.flatten().map(Into::into);
-        wire::ChangeDiff { namespace, key, base, proposed, stale, live, reaches, reaches_others }
-    });
-    let compare = change.draft.txn.compare().iter().map(|Compare { namespace, key, revision }| wire::Compare {
-        namespace: namespace.to_string(),
-        key: key.to_string(),
-        revision: revision.map(|revision| revision.to_string()),
-    });
-    let approval = |(principal, at): (String, WallTime)| wire::Approval { principal, timestamp: at.to_string() };
-    let comments = change.comments.into_iter();
-    wire::ChangeRequest {
-        id,
-        state: wire::ChangeState::ALL[change.state as usize],
-        digest: change.digest.to_string(),
-        author: change.author,
-        created_at: change.created_at.to_string(),
-        updated_at: updated_at.to_string(),
-        revision: revision.to_string(),
-        diff: diff.collect(),
-        compare: compare.collect(),
-        approvals: change.approvals.into_iter().map(approval).collect(),
-        approvals_needed,
-        stale,
-        comments: comments
-            .map(|it| wire::Comment { author: it.author, timestamp: it.at.to_string(), text: it.text })
-            .collect(),
-        publish_at: change.draft.publish_at.map(|time| time.to_string()),
-        confirm_within: change.draft.confirm_within.map(format_duration),
-        confirm_by: change
-            .timer
-            .filter(|_| change.state == ChangeState::Unconfirmed)
-            .map(|timer| timer.due.to_string()),
-        published_at: change.published.map(|(_, at)| at.to_string()),
-        published_revision: change.published.map(|(revision, _)| revision.to_string()),
-        reverts: change.reverts,
-        notice: change.notice,
-        reason: change.draft.reason,
     }
 }

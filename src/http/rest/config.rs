@@ -62,7 +62,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         has_etag: true,
         body: &[json::<NewValue>(), text(VALUE)],
         answers: &[
-            answer(200, "The entry existed, and was set.", &[json::<Entry>()]).with(&[shape::WARNING]),
+            answer(200, "The entry existed, and was set.", &[json::<Entry>()]),
             answer(201, "The entry did not exist, and was created.", &[json::<Entry>()]),
         ],
         parameters: &[DRY_RUN, OVERRIDE],
@@ -166,7 +166,8 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
     };
     // The client has just sent the value, so it needs no right to see it.
     let plain = entry.content.is_sealed.then_some(sent).inspect(|_| call.context.disclosed.mark());
-    Ok(secrets::warned(was_set(applied.revision, (entry, plain), created), was_plain))
+    secrets::warn_of_old_values(&call.context, was_plain);
+    Ok(was_set(applied.revision, (entry, plain), created))
 }
 
 /// The response to a write that has set an entry, with the plain text of a secret.

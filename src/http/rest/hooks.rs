@@ -6,22 +6,27 @@ use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 
 use super::resources::{self, Served};
-use crate::api::Found;
-use crate::base::VersionVector;
+use crate::api::{Found, Keys};
 use crate::base::limits::limits;
+use crate::base::{Level, VersionVector};
+use crate::config::parse_duration;
 use crate::hooks;
+use crate::hooks::Message;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
+use crate::http::request::write::{refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{
-    Action, ApiKeyName, Attempt, EventFilter, Grants, Hook, HookFormat, HookSecret, HookUrl, Namespace, Record, Role,
-    key_matches,
+    Action, ApiKeyName, Attempt, EventFilter, ExtraOp, Grants, Hook, HookAnnex, HookFormat, HookSecret, HookUrl,
+    Namespace, Outcome, Record, ResourceOp, Role, SigningSecret, key_matches,
 };
-use crate::wire::{self, HookResponse, ResourceList, SetHookRequest, Slug};
+use crate::wire::{
+    self, Extended, HookExtras, HookResponse, ResourceList, RotateHookRequest, SetHookRequest, SkipMessageRequest, Slug,
+};
 
 const HOOK: &str = "/api/v1/hooks/{name}";
 const MANAGES: Access = Access::Somewhere(Role::Admin);
@@ -48,7 +53,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "getHook",
         summary: "Get a hook",
         description: "With its position, its lag and the last responses of its receiver.",
-        answers: &[answer(200, "The hook.", &[json::<wire::Hook>()])],
+        answers: &[answer(200, "The hook.", &[json::<wire::Hook>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         discloses: true,
         ..reads(HOOK, MANAGES, |s, c| Box::pin(get(s, c)))
@@ -63,16 +68,18 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The hook was replaced.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
             answer(201, "The hook, with its secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
         ],
-        problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::UpgradeInProgress],
+        problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         discloses: true,
+        has_etag: true,
         ..administers("PUT", HOOK, MANAGES, |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
         id: "deleteHook",
         summary: "Delete a hook",
-        description: "Events that wait for delivery are not sent.",
+        description: "Events that wait for delivery are not sent. The receiver gets only `hook.delete`.",
         answers: &[answer(204, "The hook was deleted.", &[]).with(&[shape::VERSION])],
         problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        has_etag: true,
         ..administers("DELETE", HOOK, MANAGES, |s, c| Box::pin(resources::delete::<Hook>(s, c)))
     },
     Endpoint {
@@ -83,33 +90,56 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         problems: &[Slug::NotFound],
         ..administers("POST", "/api/v1/hooks/{name}/test", MANAGES, |s, c| Box::pin(test(s, c)))
     },
+    Endpoint {
+        id: "skipHookMessage",
+        summary: "Skip a message that fails",
+        description: "The hook continues with the next revision. 412 if the message has not failed, or no longer waits.",
+        body: &[json::<SkipMessageRequest>()],
+        answers: &[answer(200, "The hook at its new position.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
+        problems: &[Slug::NotFound, Slug::PreconditionFailed, Slug::UpgradeInProgress],
+        discloses: true,
+        ..administers("POST", "/api/v1/hooks/{name}/skip", MANAGES, |s, c| Box::pin(skip(s, c)))
+    },
+    Endpoint {
+        id: "rotateHookSecret",
+        summary: "Give a hook a new signing secret",
+        description: "For some time, each message has two signatures, so the receiver can change its secret at any moment.",
+        body: &[json::<RotateHookRequest>()],
+        answers: &[answer(200, "The hook, with its new secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
+        problems: &[Slug::NotFound, Slug::SecretUnavailable, Slug::UpgradeInProgress],
+        discloses: true,
+        ..administers("POST", "/api/v1/hooks/{name}/rotate", MANAGES, |s, c| Box::pin(rotate(s, c)))
+    },
 ];
 
+type Shown = Extended<wire::Hook, HookExtras>;
+
 impl Served for Hook {
-    type Wire = wire::Hook;
+    type Wire = Shown;
 
     fn name(call: &Call) -> Result<String, Problem> {
         let rule = "the name of a hook is a letter or digit, followed by up to 63 of A-Z a-z 0-9 . _ @ -";
         ApiKeyName::parse(call.param("name")).map(|name| name.to_string()).map_err(|_| Problem::invalid(rule))
     }
 
-    fn show(state: &HttpState, _: &Grants, found: Found) -> Option<wire::Hook> {
-        if let Found::Record(record) = found { Some(of_wire(state, record)) } else { None }
+    fn show(state: &HttpState, keys: &Keys, _: &Grants, found: Found) -> Option<Shown> {
+        if let Found::Record(record) = found { Some(of_wire(state, keys, record)) } else { None }
     }
 }
 
 async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
-    let lag = state.groups().hook_lag(&record.body()).await.ok();
-    Ok(shape::json(StatusCode::OK, version, &wire::Hook { lag, ..of_wire(&state, record) }))
+    let (hook, revision, mut shown) = (record.body(), record.revision, shown(&state, record, None).await);
+    shown.base.lag = state.groups().lag_in_all_groups(&hook, shown.more.effective.is_some()).await.ok();
+    Ok(resources::tagged(shape::json(StatusCode::OK, version, &shown), revision))
 }
 
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (body, example) =
         (std::mem::take(&mut call.body), r#"{"url":"https://ci.example.org/confman","namespace":"a"}"#);
-    Hook::name(&call)?;
-    let SetHookRequest { url, namespace, actions, format, values } =
-        body::json(state.host(), &call.headers, body, example).await?;
+    let (name, hop) = (Hook::name(&call)?, call.query.hop()?);
+    let (SetHookRequest { url, namespace, actions, format, values }, HookExtras { effective }) =
+        body::extended(state.host(), &call.headers, body, (&["effective"], example)).await?;
     let namespace = namespace.as_deref().map(Namespace::parse).transpose();
     let namespace = namespace.map_err(|error| Problem::invalid(error.to_string()))?;
     call.caller().require(Role::Admin, namespace.as_ref())?;
@@ -128,20 +158,69 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     }
     check_url(&state, &url).await?;
     resources::require_level(&state).await?;
-    let hook = Hook {
+    let secret = HookSecret(state.random_secret());
+    let mut hook = Hook {
         url: HookUrl(url),
         filter: EventFilter { namespace: namespace.clone(), actions: actions.into_iter().collect() },
         format: if format == wire::HookFormat::Slack { HookFormat::Slack } else { HookFormat::Json },
         has_values: values,
-        secret: HookSecret(state.random_secret()),
+        secret,
         nonce: u128::from_be_bytes(*state.random_secret().first_chunk().expect("it has 32 bytes")),
         positions: state.groups().heads().await?,
         attempts: Vec::new(),
     };
-    let (status, record) = resources::set(&state, call, namespace, &hook).await?;
+    let is_effective = effective.filter(|is| *is || state.groups().level() >= Level::TEAMS);
+    let mut annex = HookAnnex { is_effective, ..HookAnnex::default() };
+    let sealer = state.groups().hook_sealer(&call.context.request_id).await;
+    if let Some(sealer) = sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
+        let url = sealer.text(&name, &hook.url.0);
+        annex.seal(&mut hook, url, vec![sealer.secret(&name, SigningSecret::Plain(secret))]);
+    }
+    let op = ResourceOp::set_annexed(&name, namespace, &hook, &annex);
+    let (status, record) =
+        resources::was_set::<Hook>(write(&state, &call.headers, call.context, call.caller, hop, op).await?)?;
     // A hook that was replaced has its old secret.
-    let secret = (status == StatusCode::CREATED).then(|| hooks::secret_text(&hook.secret));
-    Ok(shape::json(status, Some(record.revision), &wire::Hook { secret, ..of_wire(&state, record) }))
+    let (revision, secret) = (record.revision, (status == StatusCode::CREATED).then_some(secret));
+    Ok(resources::tagged(shape::json(status, Some(revision), &shown(&state, record, secret).await), revision))
+}
+
+async fn skip(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (hook, body) = (Hook::name(&call)?, std::mem::take(&mut call.body));
+    let SkipMessageRequest { revision } =
+        body::json(state.host(), &call.headers, body, r#"{"revision":"5:42"}"#).await?;
+    let revision = revision.map(|text| text.parse()).transpose();
+    let revision = revision.map_err(|_| Problem::invalid("revision is that of a response of the hook, like 5:42"))?;
+    change(&state, call, ExtraOp::SkipMessage { hook, revision }, None).await
+}
+
+async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (hook, body, hop) = (Hook::name(&call)?, std::mem::take(&mut call.body), call.query.hop()?);
+    let RotateHookRequest { keep_old } = body::json(state.host(), &call.headers, body, r#"{"keepOld":"24h"}"#).await?;
+    let keep_old = parse_duration(keep_old.as_deref().unwrap_or("24h"));
+    let keep_old = keep_old.ok_or_else(|| Problem::invalid("keepOld is a number and a unit: 30m, 24h, 7d"))?;
+    let (plain, sealer) =
+        (HookSecret(state.random_secret()), state.groups().hook_sealer(&call.context.request_id).await);
+    let secret = match sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
+        Some(sealer) => sealer.secret(&hook, SigningSecret::Plain(plain)),
+        None => SigningSecret::Plain(plain),
+    };
+    change(&state, call, ExtraOp::RotateHook { hook, secret, keep_old }, Some(plain)).await
+}
+
+async fn change(state: &HttpState, call: Call, op: ExtraOp, secret: Option<HookSecret>) -> Result<Response, Problem> {
+    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, op.into()).await?;
+    let version = Some(applied.revision);
+    match applied.outcome {
+        Outcome::ResourceSet { record, .. } => {
+            Ok(shape::json(StatusCode::OK, version, &shown(state, *record, secret).await))
+        }
+        Outcome::NoSuchRevision => {
+            let detail =
+                "nothing was skipped: no such message has failed and still waits. See the responses of the hook";
+            Err(Problem::new(Slug::PreconditionFailed, detail).version(version))
+        }
+        _ => Err(resources::absent::<Hook>(version)),
+    }
 }
 
 /// No error quotes the URL, because it may be a credential.
@@ -168,8 +247,9 @@ async fn test(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the message is always the same").await?;
     call.wanted.linearizable = true;
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
-    let (receivers, hook) = (state.groups().receivers(), record.body());
-    let (attempt, _) = hooks::send(state.host(), receivers, &hook, version.unwrap_or_default(), Vec::new()).await;
+    let (receivers, hook) = (state.groups().receivers(), state.groups().open_hook(&record).await);
+    let message = Message { revision: version.unwrap_or_default(), ..Message::default() };
+    let (attempt, _) = hooks::send_message(state.host(), receivers, hook, message).await;
     Ok(shape::json(StatusCode::OK, None, &response(attempt)))
 }
 
@@ -183,14 +263,22 @@ fn response(attempt: Attempt) -> HookResponse {
     }
 }
 
-fn of_wire(state: &HttpState, record: Record) -> wire::Hook {
-    let (hook, registry): (Hook, _) = (record.body(), state.groups().registry());
+async fn shown(state: &HttpState, record: Record, secret: Option<HookSecret>) -> Shown {
+    let mut shown = of_wire(state, &state.groups().vault().keys().await.unwrap_or(Keys::Unused), record);
+    shown.base.secret = secret.as_ref().map(hooks::secret_text);
+    shown
+}
+
+fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> Shown {
+    let ((hook, annex), registry) = (record.annexed::<HookAnnex>(), state.groups().registry());
+    // A client that sends this back is refused, because of the spaces.
+    let url = keys.hook_url(&record).map_or_else(|why| format!("{} (unreadable: {why})", hook.url.0), |url| url.0);
     let positions = hook.positions.iter().map(|(group, position)| registry.to_token(*group, *position));
-    wire::Hook {
+    let base = wire::Hook {
         paused: Hook::is_paused(&record, state.groups().restored()),
         name: record.id.name,
         position: VersionVector::from_iter(positions).to_string(),
-        url: hook.url.0,
+        url,
         namespace: hook.filter.namespace.map(|namespace| namespace.to_string()),
         actions: hook.filter.actions.into_iter().collect(),
         format: if hook.format == HookFormat::Slack { wire::HookFormat::Slack } else { wire::HookFormat::Json },
@@ -201,5 +289,6 @@ fn of_wire(state: &HttpState, record: Record) -> wire::Hook {
         updated_at: record.updated_at.to_string(),
         updated_by: record.updated_by,
         revision: record.revision.to_string(),
-    }
+    };
+    Extended { base, more: HookExtras { effective: annex.is_effective } }
 }

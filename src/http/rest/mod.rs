@@ -3,6 +3,7 @@
 pub(super) mod api_keys;
 pub(super) mod audit;
 pub(super) mod backup;
+mod change_details;
 pub(super) mod changes;
 pub(super) mod cluster;
 pub(super) mod config;

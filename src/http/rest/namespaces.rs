@@ -12,7 +12,7 @@ use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads, wri
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, write, write_checked};
 use crate::http::request::{body, conditional, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
@@ -124,12 +124,20 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
             return Err(Problem::invalid(format!("invalid body: missing field `{missing}`. Send one like {example}")));
         }
         (description, owner, Some(parents)) => {
-            let parents =
-                Some(checked_parents(&state, (call.caller(), &call.reader(&state)), &namespace, parents).await?);
+            let parents = Some(parsed_parents(call.caller(), parents)?);
+            resources::require_level(&state).await?;
             Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
         }
     };
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await.map_err(|mut problem| {
+    let applied = match &op {
+        // Apply refuses new parents of anybody else.
+        Op::Settings(new) if call.caller().grants.allow(Role::Admin, &new.namespace) => {
+            let (reader, client) = (call.reader(&state), (&*call.headers, &*call.context, call.caller(), hop));
+            write_checked(&state, client, (&new.namespace, op.clone()), || check_inherited(&reader, new)).await
+        }
+        _ => write(&state, &call.headers, call.context, call.caller, hop, op).await,
+    };
+    let applied = applied.map_err(|mut problem| {
         if problem.slug == Slug::DifferentGroups {
             problem.detail = "nothing was written: a namespace and its ancestors must be in one group".to_owned();
         }
@@ -145,13 +153,7 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
     Ok(response)
 }
 
-/// Parses the parents of a namespace, and checks what it would inherit against its schemas. Apply checks the rest.
-async fn checked_parents(
-    state: &HttpState,
-    (caller, reader): (&Caller, &Reader<'_>),
-    namespace: &model::Namespace,
-    names: Vec<String>,
-) -> Result<Vec<model::Namespace>, Problem> {
+fn parsed_parents(caller: &Caller, names: Vec<String>) -> Result<Vec<model::Namespace>, Problem> {
     if names.len() > PARENTS_MAX {
         return Err(denial::problem(
             Denial::Inheritance(format!("a namespace has at most {PARENTS_MAX} parents")),
@@ -166,14 +168,16 @@ async fn checked_parents(
         }
         parents.push(parent);
     }
-    resources::require_level(state).await?;
-    if caller.grants.allow(Role::Admin, namespace) {
-        let violations = reader.violations_of_parents(namespace, &parents).await?;
-        if !violations.is_empty() {
-            return Err(denial::violations(violations, "Correct these entries of the new ancestors first"));
-        }
-    }
     Ok(parents)
+}
+
+/// Checks what a namespace would inherit against its schemas. Apply checks the rest.
+async fn check_inherited(reader: &Reader<'_>, new: &Settings) -> Result<(), Problem> {
+    let violations = reader.violations_of_parents(&new.namespace, new.parents.as_deref().unwrap_or_default()).await?;
+    if !violations.is_empty() {
+        return Err(denial::violations(violations, "Correct these entries of the new ancestors first"));
+    }
+    Ok(())
 }
 
 pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {

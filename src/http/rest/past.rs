@@ -1,11 +1,11 @@
-//! The past: the history of an entry, and rollback.
+//! The past: the history of an entry, rollback, and erasure.
 
 use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::config;
 use super::secrets::REVEAL;
-use crate::api::{Hidden, HistoryAnswer, Moment, ReadError};
+use crate::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
@@ -16,8 +16,10 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
 use crate::http::response::problem::{self, Problem};
 use crate::http::response::shape;
-use crate::model::{KeyState, Op, Outcome, Role};
-use crate::wire::{Entry, HistoryItem, HistoryList, RollbackRequest, Slug};
+use crate::model::{ExtraOp, KeyState, Op, Outcome, Role};
+use crate::wire::{
+    Entry, Erasure, Extended, HistoryExtras, HistoryItem, HistoryList, ResourceList, RollbackRequest, Slug,
+};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -59,6 +61,18 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             Box::pin(rollback(s, c))
         })
     },
+    Endpoint {
+        id: "eraseEntry",
+        summary: "Erase the earlier values of an entry",
+        description: "Removes them for good from the history, the audit log, changes, watches and the files of all nodes. \
+                      The current value stays. A read that needs an erased value is 410. All groups must be available.",
+        parameters: &[DRY_RUN],
+        answers: &[answer(200, "The values were erased.", &[json::<Erasure>()])],
+        problems: &[Slug::NotFound, Slug::ChangeConflict, Slug::GroupConflict, Slug::UpgradeInProgress],
+        ..writes("POST", "/api/v1/config/{namespace}/{key}/erase", Access::Namespace(Role::Admin), |s, c| {
+            Box::pin(erase(s, c))
+        })
+    },
 ];
 
 /// Reads an earlier state.
@@ -96,12 +110,18 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
     let reader = call.reader(&state);
     let (limit, disclosure) = (page.limit, reader.disclosure().await?);
     let item = move |state: KeyState| {
+        if matches!(&state, KeyState::Live(entry) if entry.content.is_erased()) {
+            return Ok(Extended::new(
+                HistoryItem { secret: None, ..state.into() },
+                HistoryExtras { erased: Some(true) },
+            ));
+        }
         let plain = if let KeyState::Live(entry) = &state { Hidden::withheld(disclosure.plain(entry))? } else { None };
         let item = HistoryItem::from(state);
-        Ok(HistoryItem { value: plain.flatten().or(item.value), ..item })
+        Ok(Extended::new(HistoryItem { value: plain.flatten().or(item.value), ..item }, HistoryExtras::default()))
     };
     let page_of = move |answer: HistoryAnswer| {
-        Ok::<_, ReadError>(shape::to_json(&HistoryList {
+        Ok::<_, ReadError>(shape::to_json(&ResourceList {
             items: answer.states.into_iter().map(&item).collect::<Result<_, ReadError>>()?,
             revision: answer.applied.map(|applied| applied.to_string()),
             pagination: shape::pagination(limit, answer.next_cursor),
@@ -130,7 +150,7 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
     let revision: LogId = request.revision.parse().map_err(|_| {
         Problem::invalid("revision is one of the key's history, like 5:42: GET the history to see them")
     })?;
-    let op = Op::Rollback { namespace, key, revision };
+    let (name, op) = (format!("{namespace}/-/{key}"), Op::Rollback { namespace, key, revision });
     let applied = write(&state, &call.headers, call.context.clone(), call.caller.clone(), hop, op).await?;
     match applied.outcome {
         Outcome::Set { entry, created } => {
@@ -147,7 +167,32 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
                 format!("the history of this key has no revision {revision}: GET the history to see those it has");
             Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
         }
+        Outcome::Compacted { oldest } if oldest == applied.revision => {
+            Err(problem::erased(&name, &request.revision).version(Some(applied.revision)))
+        }
         Outcome::Compacted { oldest } => Err(problem::compacted(oldest, applied.revision)),
         _ => Err(Problem::internal("a rollback had an outcome of another operation")),
     }
+}
+
+async fn erase(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
+    body::none(std::mem::take(&mut call.body), "all earlier values are erased").await?;
+    let op = ExtraOp::Erase(namespace.clone(), key.clone()).into();
+    let applied = write(&state, &call.headers, call.context.clone(), call.caller.clone(), hop, op).await?;
+    if applied.outcome != Outcome::Deleted {
+        let detail = "nothing was erased: neither the history nor a change has this key";
+        return Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)));
+    }
+    let current =
+        call.reader(&state).entry(&namespace, &key, ReadOptions::default()).await.ok().and_then(|it| it.value);
+    let stays = "the current value is plain, and stays. If it must go too, make the entry a secret or delete it, and erase again";
+    let warnings = current.filter(|entry| !entry.content.is_sealed).map(|_| stays).into_iter().chain([
+        "the audit log keeps the digests of the values, so a weak value can still be guessed",
+        "old backups still have the values, and so may clients and the receivers of hooks",
+        "if it was a password, you must change the password",
+    ]);
+    let (namespace, key, revision) = (namespace.to_string(), key.to_string(), applied.revision.to_string());
+    let erasure = Erasure { namespace, key, revision, warnings: warnings.map(str::to_owned).collect() };
+    Ok(shape::json(StatusCode::OK, Some(applied.revision), &erasure))
 }

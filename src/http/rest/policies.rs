@@ -6,24 +6,27 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::resources::{self, Served};
-use crate::api::Found;
+use crate::api::{Found, Keys, Reader};
+use crate::base::Level;
 use crate::base::limits::limits;
 use crate::host::Work;
-use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
+use crate::http::request::write::{write, write_checked};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
-use crate::model::{Grants, Key, Policy, Role};
+use crate::http::{HttpState, spring};
+use crate::model::{Grants, Key, Namespace, Policy, PolicyAnnex, Record, ResourceOp, Role, SchemaSet};
 use crate::schema::Schemas;
-use crate::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
+use crate::wire::{self, Extended, PolicyCheck, PolicyExtras, ResourceList, SetPolicyRequest, Slug, Warnings};
 
 const POLICY: &str = "/api/v1/policies/{namespace}";
 limits! {
     APPROVALS_MAX: u32 = 100;
+    REQUIRED_MAX: usize = 256;
 }
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
@@ -41,7 +44,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "getPolicy",
         summary: "Get the policy of a namespace",
         description: "Policies of namespaces above it also apply, and are not shown here.",
-        answers: &[answer(200, "The policy.", &[json::<wire::Policy>()])],
+        answers: &[answer(200, "The policy.", &[json::<wire::Policy>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         spans_groups: true,
         ..reads(POLICY, Access::Namespace(Role::Reader), |s, c| Box::pin(resources::get::<Policy>(s, c)))
@@ -54,10 +57,11 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[in_query("force", forms::flag, "Also set schemas that refuse current values.")],
         body: &[json::<SetPolicyRequest>()],
         answers: &[
-            answer(200, "The policy was replaced.", &[json::<wire::Policy>()]).with(&[shape::VERSION]),
-            answer(201, "The policy was created.", &[json::<wire::Policy>()]).with(&[shape::VERSION]),
+            answer(200, "The policy was replaced.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
+            answer(201, "The policy was created.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
         ],
         problems: &[Slug::SchemaViolation, Slug::InheritanceConflict, Slug::UpgradeInProgress, Slug::DifferentGroups],
+        has_etag: true,
         ..administers("PUT", POLICY, Access::Namespace(Role::Admin), |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -66,6 +70,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Entries and changes remain.",
         answers: &[answer(204, "The policy was deleted.", &[]).with(&[shape::VERSION])],
         problems: &[Slug::NotFound, Slug::InheritanceConflict, Slug::UpgradeInProgress],
+        has_etag: true,
         ..administers("DELETE", POLICY, Access::Namespace(Role::Admin), |s, c| {
             Box::pin(resources::delete::<Policy>(s, c))
         })
@@ -73,7 +78,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "checkPolicy",
         summary: "List the values that a policy refuses",
-        description: "Reads all current entries of the namespace, of those below it, and of their ancestors.",
+        description: "Reads all current entries of the namespace, of those below it, and of their ancestors. Also names \
+                      the required keys that a namespace lacks.",
         answers: &[answer(200, "The result.", &[json::<PolicyCheck>()])],
         problems: &[Slug::NotFound],
         spans_groups: true,
@@ -82,53 +88,95 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 impl Served for Policy {
-    type Wire = wire::Policy;
+    type Wire = Extended<wire::Policy, PolicyExtras>;
 
     fn name(call: &Call) -> Result<String, Problem> {
         Ok(call.namespace()?.to_string())
     }
 
-    fn show(_: &HttpState, _: &Grants, found: Found) -> Option<wire::Policy> {
-        let Found::Record(record) = found else { return None };
-        let Policy { approvals, self_approval, schemas } = record.body();
-        let parsed =
-            schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
-        Some(wire::Policy {
-            prefix: record.id.name,
-            approvals: approvals.into(),
-            self_approval,
-            schemas: parsed.collect(),
-            updated_at: record.updated_at.to_string(),
-            updated_by: record.updated_by,
-            revision: record.revision.to_string(),
-        })
+    fn show(_: &HttpState, _: &Keys, _: &Grants, found: Found) -> Option<Self::Wire> {
+        if let Found::Record(record) = found { Some(of_wire(record)) } else { None }
     }
+}
+
+fn of_wire(record: Record) -> Extended<wire::Policy, PolicyExtras> {
+    let (Policy { approvals, self_approval, schemas }, PolicyAnnex { checks_formats, required }) = record.annexed();
+    let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
+    let base = wire::Policy {
+        prefix: record.id.name,
+        approvals: approvals.into(),
+        self_approval,
+        schemas: parsed.collect(),
+        updated_at: record.updated_at.to_string(),
+        updated_by: record.updated_by,
+        revision: record.revision.to_string(),
+    };
+    let required = required.map(|keys| keys.iter().map(Key::to_string).collect());
+    Extended { base, more: PolicyExtras { check_formats: checks_formats, required } }
 }
 
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
-    let asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
-    let policy = state.host().offload(Work::Compute, move || policy(asked)).await?;
-    resources::require_level(&state).await?;
-    if !is_forced && !policy.schemas.is_empty() {
-        call.wanted.linearizable = true;
-        let before = match resources::record::<Policy>(&state, &mut call).await {
-            Err(problem) if problem.slug == Slug::NotFound => Policy::default(),
-            found => found?.1.body(),
-        };
-        let mut new = policy.schemas.clone();
-        new.retain(|pattern, schema| before.schemas.get(pattern) != Some(schema));
-        let (violations, _) = call.reader(&state).violations(&prefix, &new).await?;
-        if !violations.is_empty() {
-            return Err(
-                denial::violations(violations, "Correct these entries first").if_forced("makes the change anyway")
-            );
+    let (asked, more) =
+        body::extended(state.host(), &call.headers, body, (&["checkFormats", "required"], example)).await?;
+    let (annex, hop, is_old) = (annex(more)?, call.query.hop()?, state.groups().level() < Level::TEAMS);
+    let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
+    let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
+    resources::require(
+        &state,
+        if is_too_new || annex != PolicyAnnex::default() { Level::TEAMS } else { Level::REVIEWS },
+    )
+    .await?;
+    let op = ResourceOp::set_annexed(prefix.as_str(), Some(prefix.clone()), &policy, &annex);
+    let (reader, client) = (call.reader(&state), (&*call.headers, &*call.context, call.caller(), hop));
+    let applied = match is_forced || policy.schemas.is_empty() {
+        true => write(&state, client.0, call.context.clone(), call.caller.clone(), hop, op).await?,
+        false => {
+            write_checked(&state, client, (&prefix, op), || check_added(&reader, &prefix, &policy, &annex)).await?
         }
+    };
+    let (status, record) = resources::was_set::<Policy>(applied)?;
+    let (revision, more) = (record.revision, warnings(&state, &reader, &prefix, &record).await);
+    call.context.warn(more.warnings.clone());
+    let shown = Extended { base: of_wire(record), more };
+    Ok(resources::tagged(resources::respond(&state, status, Some(revision), shown).await, revision))
+}
+
+/// Checks the current entries against the schemas that the policy did not have.
+async fn check_added(
+    reader: &Reader<'_>,
+    prefix: &Namespace,
+    policy: &Policy,
+    annex: &PolicyAnnex,
+) -> Result<(), Problem> {
+    let before = reader.linearizable().await?.resource::<Policy>(prefix.as_str()).await?.1.found.pop();
+    let before = before.and_then(|found| if let Found::Record(record) = found { Some(record) } else { None });
+    let (violations, _) =
+        reader.violations(prefix, SchemaSet::added(policy.clone(), annex.clone(), before.as_ref())).await?;
+    if !violations.is_empty() {
+        return Err(denial::violations(violations, "Correct these entries first").if_forced("makes the change anyway"));
     }
-    let grants = call.caller().grants.clone();
-    let (status, record) = resources::set(&state, call, Some(prefix), &policy).await?;
-    Ok(shape::json(status, Some(record.revision), &Policy::show(&state, &grants, Found::Record(record))))
+    Ok(())
+}
+
+async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, record: &Record) -> Warnings {
+    let SchemaSet { texts, checks_formats } = SchemaSet::of(record);
+    let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
+    warnings.extend(spring::weaker_sources(state, reader, prefix, record.body::<Policy>().approvals).await);
+    Warnings { warnings }
+}
+
+fn annex(PolicyExtras { check_formats, required }: PolicyExtras) -> Result<PolicyAnnex, Problem> {
+    if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
+        return Err(Problem::invalid(format!("a policy has at most {} required keys", REQUIRED_MAX.get())));
+    }
+    let parse =
+        |key: &String| Key::parse(key).map_err(|why| Problem::invalid(format!("invalid key in required: {why}")));
+    Ok(PolicyAnnex {
+        checks_formats: check_formats,
+        required: required.map(|all| all.iter().map(parse).collect()).transpose()?,
+    })
 }
 
 fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyRequest) -> Result<Policy, Problem> {
@@ -148,7 +196,8 @@ fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyReque
 async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Policy>(&state, &mut call).await?;
     let prefix = call.namespace()?;
-    let (found, has_more) = call.reader(&state).violations(&prefix, &record.body::<Policy>().schemas).await?;
+    let reader = call.reader(&state);
+    let (found, has_more) = reader.violations_of_policy(&prefix, &record).await?;
     let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more };
-    Ok(shape::json(StatusCode::OK, version, &check))
+    Ok(shape::json(StatusCode::OK, version, &Extended::new(check, warnings(&state, &reader, &prefix, &record).await)))
 }

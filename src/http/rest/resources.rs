@@ -1,19 +1,19 @@
 //! The handlers that all kinds of resources share: get, list, set and delete.
 
-use axum::http::StatusCode;
+use axum::http::{StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
 
-use crate::api::{Found, ResourceFilter, WriteError};
+use crate::api::{Found, Keys, ResourceFilter, WriteError};
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::base::{GroupId, LogId};
+use crate::base::{GroupId, Level, LogId};
 use crate::http::HttpState;
 use crate::http::request::admit::Call;
 use crate::http::request::session;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Grants, Namespace, Outcome, Record, Resource, ResourceOp};
+use crate::model::{Applied, Grants, Namespace, Outcome, Record, Resource, ResourceOp};
 use crate::wire::{ResourceList, Slug};
 
 /// How the API shows a kind of resource.
@@ -23,7 +23,7 @@ pub(crate) trait Served: Resource {
     /// The name in the path.
     fn name(call: &Call) -> Result<String, Problem>;
 
-    fn show(state: &HttpState, grants: &Grants, found: Found) -> Option<Self::Wire>;
+    fn show(state: &HttpState, keys: &Keys, grants: &Grants, found: Found) -> Option<Self::Wire>;
 }
 
 /// A resource that the request may read, and the version in which it was found.
@@ -44,7 +44,21 @@ pub(crate) async fn record<R: Served>(state: &HttpState, call: &mut Call) -> Res
 
 pub(crate) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, found) = find::<R>(&state, &mut call).await?;
-    Ok(respond(&state, StatusCode::OK, version, R::show(&state, &call.caller().grants, found)).await)
+    let revision = match &found {
+        Found::Record(record) => record.revision,
+        Found::Change(_, change) => change.revision,
+    };
+    let keys = state.groups().vault().keys().await?;
+    Ok(tagged(
+        respond(&state, StatusCode::OK, version, R::show(&state, &keys, &call.caller().grants, found)).await,
+        revision,
+    ))
+}
+
+/// Adds the ETag, for the `If-Match` of a write. A read ignores conditions: a resource also shows other rows.
+pub(crate) fn tagged(mut response: Response, revision: LogId) -> Response {
+    response.headers_mut().insert(header::ETAG, shape::etag(revision));
+    response
 }
 
 pub(crate) async fn list<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
@@ -60,8 +74,13 @@ pub(crate) async fn page<R: Served>(state: HttpState, call: Call, only: Resource
     let invalid = || Problem::new(Slug::InvalidCursor, "the cursor belongs to another query: start again without it");
     let after = asked.cursor.map(|cursor| name(cursor).ok_or_else(invalid)).transpose()?;
     let (versions, page) = call.reader(&state).resources::<R>(only, after, asked.limit).await?;
+    let keys = state.groups().vault().keys().await?;
     let list = ResourceList {
-        items: page.found.into_iter().filter_map(|found| R::show(&state, &call.caller().grants, found)).collect(),
+        items: page
+            .found
+            .into_iter()
+            .filter_map(|found| R::show(&state, &keys, &call.caller().grants, found))
+            .collect(),
         revision: (!versions.is_empty()).then(|| versions.to_string()),
         pagination: shape::pagination(asked.limit, page.next.map(hex::encode)),
     };
@@ -80,18 +99,15 @@ pub(crate) async fn respond(
 
 /// Refuses a request before it asks other nodes what they may not understand.
 pub(super) async fn require_level(state: &HttpState) -> Result<(), Problem> {
-    if state.groups().has_resources().await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
+    require(state, Level::REVIEWS).await
 }
 
-/// Sets a resource. Returns the status of the response, and what was stored.
-pub(crate) async fn set<R: Served>(
-    state: &HttpState,
-    call: Call,
-    namespace: Option<Namespace>,
-    resource: &R,
-) -> Result<(StatusCode, Record), Problem> {
-    let op = ResourceOp::set(&R::name(&call)?, namespace, resource);
-    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, op).await?;
+pub(super) async fn require(state: &HttpState, level: Level) -> Result<(), Problem> {
+    if state.groups().has_level(level).await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
+}
+
+/// The status of the response to a set, and what was stored.
+pub(crate) fn was_set<R: Served>(applied: Applied) -> Result<(StatusCode, Record), Problem> {
     match applied.outcome {
         Outcome::ResourceSet { record, created } => {
             Ok((if created { StatusCode::CREATED } else { StatusCode::OK }, *record))

@@ -1,17 +1,20 @@
 //! Secrets: who sees them, and the keys that encrypt them.
 
-use axum::http::{HeaderValue, StatusCode};
+use std::collections::BTreeMap;
+
+use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::resources;
 use crate::api::{Hidden, KeyStatus, ReadOptions, Reader};
-use crate::base::LogId;
+use crate::base::{Level, LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::write::{Secrecy, refused, write};
+use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Keyring, Outcome, ResourceOp, Role};
@@ -48,6 +51,16 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         problems: &[Slug::SecretConflict, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         ..administers("POST", "/api/v1/keyring/rotate", Access::Everything(Role::Admin), |s, c| Box::pin(rotate(s, c)))
     },
+    Endpoint {
+        id: "resetKeyring",
+        summary: "Give up a lost master key",
+        description: "Starts a new keyring with the last key in the file of this node. No earlier secret can be read \
+                      afterwards, even if the old key is found. Refused while a member has that key.",
+        parameters: &[in_query("force", forms::flag, "Also if a member lacks the new key, or does not respond.")],
+        answers: &[answer(200, "The keys after the reset.", KEYRING).with(&[shape::VERSION])],
+        problems: &[Slug::SecretConflict, Slug::UpgradeInProgress],
+        ..administers("POST", "/api/v1/keyring/reset", Access::Everything(Role::Admin), |s, c| Box::pin(reset(s, c)))
+    },
 ];
 
 /// Refuses a response that would be incomplete without this secret.
@@ -58,6 +71,10 @@ pub(crate) fn hidden(key: &str, hidden: Hidden) -> Problem {
             Problem::new(Slug::Forbidden, detail)
                 .rest_advice(". With ?reveal=false, an entry or a list is shown without such values")
                 .member("withheld", vec![key])
+        }
+        Hidden::Locked(master_key) if master_key == Hidden::LOST => {
+            let detail = format!("the secret {key} was lost with its master key. Set it again, or delete it");
+            Problem::new(Slug::Compacted, detail).member("withheld", vec![key])
         }
         Hidden::Locked(master_key) => locked(&master_key),
         Hidden::Failed(error) => error.into(),
@@ -84,13 +101,8 @@ pub(super) async fn any_is_plain(reader: &Reader<'_>, secrecy: &Secrecy) -> bool
 }
 
 /// Adds the warning that an entry has become a secret.
-pub(super) fn warned(mut response: Response, was_plain: bool) -> Response {
-    let warning =
-        "the old values of this entry remain readable in its history, the audit log and backups: change the password";
-    if was_plain {
-        response.headers_mut().insert(shape::X_CONFMAN_WARNING, HeaderValue::from_static(warning));
-    }
-    response
+pub(super) fn warn_of_old_values(context: &Context, was_plain: bool) {
+    context.warn(was_plain.then(|| wire::OLD_VALUES_WARNING.to_owned()));
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
@@ -113,6 +125,36 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         );
         return Err(Problem::new(Slug::SecretConflict, detail).if_forced("only adds a data key"));
     }
+    replace(&state, call, keyring, members).await
+}
+
+async fn reset(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    body::none(std::mem::take(&mut call.body), "the key is the last one in the file of the node").await?;
+    let hop = call.query.hop()?;
+    resources::require(&state, Level::TEAMS).await?;
+    call.wanted.linearizable = true;
+    let KeyStatus { keyring, members } = state.groups().key_status(&call.wanted).await?;
+    let refuse = |why: &str| Problem::new(Slug::SecretConflict, format!("nothing was changed: {why}"));
+    let lost = keyring.ok_or_else(|| refuse("the cluster has no keyring yet"))?;
+    if let Some((node, _)) = members.iter().find(|(_, keys)| keys.iter().flatten().any(|id| *id == lost.master_key)) {
+        return Err(refuse(&format!(
+            "the master key {} is not lost. Copy the file of node {node} to the others",
+            lost.master_key
+        )));
+    }
+    let keyring = state.groups().keyring_after_loss(&lost);
+    let keyring = keyring.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))?;
+    replace(&state, call, keyring, members).await
+}
+
+/// Writes a keyring, if all members have its master key.
+async fn replace(
+    state: &HttpState,
+    call: Call,
+    keyring: Keyring,
+    members: BTreeMap<NodeId, Option<Vec<String>>>,
+) -> Result<Response, Problem> {
+    let (is_forced, hop) = (call.query.is_true("force")?, call.query.hop()?);
     let lacking = members.iter().filter(|(_, keys)| !keys.iter().flatten().any(|id| *id == keyring.master_key));
     let lacking = Vec::from_iter(lacking.map(|(node, _)| format!("node {node}"))).join(", ");
     if !lacking.is_empty() && !is_forced {
@@ -124,7 +166,7 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         return Err(Problem::new(Slug::SecretConflict, detail).if_forced("makes the change anyway"));
     }
     let op = ResourceOp::set(Keyring::NAME, None, &keyring);
-    let applied = write(&state, &call.headers, call.context, call.caller, hop, op).await?;
+    let applied = write(state, &call.headers, call.context, call.caller, hop, op).await?;
     match applied.outcome {
         Outcome::ResourceSet { record, .. } if record.body::<Keyring>() == keyring => {
             Ok(respond(Some(applied.revision), KeyStatus { keyring: Some(keyring), members }))

@@ -34,7 +34,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                   changes.",
     parameters: &[DUPLICATES, DRY_RUN, OVERRIDE],
     body: &[json::<TxnRequest>()],
-    answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()]).with(&[shape::WARNING])],
+    answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
     problems: &[
         Slug::InvalidValue,
         Slug::PreconditionFailed,
@@ -65,7 +65,8 @@ pub(crate) async fn post(state: HttpState, mut call: Call) -> Result<Response, P
         Outcome::Txn { results } => {
             let results = names.into_iter().zip(results).map(|(name, result)| result_of(name, result)).collect();
             let answer = TxnAnswer { revision: applied.revision.to_string(), results };
-            Ok(secrets::warned(shape::json(StatusCode::OK, Some(applied.revision), &answer), was_plain))
+            secrets::warn_of_old_values(&call.context, was_plain);
+            Ok(shape::json(StatusCode::OK, Some(applied.revision), &answer))
         }
         Outcome::CompareFailed { failed } => Err(compare_failed(&compares, &failed).version(Some(applied.revision))),
         _ => Err(Problem::internal("a transaction had an outcome of another operation")),

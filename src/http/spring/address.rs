@@ -12,7 +12,7 @@ limits! {
 }
 
 /// The application whose properties all others share.
-const SHARED: &str = "application";
+pub(super) const SHARED: &str = "application";
 
 #[derive(Clone, Copy)]
 pub(super) enum Format {

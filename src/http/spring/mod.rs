@@ -7,6 +7,7 @@ mod address;
 mod document;
 mod flatten;
 mod merge;
+mod reviews;
 mod sources;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -15,6 +16,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use self::address::{Address, Format};
+pub(super) use self::reviews::weaker_sources;
 use self::sources::Environment;
 use super::protocol::{Protocol, Route, Visit, reveal};
 use super::response::problem::Problem;
@@ -66,13 +68,16 @@ fn refuse(mut problem: Problem) -> Response {
 }
 
 async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
-    let address = Address::parse(&visit.path)?;
+    let mut address = Address::parse(&visit.path)?;
     let resolves = match visit.query("resolvePlaceholders") {
         None | Some("true") => true,
         Some("false") => false,
         Some(_) => return Err(Problem::invalid("resolvePlaceholders is true or false")),
     };
     let (reader, format) = (state.reader(visit.caller(), &visit.context), address.format);
+    if state.interfaces().spring_needs_reviews {
+        reviews::keep_reviewed(&reader, &mut address).await?;
+    }
     let mut environment = sources::read(state.groups(), &reader, &address).await?;
     let (mut may_expand, mut bytes) = (false, 0);
     for entry in environment.sources.iter_mut().flat_map(|source| source.entries.values_mut()) {

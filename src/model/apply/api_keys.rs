@@ -51,6 +51,9 @@ impl<V: View> Transition<'_, V> {
         let Some(before) = self.managed_api_key(name)? else { return Ok(Outcome::Absent) };
         self.record_api_key(Action::ApiKeyRevoke, Some(&before), None);
         self.effects.changes.push(Change::RevokeApiKey(name.clone()));
+        if self.has_teams() {
+            self.void_approvals_of(&before)?;
+        }
         Ok(Outcome::Deleted)
     }
 

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 use std::slice::from_ref;
 
 use super::Transition;
-use crate::model::inheritance::{LEVELS_MAX, PARENTS_MAX, lineage, lineage_in, parents_of};
+use crate::model::inheritance::{LEVELS_MAX, PARENTS_MAX, lineage_in, parents_of};
 use crate::model::resource::encode;
 use crate::model::{
-    Change, Denial, HeirPolicies, Inheritance, Missing, Namespace, NamespaceRecord, Outcome, Policies, Policy,
-    Resource, ResourceId, Role, View,
+    Change, Denial, Inheritance, Missing, Namespace, NamespaceRecord, Outcome, Policies, Policy, Record, Role, View,
 };
 
-type Refusal<V> = Result<Option<Outcome>, <V as View>::Error>;
+pub(super) type Refusal<V> = Result<Option<Outcome>, <V as View>::Error>;
 
 fn conflict<E>(why: String) -> Result<Option<Outcome>, E> {
     Ok(Some(Denial::Inheritance(why).into()))
@@ -39,25 +38,19 @@ impl<V: View> Transition<'_, V> {
         if let Some(refusal) = refusal.or_else(|| self.refused_without_approvals(&policies)) {
             return Ok(Some(refusal));
         }
+        if let Some(refusal) = self.refused_loss_of_parents(namespace, new)? {
+            return Ok(Some(refusal));
+        }
+        if let Some(refusal) = self.refused_by_new_checks()? {
+            return Ok(Some(refusal));
+        }
         let row = |parent: &Namespace| Inheritance { parent: parent.clone(), child: namespace.clone() };
         self.effects.changes.extend(old.iter().map(|parent| Change::DeleteResource(row(parent).id())));
         for row in new.iter().map(row) {
             let record = self.new_record(row.id(), [row.parent.clone(), row.child.clone()].into(), encode(&row));
             self.effects.changes.push(Change::Resource(record));
         }
-        let own = HeirPolicies::of(self.view, namespace)?.0.into_iter().chain(policies.with_schemas().into_keys());
-        let own = BTreeSet::from_iter(own);
-        for ancestor in &after - &before {
-            self.change_heir_policies(&ancestor, |prefixes| prefixes.extend(own.iter().cloned()))?;
-        }
-        for former in (&before - &after).into_iter().filter(|_| !own.is_empty()) {
-            let children = |of: &Namespace| {
-                let all = Inheritance::children(self.view, of, usize::MAX)?;
-                Ok(Vec::from_iter(all.into_iter().filter(|child| child != namespace)))
-            };
-            let left = Policies::above(self.view, &lineage(from_ref(&former), children)?)?.with_schemas();
-            self.change_heir_policies(&former, |prefixes| prefixes.retain(|prefix| left.contains_key(prefix)))?;
-        }
+        self.reconnect(namespace, &(&after - &before), &(&before - &after))?;
         let names = Vec::from_iter(new.iter().map(Namespace::as_str)).join(", ");
         self.notes.detail = Some(format!("parents: {}", if new.is_empty() { "none" } else { &names }));
         Ok(None)
@@ -110,13 +103,14 @@ impl<V: View> Transition<'_, V> {
         ))
     }
 
-    /// Passes the schemas of a policy on to the ancestors of its namespaces, or returns why it is refused. `None` deletes
+    /// Passes the rules of a policy on to the ancestors of its namespaces, or returns why it is refused. `None` deletes
     /// the policy.
-    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, policy: Option<&Policy>) -> Refusal<V> {
+    pub(super) fn inherit_policy(&mut self, prefix: &Namespace, record: Option<&Record>) -> Refusal<V> {
+        let policy = record.map(Record::body::<Policy>);
         let policies = |namespace: &Namespace| {
             let mut all = Policies::above(self.view, [namespace])?;
             all.0.remove(prefix);
-            let new = policy.filter(|_| namespace.is_within(prefix));
+            let new = policy.as_ref().filter(|_| namespace.is_within(prefix));
             all.0.extend(new.map(|new| (prefix.clone(), (self.at, Policy { schemas: Default::default(), ..*new }))));
             Ok(all)
         };
@@ -130,34 +124,11 @@ impl<V: View> Transition<'_, V> {
             }
             outside.extend(Some(parent).filter(|parent| !parent.is_within(prefix)));
         }
-        for ancestor in lineage_in(self.view, &Vec::from_iter(outside))? {
-            self.change_heir_policies(&ancestor, |prefixes| {
-                prefixes.remove(prefix);
-                prefixes.extend(policy.filter(|policy| !policy.schemas.is_empty()).map(|_| prefix.clone()));
-            })?;
+        if let Some(refusal) = self.refused_by_new_checks()? {
+            return Ok(Some(refusal));
         }
+        self.connect_policy(prefix, record, &lineage_in(self.view, &Vec::from_iter(outside))?)?;
         Ok(None)
-    }
-
-    fn change_heir_policies(
-        &mut self,
-        namespace: &Namespace,
-        change: impl FnOnce(&mut BTreeSet<Namespace>),
-    ) -> Result<(), V::Error> {
-        let before = HeirPolicies::of(self.view, namespace)?;
-        let mut after = before.clone();
-        change(&mut after.0);
-        after.0.retain(|prefix| !namespace.is_within(prefix));
-        let id =
-            ResourceId { kind: HeirPolicies::KIND.byte, name: namespace.to_string(), home: Some(namespace.clone()) };
-        if after != before {
-            let change = match after.0.is_empty() {
-                true => Change::DeleteResource(id),
-                false => Change::Resource(self.new_record(id, BTreeSet::new(), encode(&after))),
-            };
-            self.effects.changes.push(change);
-        }
-        Ok(())
     }
 
     fn named<'a>(&self, namespace: &'a Namespace) -> &'a str {

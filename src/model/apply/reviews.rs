@@ -1,17 +1,20 @@
 //! The steps of change requests.
 
+mod approvals;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::quotas::Quotas;
 use super::{ChangeDetails, Transition};
 use crate::base::{LogId, WallTime, sha256};
-use crate::model::change_request::moved;
-use crate::model::resource::{encode, require_all};
+use crate::model::change_view::moved;
+use crate::model::resource::{encode, encode_annexed, require_all};
 use crate::model::{
-    CHANGE_BYTES_MAX, Change, ChangeRequest, ChangeState, ChangeView, ClosedChange, Comment, Compare, Denial, Digest,
-    Draft, Entry, Key, KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Record, Resource, ResourceId,
-    Review, Role, Step, Timer, Txn, View,
+    ApprovalTerms, ApprovingKey, ApprovingKeys, CHANGE_BYTES_MAX, Change, ChangeRequest, ChangeState, ChangeView,
+    ClosedBytes, ClosedChange, Comment, Compare, Denial, Digest, Draft, Entry, FailedChange, Key, KeyState, Missing,
+    Namespace, OpenChange, Outcome, Policies, Record, Resource, ResourceId, Review, Role, Step, Timer, Txn, TxnOp,
+    View, Violation,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -57,6 +60,7 @@ struct Subject {
     /// The revision of its record, and whether that is open. `None` if it is new.
     stored: Option<(LogId, bool)>,
     change: ChangeRequest,
+    terms: ApprovalTerms,
 }
 
 impl Subject {
@@ -74,15 +78,16 @@ impl Subject {
 }
 
 impl<V: View> Transition<'_, V> {
-    pub(super) fn review(&mut self, review: &Review) -> Result<Outcome, V::Error> {
-        match self.step(review) {
+    /// `key` is the API key of an approval, if this group does not know it.
+    pub(super) fn review(&mut self, review: &Review, key: Option<ApprovingKey>) -> Result<Outcome, V::Error> {
+        match self.step(review, key) {
             Ok(outcome) => Ok(outcome),
             Err(Stop::Refused(outcome)) => Ok(*outcome),
             Err(Stop::Unreadable(error)) => Err(error),
         }
     }
 
-    fn step(&mut self, Review { home, id, step }: &Review) -> Stepped<Outcome, V> {
+    fn step(&mut self, Review { home, id, step }: &Review, key: Option<ApprovingKey>) -> Stepped<Outcome, V> {
         use ChangeState as State;
         if let Step::Create(draft) = step {
             return self.create(home, draft, None, None);
@@ -97,7 +102,11 @@ impl<V: View> Transition<'_, V> {
             Step::Approve(_) | Step::Reject => Role::Publisher,
             _ => Role::Writer,
         };
-        unless(require_all(&self.grants, role, &changed).err().map(|Missing(grant)| Denial::Forbidden(grant)))?;
+        if role != Role::Publisher || self.reviewed_part(&changed)?.is_empty() {
+            unless(require_all(&self.grants, role, &changed).err().map(|Missing(grant)| Denial::Forbidden(grant)))?;
+        }
+        let current = subject.source();
+        unless((!self.command.write.condition.holds(current)).then_some(Outcome::PreconditionFailed { current }))?;
         self.notes.change = Some(id.clone());
         let action = match step {
             Step::Create(_) => unreachable!("it has no record"),
@@ -107,6 +116,7 @@ impl<V: View> Transition<'_, V> {
                 change.edits += 1;
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits);
                 change.approvals.clear();
+                subject.terms.0.clear();
                 change.writers.insert(actor.clone());
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
@@ -117,12 +127,7 @@ impl<V: View> Transition<'_, V> {
             Step::Approve(digest) => {
                 subject.must_be(&[State::Draft])?;
                 subject.must_have(digest)?;
-                let allows_own = Policies::above(self.view, &changed)?.allow_self_approval();
-                unless((subject.change.writers.contains(actor) && !allows_own).then_some(Denial::OwnChange))?;
-                let approvals = &mut subject.change.approvals;
-                approvals.retain(|(principal, _)| principal != actor);
-                unless(too_many("approvals of a change", approvals.len(), COMMENTS_MAX))?;
-                approvals.push((actor.clone(), now));
+                self.approve(&mut subject, key)?;
                 "change.approve"
             }
             Step::Publish(digest) => {
@@ -130,6 +135,12 @@ impl<V: View> Transition<'_, V> {
                 subject.must_have(digest)?;
                 self.may_publish(&subject)?;
                 match subject.change.draft.publish_at {
+                    Some(due) if self.has_teams() && now > due.after(LATE_MAX) => {
+                        let why = format!(
+                            "its time {due} is more than 15 minutes ago. Edit the change, and set or remove the time"
+                        );
+                        return refuse(Denial::change_conflict(why));
+                    }
                     Some(due) => {
                         let change = &mut subject.change;
                         (change.state, change.timer, change.notice) = (State::Scheduled, Some(self.timer(due)), None);
@@ -146,11 +157,11 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Revert => {
                 subject.must_be(&[State::Unconfirmed, State::Published])?;
-                let needs_approvals = Policies::above(self.view, &changed)?.approvals() > 0;
-                if subject.change.state == State::Published
-                    && needs_approvals
-                    && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing())
-                {
+                let policies = Policies::above(self.view, &changed)?;
+                let needs_approvals = subject.change.state == State::Published && policies.approvals() > 0;
+                if needs_approvals && self.command.write.override_reason().is_some() {
+                    unless(self.refused_without_approvals(&policies))?;
+                } else if needs_approvals && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing()) {
                     self.must_be_current(&subject, subject.change.left())?;
                     let ops = granted(self.kept_secrets(txn.ops(), subject.source())?)?.into_owned();
                     let txn = Txn::new(Vec::new(), ops).expect("the names are the same");
@@ -179,12 +190,17 @@ impl<V: View> Transition<'_, V> {
             _ => None,
         };
         // Those who followed the old draft learn that it has changed.
-        self.conclude(&subject, action, detail, &(&changed | &subject.change.draft.changed()), false)
+        Ok(self.conclude(&subject, action, detail, &(&changed | &subject.change.draft.changed()), false)?)
     }
 
     fn subject(&self, record: Record) -> Subject {
         let change = ChangeRequest::of(&record, self.view.restored());
-        Subject { id: record.id, stored: Some((record.revision, change.state.is_open())), change }
+        Subject {
+            terms: record.annexed().1,
+            id: record.id,
+            stored: Some((record.revision, change.state.is_open())),
+            change,
+        }
     }
 
     fn timer(&self, due: WallTime) -> Timer {
@@ -220,7 +236,8 @@ impl<V: View> Transition<'_, V> {
             notice: None,
         };
         let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
-        self.conclude(&Subject { id, stored: None, change }, "change.create", None, &draft.changed(), true)
+        let subject = Subject { id, stored: None, change, terms: ApprovalTerms::default() };
+        Ok(self.conclude(&subject, "change.create", None, &draft.changed(), true)?)
     }
 
     /// The time, so that ids sort by age, and digits that depend on the revision.
@@ -238,7 +255,7 @@ impl<V: View> Transition<'_, V> {
     /// Checks a draft, and returns the entries that it would replace.
     fn base_of(&self, draft: &Draft, source: Option<LogId>) -> Stepped<Vec<Option<Entry>>, V> {
         unless(self.separated(&draft.namespaces()))?;
-        unless(self.refused_values(draft.txn.ops(), source)?)?;
+        unless(self.refused_ops(draft.txn.ops(), source)?)?;
         unless(self.failed_compare(&draft.txn)?)?;
         granted(self.kept_secrets(draft.txn.ops(), None)?)?;
         let (mut base, mut bytes) = (Vec::new(), 0);
@@ -259,15 +276,42 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn may_publish(&self, subject: &Subject) -> Stepped<(), V> {
-        let (change, policies) = (&subject.change, Policies::above(self.view, &subject.change.draft.changed())?);
-        let (has, needs) = (change.approvals_under(&policies), policies.approvals());
-        unless((has < needs).then_some(Denial::ApprovalMissing { has, needs }))?;
+        let change = &subject.change;
+        let lacking = subject.terms.shortfalls(self.view, change)?;
+        unless(lacking.first().map(|it| Denial::ApprovalMissing { has: it.has, needs: it.needs }))?;
         self.must_be_current(subject, change.recorded())?;
-        unless(self.refused_values(change.draft.txn.ops(), subject.source())?)
+        unless(self.refused_ops(change.draft.txn.ops(), subject.source())?)
+    }
+
+    /// The id of an unconfirmed change request that has written one of these entries.
+    pub(super) fn unconfirmed_change_of(
+        &self,
+        names: &BTreeSet<(&Namespace, &Key)>,
+    ) -> Result<Option<String>, V::Error> {
+        let namespaces = BTreeSet::from_iter(names.iter().map(|(namespace, _)| (*namespace).clone()));
+        for open in self.view.resources(OpenChange::KIND.byte, usize::MAX)? {
+            if open.body::<OpenChange>().timer.is_some()
+                && !open.namespaces.is_disjoint(&namespaces)
+                && let Some(record) = self.view.resource(ChangeRequest::KIND.byte, &open.id.name)?
+                && let change @ ChangeRequest { state: ChangeState::Unconfirmed, .. } = record.body()
+                && change.left().iter().any(|it| names.contains(&(&it.namespace, &it.key)))
+            {
+                return Ok(Some(open.id.name));
+            }
+        }
+        Ok(None)
     }
 
     fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
         let (change, now) = (&mut subject.change, self.effects.log_time);
+        // Its revert would restore a value that nobody has confirmed, and that nothing reverts any more.
+        if self.has_teams()
+            && change.draft.confirm_within.is_some()
+            && let Some(id) = self.unconfirmed_change_of(&change.draft.txn.ops().iter().map(TxnOp::name).collect())?
+        {
+            let why = format!("the change {id} of the same entry is unconfirmed. Confirm or revert it first");
+            return refuse(Denial::change_conflict(why));
+        }
         self.perform(change.draft.txn.ops())?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         change.timer = change.draft.confirm_within.map(|within| self.timer(now.after(within)));
@@ -291,7 +335,11 @@ impl<V: View> Transition<'_, V> {
     fn revert(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
         let ops = subject.change.undoing();
         self.must_be_current(subject, subject.change.left())?;
-        unless(self.refused_values(&ops, subject.source())?)?;
+        unless(match subject.change.state {
+            // A required key that it has created goes too.
+            ChangeState::Unconfirmed => self.refused_values(&ops, subject.source())?,
+            _ => self.refused_ops(&ops, subject.source())?,
+        })?;
         self.perform(&granted(self.kept_secrets(&ops, subject.source())?)?)?;
         let change = &mut subject.change;
         let quotas = if change.state == ChangeState::Unconfirmed { Quotas::Counted } else { Quotas::Enforced };
@@ -329,17 +377,20 @@ impl<V: View> Transition<'_, V> {
     /// Stores a change request, with an audit event in each of these namespaces.
     fn conclude(
         &mut self,
-        Subject { id, stored, change }: &Subject,
+        Subject { id, stored, change, terms }: &Subject,
         action: &str,
         detail: Option<String>,
         namespaces: &BTreeSet<Namespace>,
         created: bool,
-    ) -> Stepped<Outcome, V> {
+    ) -> Result<Outcome, V::Error> {
         self.notes.change = Some(id.name.clone());
         // Only who may read all its namespaces may read its texts.
         let is_private = namespaces.len() > 1 || change.draft.namespaces().len() > 1;
+        if is_private && self.has_teams() && matches!(action, "change.create" | "change.edit") {
+            self.record_reason(&id.name, &change.draft);
+        }
         self.notes.detail = match detail {
-            Some(notice) if action.ends_with("-failed") => Some(notice),
+            Some(notice) if action.ends_with("-failed") || action.ends_with("-void") => Some(notice),
             _ if is_private => None,
             detail => detail.or_else(|| Some(change.draft.reason.clone())),
         };
@@ -360,17 +411,42 @@ impl<V: View> Transition<'_, V> {
             home: id.home.clone(),
         };
         let earlier = stored.map(|(revision, was_open)| if was_open { open.clone() } else { closed(revision) });
+        let record = self.new_record(id.clone(), change.draft.namespaces(), encode_annexed(change, terms));
         let index = if change.state.is_open() {
-            let body = encode(&OpenChange { author: change.author.clone(), timer: change.timer });
-            self.new_record(open, change.draft.namespaces(), body)
+            let keys = terms.0.values().filter_map(|terms| terms.key.clone()).filter(|_| change.state.is_pending());
+            let row = OpenChange { author: change.author.clone(), timer: change.timer };
+            self.new_record(open, change.draft.namespaces(), encode_annexed(&row, &ApprovingKeys(keys.collect())))
         } else {
-            self.new_record(closed(self.at), BTreeSet::new(), encode(&ClosedChange(id.name.clone())))
+            let bytes = ClosedBytes(if self.has_teams() { record.body.len() as u64 } else { 0 });
+            self.new_record(closed(self.at), BTreeSet::new(), encode_annexed(&ClosedChange(id.name.clone()), &bytes))
         };
-        let record = self.new_record(id.clone(), change.draft.namespaces(), encode(change));
+        if action != "change.approval-void" {
+            self.mark_failed(id, action.ends_with("-failed"));
+        }
         let shown = Box::new(ChangeView::of(self.view, &record)?);
         self.effects.changes.extend(earlier.map(Change::DeleteResource));
         self.effects.changes.extend([index, record].map(Change::Resource));
         Ok(Outcome::Reviewed { change: shown, created })
+    }
+
+    /// Records a reason for those who may read all namespaces of a draft: in the innermost one that contains them.
+    fn record_reason(&mut self, id: &str, draft: &Draft) {
+        let (all, routes) = (draft.namespaces(), &self.view.registry().routes);
+        let above = all.first().into_iter().flat_map(Namespace::with_parents);
+        let common = above.filter(|top| all.iter().all(|it| it.is_within(top))).max();
+        let common = common.filter(|common| routes.group_of(common) == self.view.group());
+        self.notes.detail = Some(draft.reason.clone());
+        let action = ChangeRequest::KIND.action("change.reason");
+        self.record(ChangeDetails::bare(action, common.as_ref(), Key::parse(id).ok().as_ref()));
+    }
+
+    fn mark_failed(&mut self, change: &ResourceId, has_failed: bool) {
+        let id = ResourceId { kind: FailedChange::KIND.byte, ..change.clone() };
+        let change = match has_failed {
+            true => Change::Resource(self.new_record(id, BTreeSet::new(), encode(&FailedChange))),
+            false => Change::DeleteResource(id),
+        };
+        self.effects.changes.extend(self.has_teams().then_some(change));
     }
 
     /// Removes the oldest change requests that were closed at or before the floor of the history.
@@ -379,6 +455,7 @@ impl<V: View> Transition<'_, V> {
         for record in oldest.take_while(|record| record.revision.index <= floor.index) {
             let (ClosedChange(name), home) = (record.body(), record.id.home.clone());
             let change = ResourceId { kind: ChangeRequest::KIND.byte, name, home };
+            self.mark_failed(&change, false);
             self.effects.changes.extend([change, record.id].map(Change::DeleteResource));
         }
         Ok(())
@@ -392,8 +469,12 @@ fn too_many(what: &str, count: usize, max: usize) -> Option<Denial> {
 /// It names no entry, because the readers of each namespace of a change request see it.
 fn why_refused(outcome: &Outcome) -> String {
     match outcome {
-        Outcome::Denied(denial) => match **denial {
+        Outcome::Denied(denial) => match &**denial {
             Denial::ApprovalMissing { has, needs } => format!("it has {has} of the {needs} approvals that it needs"),
+            Denial::Violations(all) if all.iter().any(|it| it.message == Violation::REQUIRED) => {
+                "it would delete a required key".to_owned()
+            }
+            Denial::TooMany { what, max: 0 } => what.clone(),
             Denial::Violations(_) => "a schema refuses one of the values".to_owned(),
             _ => "an entry has changed in the meantime".to_owned(),
         },

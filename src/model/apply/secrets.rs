@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use super::Transition;
 use crate::base::{Level, LogId};
-use crate::model::policy::key_matches;
 use crate::model::{
-    Content, Denial, Key, KeyState, Missing, Namespace, NewValues, Outcome, Role, SchemaPolicies, TxnOp, View,
+    ChangeRequest, Content, Denial, Key, KeyState, Missing, Namespace, NewValues, Op, Outcome, Resource, Role,
+    SchemaPolicies, TxnOp, View,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -41,11 +41,8 @@ impl<V: View> Transition<'_, V> {
     /// The outcome if the schema of a descendant would check a stored secret that the request may not read. The admin of
     /// that descendant could otherwise guess the secret, one schema after the other.
     pub(super) fn refused_as_guess(&self, schemas: &SchemaPolicies) -> Result<Option<Outcome>, V::Error> {
-        for (namespace, key, content) in NewValues::of(self.view, &self.command.write.op)?.values {
-            let mut of_heirs = schemas.policies.0.iter().filter(|(prefix, _)| !namespace.is_within(prefix));
-            let is_checked = of_heirs.any(|(prefix, (_, policy))| {
-                schemas.applies(prefix, &namespace) && policy.schemas.keys().any(|it| key_matches(it, key.as_str()))
-            });
+        for (namespace, key, content) in self.stored_values()? {
+            let is_checked = schemas.matching(&namespace, &key).any(|(prefix, _)| !namespace.is_within(prefix));
             if content.is_sealed
                 && is_checked
                 && let Err(Missing(grant)) = self.grants.require(Role::Secrets, Some(&namespace))
@@ -54,6 +51,24 @@ impl<V: View> Transition<'_, V> {
             }
         }
         Ok(None)
+    }
+
+    /// The values of the command that its client has not sent.
+    fn stored_values(&self) -> Result<Vec<(Namespace, Key, Content)>, V::Error> {
+        let op = &self.command.write.op;
+        let Op::Review(review) = op else {
+            return Ok(if matches!(op, Op::Rollback { .. }) {
+                NewValues::of(self.view, op)?.values
+            } else {
+                Vec::new()
+            });
+        };
+        let Some(draft) = review.draft() else { return Ok(NewValues::of(self.view, op)?.values) };
+        // Each encryption is another text, so an edit has kept the secrets that are equal.
+        let old = self.view.resource(ChangeRequest::KIND.byte, &review.id)?.filter(|_| self.has_teams());
+        let mut kept = old.map(|old| old.body::<ChangeRequest>().draft.txn.ops().to_vec()).unwrap_or_default();
+        kept.retain(|op| draft.txn.ops().contains(op));
+        Ok(NewValues::set_by(kept, None).values)
     }
 
     /// [`Self::kept_secret`] for each operation.

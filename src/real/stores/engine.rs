@@ -25,6 +25,11 @@ const KEY_BYTES_MAX: usize = u16::MAX as usize;
 pub(super) const TABLE_BYTES: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
 /// The number of tables that may wait to be merged. Each read searches all of them.
 const UNMERGED_TABLES_MAX: usize = 24;
+/// How often [`Store::shred`] looks whether old views have ended, and the pause in between.
+const SHRED_TRIES: usize = 12;
+const SHRED_PAUSE: Duration = Duration::from_millis(250);
+/// Removing it makes a table, and changes nothing.
+const UNUSED_KEY: &[u8] = b"\xff\xff unused";
 
 pub(super) struct Engine {
     name: String,
@@ -184,6 +189,36 @@ impl Engine {
         Ok(())
     }
 
+    /// A merge keeps the old rows that a view may need, and the merged tables stay for the views from before it.
+    fn shred(self: &Arc<Engine>) -> Result<bool, StoreError> {
+        let (keyspace, database) = self.engine.as_ref().expect("only drop takes it");
+        self.persist()?;
+        if !self.outlast_views(database)? {
+            return Ok(false);
+        }
+        keyspace.major_compact().map_err(|error| failed(&self.name, error))?;
+        // Only old versions of Confman have written it. Each new table begins by moving its rows to another.
+        folder::empty_journals(&self.folder).map_err(|error| failed(&self.name, error))?;
+        let is_done = self.outlast_views(database)?;
+        remove_merged_tables(&self.name, keyspace, database);
+        Ok(is_done)
+    }
+
+    /// Whether all current views end soon. Fjall looks for the oldest one only after a new table (fjall 3.1, `Ingestion`).
+    fn outlast_views(self: &Arc<Engine>, database: &Database) -> Result<bool, StoreError> {
+        let tracker = &database.supervisor.snapshot_tracker;
+        let now = tracker.get();
+        for _ in 0..SHRED_TRIES {
+            self.commit(Batch { puts_and_removals: vec![(Bytes::from_static(UNUSED_KEY), None)] })?;
+            self.persist()?;
+            if tracker.get_seqno_safe_to_gc() > now {
+                return Ok(true);
+            }
+            std::thread::sleep(SHRED_PAUSE);
+        }
+        Ok(false)
+    }
+
     /// Writes all rows in memory to a table, on another thread.
     fn begin_table(self: &Arc<Engine>, progress: &mut Progress) {
         progress.writing = Some(progress.commits);
@@ -291,6 +326,10 @@ impl Store for FjallStore {
 
     fn persist(&self) -> Result<(), StoreError> {
         self.0.persist()
+    }
+
+    fn shred(&self) -> Result<bool, StoreError> {
+        self.0.shred()
     }
 }
 

@@ -166,3 +166,14 @@ pub(super) fn unmark(folder: &Path) -> io::Result<()> {
     }
     if folder.try_exists()? { sync_names(folder) } else { Ok(()) }
 }
+
+/// All rows of the journals must be in tables.
+pub(super) fn empty_journals(folder: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(folder.join(ENGINE_DIR))? {
+        let path = entry?.path();
+        if path.extension().is_some_and(|ending| ending == "jnl") {
+            fs::OpenOptions::new().write(true).truncate(true).open(path)?.sync_all()?;
+        }
+    }
+    Ok(())
+}

@@ -1,4 +1,5 @@
-//! Slow links and members without progress: what each node knows of them, and the warnings for operators.
+//! Slow links, members without progress, failed timers and missing master keys: what each node knows of them, and the
+//! warnings for operators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,9 +24,27 @@ pub(crate) struct Health {
     pub slow_links: BTreeMap<NodeId, Duration>,
     /// The ages of its replicas that make no progress.
     pub stalled: BTreeMap<GroupId, Duration>,
+    /// The master key of the cluster, if this node lacks it.
+    pub missing_key: Option<String>,
+    /// In the groups that it leads.
+    pub timers: TimerTrouble,
+}
+
+/// The ids of the change requests that need a person.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TimerTrouble {
+    /// Their timer has ended without its effect.
+    pub failed: BTreeSet<String>,
+    /// Their time has passed, and they still wait.
+    pub overdue: BTreeSet<String>,
 }
 
 impl ApiHandle {
+    /// Sets what this replica reports about the timers of its group.
+    pub(crate) fn publish_timers(&self, trouble: TimerTrouble) {
+        *self.shared.timers.lock().expect("no holder of this lock can panic") = trouble;
+    }
+
     /// The extra time that a frame to a node may need now. Zero unless a transfer fills the link.
     pub(super) fn congestion(&self, node: NodeId) -> Duration {
         let (last, now) = (self.shared.backend.peers.last_transfer(node), self.shared.host.clock.now());
@@ -42,7 +61,14 @@ impl ApiHandle {
             .retain(|node, round_trip| *round_trip > limit && votes_with(*node) && self.congestion(*node).is_zero());
         let ages = replicas.iter().map(|replica| (replica.identity().group, replica.age()));
         let stalled = ages.filter(|(_, age)| age.staleness == Staleness::Stalled);
-        Health { slow_links, stalled: stalled.map(|(group, age)| (group, age.time)).collect() }
+        let mut timers = TimerTrouble::default();
+        for replica in &replicas {
+            let own = replica.shared.timers.lock().expect("no holder of this lock can panic").clone();
+            timers.failed.extend(own.failed);
+            timers.overdue.extend(own.overdue);
+        }
+        let missing_key = self.shared.vault.get().and_then(|vault| vault.missing_key());
+        Health { slow_links, missing_key, timers, stalled: stalled.map(|(group, age)| (group, age.time)).collect() }
     }
 
     /// The warnings of `GET /api/v1/cluster`.
@@ -51,6 +77,7 @@ impl ApiHandle {
         let mut warnings = Vec::from_iter(lacking.map(|group| no_majority(group, groups.len(), self.identity().node)));
         warnings.extend(self.slow_link(health));
         warnings.extend(health.iter().filter_map(|(node, health)| no_progress(*node, health, groups)));
+        warnings.extend(health.iter().flat_map(|(node, health)| of_safety_nets(*node, health)));
         warnings
     }
 
@@ -69,6 +96,34 @@ fn no_majority(GroupView { group, voters, down, .. }: &GroupView, groups: usize,
         all / 2 + 1
     );
     Warning { kind: "no-majority".to_owned(), nodes: down.iter().map(|node| node.0).collect(), detail }
+}
+
+fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> impl Iterator<Item = Warning> {
+    let named = |ids: &BTreeSet<String>| {
+        let first = ids.iter().take(10).map(String::as_str).chain((ids.len() > 10).then_some("..."));
+        (!ids.is_empty()).then(|| Vec::from_iter(first).join(", "))
+    };
+    let missing = missing_key.as_ref().map(|key| {
+        format!(
+            "node {node} lacks the master key {key}, and can neither read nor write secrets. Add it to the file of \
+             secrets.keyFile, and send SIGHUP. If the key is lost, see `confman secrets reset --help`"
+        )
+    });
+    let failed = named(&timers.failed).map(|ids| {
+        format!(
+            "these changes were not published or reverted at their time: {ids}. `confman change show` says why. Any step, \
+             also a comment, ends this warning"
+        )
+    });
+    let overdue = named(&timers.overdue).map(|ids| {
+        format!(
+            "the time of these changes has passed, and they still wait: {ids}. Check the master key, the disk and the clock \
+             of node {node}. After a restore, publish, confirm or revert them yourself"
+        )
+    });
+    let all = [("master-key-missing", missing), ("change-failed", failed), ("change-overdue", overdue)];
+    all.into_iter()
+        .filter_map(move |(kind, detail)| Some(Warning { kind: kind.to_owned(), nodes: vec![node.0], detail: detail? }))
 }
 
 /// A group without a majority has its own warning.

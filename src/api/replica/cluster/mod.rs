@@ -1,7 +1,7 @@
 //! The state of the cluster as its members report it, and its alarms.
 
 mod clocks;
-mod health;
+pub(in crate::api) mod health;
 pub(in crate::api) mod upgrade;
 
 use std::collections::BTreeMap;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use super::sealing::Unsealed;
 use crate::api::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
 use crate::apply::model_view;
@@ -11,29 +12,86 @@ use crate::base::LogId;
 use crate::base::limits::limits;
 use crate::host::{Host, StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{Checked, Content, Key, Namespace, NewValues, Policies, Policy, SchemaPolicies, Violation, Write};
+use crate::model::{
+    Checked, Content, Denial, Key, Namespace, NewChecks, NewValues, Policies, Policy, Resource, SchemaPolicies,
+    SchemaSet, View, Violation, Write,
+};
 use crate::schema::{Budget, Schemas};
 
 limits! {
-    /// The number of policies whose compiled schemas are kept, and the length of their texts.
-    COMPILED_MAX: usize = 2048;
-    COMPILED_TEXT_BYTES_MAX: usize = 2 << 20;
+    /// The number of compiled schemas that are kept, and an upper estimate of their memory.
+    COMPILED_MAX: usize = 8192;
+    COMPILED_BYTES_MAX: usize = 512 << 20;
     /// The number of violations that a refused write reports.
     VIOLATIONS_MAX: usize = 100;
     /// The policies of a larger write are read on another thread.
     SMALL_WRITE_BYTES: usize = 4 << 10;
+    /// After more changes during the check of a new policy or new parents, it begins again.
+    CHANGES_SINCE_CHECK_MAX: usize = 500_000;
 }
 
-/// The compiled schemas of a policy, or why this version cannot compile them.
+/// Compiled schemas, or why this version cannot compile them.
 type Compiled = Arc<Result<Schemas, String>>;
+/// The prefix of a policy, and a pattern.
+type SchemaName = (Namespace, String);
 
 /// The checks of one replica.
 #[derive(Default)]
 pub(in crate::api) struct SchemaChecks {
     /// Whether apply has asked for a check. Until then, writes pay nothing for schemas.
     is_needed: AtomicBool,
-    /// By prefix, with the revision of the policy and the length of its texts.
-    compiled: Mutex<BTreeMap<Namespace, (LogId, usize, Compiled)>>,
+    /// With the revision of the policy.
+    compiled: Mutex<BTreeMap<SchemaName, (LogId, Compiled)>>,
+}
+
+/// Values, and the schemas that match their keys.
+#[derive(Default)]
+pub(in crate::api) struct Subject {
+    values: Vec<(Namespace, Key, Content)>,
+    /// For each value.
+    matching: Vec<Vec<SchemaName>>,
+    policies: BTreeMap<Namespace, (LogId, SchemaSet)>,
+}
+
+impl Subject {
+    pub fn add<V: View>(
+        &mut self,
+        view: &V,
+        value: (Namespace, Key, Content),
+        matching: Vec<SchemaName>,
+    ) -> Result<(), V::Error> {
+        for (prefix, _) in &matching {
+            if !self.policies.contains_key(prefix) {
+                let found =
+                    view.resource(Policy::KIND.byte, prefix.as_str())?.expect("a rule is of a policy that exists");
+                self.policies.insert(prefix.clone(), (found.revision, SchemaSet::of(&found)));
+            }
+        }
+        if !matching.is_empty() {
+            self.values.push(value);
+            self.matching.push(matching);
+        }
+        Ok(())
+    }
+
+    /// `None` if `compiled` lacks a schema.
+    fn violations(
+        &self,
+        compiled: impl Fn(&SchemaName, &(LogId, SchemaSet)) -> Option<Compiled>,
+        keys: &Keys,
+        budget: &mut Budget,
+    ) -> Option<Vec<Violation>> {
+        let mut all = Vec::new();
+        for (value, names) in self.values.iter().zip(&self.matching) {
+            let schemas = names.iter().map(|name| Some((name.0.clone(), compiled(name, &self.policies[&name.0])?)));
+            all.extend(violations(&schemas.collect::<Option<Vec<_>>>()?, value, keys, budget));
+            if all.len() >= VIOLATIONS_MAX.get() || budget.is_spent() {
+                break;
+            }
+        }
+        all.truncate(VIOLATIONS_MAX.get());
+        Some(all)
+    }
 }
 
 impl SchemaChecks {
@@ -41,68 +99,110 @@ impl SchemaChecks {
         self.is_needed.store(true, Ordering::Relaxed);
     }
 
-    /// `None` if no schema applies. Only a check that takes less time than a change of threads runs on this one.
+    /// `None` if no schema applies.
     pub async fn check(
         self: &Arc<Self>,
         host: &Host,
         vault: &Vault,
         view: StateView,
         write: &Arc<Write>,
-    ) -> Result<Option<Checked>, ReadError> {
+    ) -> Result<Option<Checked>, Unsealed> {
+        if let Some(checked) = write.checked().and_then(|checked| checked.source) {
+            return Ok(Box::pin(check_unseen(host, vault, view, write.clone(), checked)).await?);
+        }
         if !self.is_needed.load(Ordering::Relaxed) {
             return Ok(None);
         }
-        let (values, mut policies) = read_for(host, view, write, subject).await?;
-        let (named, heirs) = (policies.policies.with_schemas(), policies.heirs);
-        if named.is_empty() {
+        let (checked, subject) = read_for(host, view, write, subject).await.map_err(ReadError::from)?;
+        if checked.policies.is_empty() {
             return Ok(None);
         }
-        let has_secrets = values.values.iter().any(|(.., content)| content.is_sealed);
-        let keys = if has_secrets { vault.keys_for(&values.values).await? } else { Keys::Unused };
-        let known = named.iter().map(|(prefix, revision)| Some((prefix.clone(), self.known(prefix, *revision)?)));
-        let (source, mut small) = (values.source, Budget::small());
-        let quick = known.collect::<Option<Vec<_>>>().filter(|_| !has_secrets).map(|schemas| {
-            violations(&schemas, |prefix, to| policies.applies(prefix, to), (&values.values, &keys), &mut small)
-        });
-        let violations = match quick.filter(|_| !small.is_spent()) {
-            Some(violations) => violations,
-            None => {
-                let this = self.clone();
-                let check = move || {
-                    let compile = |(prefix, (revision, policy))| this.compile(prefix, revision, &policy);
-                    let schemas = Vec::from_iter(std::mem::take(&mut policies.policies.0).into_iter().map(compile));
-                    let applies = |prefix: &Namespace, to: &Namespace| policies.applies(prefix, to);
-                    violations(&schemas, applies, (&values.values, &keys), &mut Budget::of_write())
-                };
-                host.offload(Work::Compute, check).await
-            }
-        };
-        Ok(Some(Checked { policies: named, source, violations, heirs }))
+        Ok(Some(Checked { violations: self.violations(host, vault, subject).await?, ..checked }))
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Namespace, (LogId, usize, Compiled)>> {
+    /// Only a check that takes less time than a change of threads runs on this one.
+    pub async fn violations(
+        self: &Arc<Self>,
+        host: &Host,
+        vault: &Vault,
+        subject: Subject,
+    ) -> Result<Vec<Violation>, Unsealed> {
+        let has_secrets = subject.values.iter().any(|(.., content)| content.is_sealed);
+        let keys = if has_secrets { vault.keys_for(&subject.values).await? } else { Keys::Unused };
+        if let Keys::Locked(master_key) = keys {
+            return Err(Unsealed::Denied(Denial::Locked(master_key)));
+        }
+        let mut small = Budget::small();
+        let quick =
+            (!has_secrets).then(|| subject.violations(|name, policy| self.known(name, policy.0), &keys, &mut small));
+        if let Some(violations) = quick.flatten().filter(|_| !small.is_spent()) {
+            return Ok(violations);
+        }
+        let this = self.clone();
+        let check =
+            move || subject.violations(|name, policy| Some(this.compile(name, policy)), &keys, &mut Budget::of_write());
+        Ok(host.offload(Work::Compute, check).await.expect("it compiles all schemas"))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<SchemaName, (LogId, Compiled)>> {
         self.compiled.lock().expect("no holder of this lock can panic")
     }
 
-    fn known(&self, prefix: &Namespace, revision: LogId) -> Option<Compiled> {
-        self.lock().get(prefix).filter(|(at, ..)| *at == revision).map(|(.., schemas)| schemas.clone())
+    fn known(&self, name: &SchemaName, revision: LogId) -> Option<Compiled> {
+        self.lock().get(name).filter(|(at, _)| *at == revision).map(|(_, schema)| schema.clone())
     }
 
-    fn compile(&self, prefix: Namespace, revision: LogId, policy: &Policy) -> (Namespace, Compiled) {
-        if let Some(known) = self.known(&prefix, revision) {
-            return (prefix, known);
+    fn compile(&self, name: &SchemaName, (revision, all): &(LogId, SchemaSet)) -> Compiled {
+        if let Some(known) = self.known(name, *revision) {
+            return known;
         }
-        let (schemas, bytes) =
-            (Arc::new(Schemas::compile(&policy.schemas)), policy.schemas.values().map(String::len).sum());
-        let mut all = self.lock();
-        let kept: usize = all.values().map(|(_, bytes, _)| bytes).sum();
-        let is_full = all.len() >= COMPILED_MAX.get() || kept + bytes > COMPILED_TEXT_BYTES_MAX.get();
-        // They are freed after the lock.
-        let evicted = is_full.then(|| std::mem::take(&mut *all));
-        all.insert(prefix.clone(), (revision, bytes, schemas.clone()));
-        drop((all, evicted));
-        (prefix, schemas)
+        let schema = compile(&SchemaSet { texts: [(name.1.clone(), all.texts[&name.1].clone())].into(), ..*all });
+        let weight = |schema: &Compiled| Result::as_ref(schema).map_or(0, Schemas::weight);
+        // Those that go are freed after the lock.
+        let mut evicted = Vec::new();
+        let mut kept = self.lock();
+        let mut bytes = weight(&schema) + kept.values().map(|(_, schema)| weight(schema)).sum::<usize>();
+        // A write goes through its schemas in order. If they do not all fit, the last ones stay for the next write.
+        while (kept.len() >= COMPILED_MAX.get() || bytes > COMPILED_BYTES_MAX.get())
+            && let Some((_, (_, first))) = kept.pop_first()
+        {
+            bytes -= weight(&first);
+            evicted.push(first);
+        }
+        kept.insert(name.clone(), (*revision, schema.clone()));
+        schema
     }
+}
+
+pub(in crate::api) fn compile(schemas: &SchemaSet) -> Compiled {
+    Arc::new(Schemas::compile_with(&schemas.texts, schemas.checks_formats))
+}
+
+/// For a new policy or new parents, checks the entries that have changed after the state that its node has checked.
+async fn check_unseen(
+    host: &Host,
+    vault: &Vault,
+    view: StateView,
+    write: Arc<Write>,
+    checked: LogId,
+) -> Result<Option<Checked>, ReadError> {
+    let source = view.applied();
+    let read = move || {
+        let checks = NewChecks::of(&model_view(&view), &write.op)?;
+        Ok::<_, StoreError>((checks.unseen(&model_view(&view), checked, CHANGES_SINCE_CHECK_MAX.get())?, checks))
+    };
+    let (Some(unseen), checks) = host.offload(Work::Read, read).await? else { return Ok(None) };
+    let values = Vec::from_iter(unseen.into_iter().map(|entry| (entry.namespace, entry.key, entry.content)));
+    let keys = vault.keys_for(&values).await?;
+    let check = move || {
+        checks.schemas.iter().filter(|_| !values.is_empty()).find_map(|(prefix, schemas)| {
+            let schemas = [(prefix.clone(), compile(schemas))];
+            let mut own = values.iter().filter(|(namespace, ..)| checks.applies(prefix, namespace));
+            own.find_map(|value| violations(&schemas, value, &keys, &mut Budget::of_write()).pop())
+        })
+    };
+    let violations = Vec::from_iter(host.offload(Work::Compute, check).await);
+    Ok(Some(Checked { source, violations, ..Checked::default() }))
 }
 
 /// Reads what a write depends on: at once if the write is small and all is in memory, and otherwise on another thread.
@@ -120,49 +220,57 @@ pub(super) async fn read_for<T: Send + 'static>(
     host.offload(Work::Read, move || read(&view, &write)).await
 }
 
-/// The values of a write, and their policies.
-fn subject(view: &StateView, write: &Write) -> Result<(NewValues, SchemaPolicies), StoreError> {
-    let view = model_view(view);
-    let values = NewValues::of(&view, &write.op)?;
-    let namespaces = BTreeSet::from_iter(values.values.iter().map(|(namespace, ..)| namespace));
-    let policies = SchemaPolicies::new(&view, Policies::above(&view, namespaces.iter().copied())?, namespaces)?;
-    Ok((values, policies))
+/// What the check of a write is about, for apply and for the leader.
+fn subject(view: &StateView, write: &Write) -> Result<(Checked, Subject), StoreError> {
+    let (view, mut subject) = (model_view(view), Subject::default());
+    let NewValues { values, source } = NewValues::of(&view, &write.op)?;
+    let names = Vec::from_iter(values.iter().map(|(namespace, key, _)| (namespace, key)));
+    let above = Policies::above(&view, BTreeSet::from_iter(names.iter().map(|name| name.0)))?;
+    let policies = SchemaPolicies::of_entries(&view, above, &names)?;
+    // Apply refuses an erased value.
+    for value in values.into_iter().filter(|(.., content)| !content.is_erased()) {
+        let matching = policies.matching(&value.0, &value.1).map(|(prefix, pattern)| (prefix.clone(), pattern.clone()));
+        let matching = Vec::from_iter(BTreeSet::from_iter(matching));
+        subject.add(&view, value, matching)?;
+    }
+    let (named, heirs) = (policies.policies.with_schemas(), policies.heirs);
+    Ok((Checked { policies: named, source, violations: Vec::new(), heirs }, subject))
 }
 
-/// `applies` says whether the policy of a prefix covers a namespace.
+/// What these schemas, each with the prefix of its policy, say about one value.
 pub(in crate::api) fn violations(
     schemas: &[(Namespace, Compiled)],
-    applies: impl Fn(&Namespace, &Namespace) -> bool,
-    (values, keys): (&[(Namespace, Key, Content)], &Keys),
+    (namespace, key, content): &(Namespace, Key, Content),
+    keys: &Keys,
     budget: &mut Budget,
 ) -> Vec<Violation> {
-    let mut all = Vec::new();
-    for (namespace, key, content) in values {
-        let opened = match keys {
-            Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
-            _ => None,
-        };
-        let opened = opened.map(|value| Content { value, labels: None, ..*content });
-        for (policy, schemas) in schemas.iter().filter(|(prefix, _)| applies(prefix, namespace)) {
-            let found = match &**schemas {
-                Ok(schemas) if content.is_sealed && opened.is_none() && schemas.applies_to(key.as_str()) => {
-                    vec![(String::new(), "the secret cannot be checked, because the node lacks its key".to_owned())]
-                }
-                Ok(schemas) => schemas.check(key.as_str(), opened.as_ref().unwrap_or(content), budget),
-                Err(why) => vec![(String::new(), format!("the policy must be set again: {why}"))],
-            };
-            all.extend(found.into_iter().map(|(pointer, message)| Violation {
-                namespace: namespace.clone(),
-                key: key.clone(),
-                policy: policy.clone(),
-                pointer,
-                message,
-            }));
-            if all.len() >= VIOLATIONS_MAX.get() || budget.is_spent() {
-                all.truncate(VIOLATIONS_MAX.get());
-                return all;
+    let violation = |(n, pointer, message): (usize, String, String)| Violation {
+        namespace: namespace.clone(),
+        key: key.clone(),
+        policy: schemas[n].0.clone(),
+        pointer,
+        message,
+    };
+    let opened = match keys {
+        Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
+        _ => None,
+    };
+    let (opened, mut all) = (opened.map(|value| Content { value, labels: None, ..*content }), Vec::new());
+    for (n, (_, compiled)) in schemas.iter().enumerate() {
+        let why = match &**compiled {
+            Ok(schemas) if content.is_sealed && opened.is_none() && schemas.applies_to(key.as_str()) => {
+                "the secret cannot be checked, because the node lacks its key".to_owned()
             }
-        }
+            Ok(schemas) => {
+                all.push(schemas);
+                continue;
+            }
+            Err(why) => format!("the policy must be set again: {why}"),
+        };
+        return vec![violation((n, String::new(), why))];
     }
-    all
+    Schemas::check_all(&all, key.as_str(), opened.as_ref().unwrap_or(content), budget)
+        .into_iter()
+        .map(violation)
+        .collect()
 }

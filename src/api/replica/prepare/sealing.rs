@@ -41,6 +41,18 @@ impl Vault {
         if matches!(keys, Keys::Unused) && !is_asked {
             return Ok(write.clone());
         }
+        if let Keys::Open(keys) = &keys
+            && keys.has_losses()
+        {
+            let read = super::schemas::read_for(host, view.clone(), write, |view, it| {
+                NewValues::of(&model_view(view), &it.op)
+            });
+            let values = Box::pin(read).await.map_err(ReadError::from)?.values;
+            if let Some((namespace, key, _)) = values.iter().find(|(.., it)| it.is_sealed && keys.has_lost(&it.value)) {
+                let why = format!("this value of {namespace}/-/{key} was lost with its master key. Set a new one");
+                return Err(Unsealed::Denied(Denial::Secret(why)));
+            }
+        }
         let exposed = super::schemas::read_for(host, view, write, exposed).await.map_err(ReadError::from)?;
         let keys = match keys {
             _ if exposed.values.is_empty() => return Ok(write.clone()),

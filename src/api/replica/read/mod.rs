@@ -118,6 +118,21 @@ pub enum ReadError {
     UpgradeInProgress,
 }
 
+/// [`ReadError`] is released and cannot grow. No other failure begins with this.
+const ERASED: &str = "erased ";
+
+impl ReadError {
+    /// A read needs the value that an entry got at a revision, and it was erased.
+    pub(crate) fn erased(Entry { namespace, key, .. }: &Entry, at: LogId) -> ReadError {
+        ReadError::Failed(format!("{ERASED}{at} {namespace}/-/{key}"))
+    }
+
+    /// The revision and the name of [`ReadError::erased`].
+    pub(crate) fn as_erased(&self) -> Option<(&str, &str)> {
+        if let ReadError::Failed(text) = self { text.strip_prefix(ERASED)?.split_once(' ') } else { None }
+    }
+}
+
 impl From<StoreError> for ReadError {
     fn from(error: StoreError) -> ReadError {
         if error.is_closed { ReadError::StoreClosed } else { ReadError::Failed(error.to_string()) }

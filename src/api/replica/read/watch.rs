@@ -69,6 +69,10 @@ impl Source for Changes {
         Ok(LogId { term, index })
     }
 
+    fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
+        self.0.view().last_erasure()
+    }
+
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
         self.0.wait_applied(index)
     }

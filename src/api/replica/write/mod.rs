@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tokio::sync::Semaphore;
+use tokio::sync::{RwLock, Semaphore};
 
 use self::bulk::Pacing;
 use self::forward::{ForwardReply, ForwardRequest};
@@ -165,6 +165,8 @@ pub(in crate::api) struct Routing {
     large: Semaphore,
     pacing: Pacing,
     schemas: Arc<SchemaChecks>,
+    /// A new policy or new parents hold other writes back, once those have overtaken their check.
+    turn: RwLock<()>,
     /// That of group 0. Another replica gets it when its node adds it.
     vault: Arc<OnceLock<Arc<Vault>>>,
 }
@@ -185,6 +187,7 @@ impl Routing {
             large: Semaphore::new(LARGE_WRITES_BYTES.get() >> 10),
             pacing: Pacing::default(),
             schemas: Arc::default(),
+            turn: RwLock::default(),
             vault,
         }
     }
@@ -276,6 +279,15 @@ impl Routing {
         let (Routing { host, backend, .. }, mut is_asked) = (self, false);
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
         loop {
+            let turn = async {
+                match is_asked && write.checked().is_some() {
+                    true => (Some(self.turn.write().await), None),
+                    false => (None, Some(self.turn.read().await)),
+                }
+            };
+            let Some(_turn) = host.until(deadline, turn).await else {
+                return Attempt::Ended(Err(WriteError::Overloaded));
+            };
             let prepare = async {
                 let sent = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
                 // If the store cannot be read, Apply reports that.

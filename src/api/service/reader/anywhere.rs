@@ -1,15 +1,19 @@
 //! The reads that work on any node. They ask another one for a group of which this node has no replica.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Reader, Refusal};
+use crate::api::groups::violations::texts_of;
 use crate::api::{
-    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, Feed, Filter, Match, Moment, PageRequest,
+    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, Feed, Filter, Found, Match, Moment, PageRequest,
     ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
-use crate::model::{ChangeState, Entry, Key, Namespace, QuotaState, Resource, Role, Violation};
+use crate::model::{
+    ChangeState, Entry, Grants, Key, Namespace, Policy, PolicyAnnex, QuotaState, Record, Resource, Role, SchemaSet,
+    Violation,
+};
 use crate::wire;
 
 /// Which state of a namespace to read. By default, the current entries that it stores.
@@ -159,6 +163,16 @@ impl Reader<'_> {
         self.confirmed(self.groups.events(namespace, self.grants().clone(), page, &self.wanted).await)
     }
 
+    /// The same for one namespace, with the events of what it has inherited.
+    pub async fn effective_events(
+        &self,
+        namespace: &Namespace,
+        page: PageRequest<'_>,
+    ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
+        self.require(namespace)?;
+        self.confirmed(self.groups.effective_events(namespace, page, &self.wanted).await)
+    }
+
     /// A page with the resource of this name, or an empty one.
     pub async fn resource<R: Resource>(&self, name: &str) -> Result<(VersionVector, ResourcePage), Refusal> {
         let query = ResourceQuery::one::<R>(self.grants().clone(), name);
@@ -177,12 +191,9 @@ impl Reader<'_> {
     }
 
     /// The current values below a prefix that these schemas refuse, stored or inherited, and whether there may be more.
-    pub async fn violations(
-        &self,
-        prefix: &Namespace,
-        schemas: &BTreeMap<String, String>,
-    ) -> Result<(Vec<Violation>, bool), Refusal> {
+    pub async fn violations(&self, prefix: &Namespace, schemas: SchemaSet) -> Result<(Vec<Violation>, bool), Refusal> {
         self.require(prefix)?;
+        let schemas = &texts_of(schemas);
         let read = async {
             let (mut found, has_more) = self.groups.violations(prefix, schemas).await?;
             if has_more || schemas.is_empty() {
@@ -195,7 +206,35 @@ impl Reader<'_> {
         self.confirmed(read.await)
     }
 
-    /// The same for what a namespace would inherit from new parents.
+    /// The same for all that a policy asks, with its required keys.
+    pub async fn violations_of_policy(
+        &self,
+        prefix: &Namespace,
+        policy: &Record,
+    ) -> Result<(Vec<Violation>, bool), Refusal> {
+        let (mut found, mut has_more) = self.violations(prefix, SchemaSet::of(policy)).await?;
+        if let Some(keys) = policy.annexed::<PolicyAnnex>().1.required {
+            has_more |= self.confirmed(self.groups.add_lacking(prefix, &keys, &mut found).await)?;
+        }
+        Ok((found, has_more))
+    }
+
+    /// The number of approvals that each of these namespaces needs. A refused write would tell that too.
+    pub async fn approvals(&self, namespaces: &BTreeSet<Namespace>) -> Result<BTreeMap<Namespace, u32>, Refusal> {
+        let (mut own, all) = (BTreeMap::new(), Arc::new(Grants::everywhere(Role::Reader)));
+        for prefix in BTreeSet::from_iter(namespaces.iter().flat_map(Namespace::with_parents)) {
+            let query = ResourceQuery::one::<Policy>(all.clone(), prefix.as_str());
+            if let Some(Found::Record(policy)) =
+                self.confirmed(self.groups.resources(&query, &self.wanted).await)?.1.found.pop()
+            {
+                own.insert(prefix, policy.body::<Policy>().approvals);
+            }
+        }
+        let needed = |namespace: &Namespace| namespace.with_parents().filter_map(|it| own.get(&it).copied()).max();
+        Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace).unwrap_or(0))).collect())
+    }
+
+    /// The violations in what a namespace would inherit from new parents.
     pub async fn violations_of_parents(
         &self,
         namespace: &Namespace,

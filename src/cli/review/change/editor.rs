@@ -36,6 +36,13 @@ pub(super) struct Sheet {
     is_new: bool,
 }
 
+/// What a user has made of a sheet.
+pub(super) struct Edited {
+    pub txn: TxnRequest,
+    /// The entries whose operations stay as they are.
+    pub keep: Vec<Name>,
+}
+
 impl Sheet {
     pub fn for_new() -> Sheet {
         Sheet::empty("# Only what differs becomes part of the change. A removed line deletes its entry.\n\n", true)
@@ -75,6 +82,10 @@ impl Sheet {
             self.comment("base", base.as_ref());
             self.comment("live", live.as_ref());
         }
+        if proposed.as_ref().is_some_and(|new| new.value.is_none()) {
+            self.text += &format!("# The change sets this secret.\n{} {} keep\n", word(namespace), word(key));
+            return;
+        }
         let kept = live.as_ref().and_then(|live| live.labels.clone());
         let proposed = proposed.clone().map(|new| SetRequest {
             value: new.value.unwrap_or_default(),
@@ -106,8 +117,19 @@ impl Sheet {
         self.text += &format!("# {name}: {shown}");
     }
 
+    /// In the edit of a change, `namespace key keep` leaves an operation as it is.
+    pub fn edited(&self, text: &str) -> Result<Edited, String> {
+        let kept = |line: &str| {
+            let (namespace, rest) = take_word(line.trim(), "namespace").ok()?;
+            let (key, rest) = take_word(rest, "key").ok()?;
+            (rest == "keep" && !self.is_new && !line.trim().starts_with('#')).then_some((namespace, key))
+        };
+        let others = Vec::from_iter(text.lines().map(|line| if kept(line).is_some() { "" } else { line })).join("\n");
+        Ok(Edited { txn: self.transaction(&others)?, keep: text.lines().filter_map(kept).collect() })
+    }
+
     /// The operations that the edited text asks for, with comparisons on the revisions that were shown.
-    pub fn transaction(&self, edited: &str) -> Result<TxnRequest, String> {
+    fn transaction(&self, edited: &str) -> Result<TxnRequest, String> {
         let mut wanted = parse(edited)?;
         if self.is_new {
             let present: BTreeSet<Name> = wanted.iter().map(|(name, _)| name.clone()).collect();

@@ -2,7 +2,10 @@
 
 use crate::cli::output::count;
 use crate::cli::terminal::diff;
-use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, Entry, Labels, ValueType};
+use crate::wire::{
+    ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, ChangeState, DiffExtras, Entry, Extended, InheritedValue,
+    Labels, ValueType,
+};
 
 pub(super) fn state(change: &ChangeRequest) -> String {
     format!("{}{}", change.state.as_str(), if change.stale { " (stale)" } else { "" })
@@ -10,13 +13,31 @@ pub(super) fn state(change: &ChangeRequest) -> String {
 
 /// The line that reports a step.
 pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
+    result_with(did, change, &ChangeExtras::default())
+}
+
+/// The approvals that count for the namespace that lacks the most.
+pub(super) fn counted(change: &ChangeRequest, more: &ChangeExtras) -> u64 {
+    let most = more.approvals_missing.iter().map(|missing| missing.count).max();
+    most.map_or(change.approvals.len() as u64, |most| u64::from(change.approvals_needed).saturating_sub(most))
+}
+
+/// Names the namespaces that lack approvals, if the change has several.
+fn waits_for(change: &ChangeRequest, more: &ChangeExtras) -> Option<String> {
+    let each = Vec::from_iter(more.approvals_missing.iter().map(|it| format!("{} for {}", it.count, it.namespace)));
+    let has_several = change.diff.iter().any(|item| item.namespace != change.diff[0].namespace);
+    (has_several && !each.is_empty()).then(|| format!(" (missing: {})", each.join(", ")))
+}
+
+pub(super) fn result_with(did: &str, change: &ChangeRequest, more: &ChangeExtras) -> String {
     let mut facts = Vec::new();
     let mut add = |words: &str, value: &Option<String>| facts.extend(value.iter().map(|it| format!("{words} {it}")));
     match change.state {
         ChangeState::Draft => {
             add("reverts change", &change.reverts);
             facts.push(count(change.diff.len(), "entry", "entries"));
-            facts.push(format!("{} of {} approvals", change.approvals.len(), change.approvals_needed));
+            let missing = waits_for(change, more).unwrap_or_default();
+            facts.push(format!("{} of {} approvals{missing}", counted(change, more), change.approvals_needed));
             facts.push(format!("digest {}", change.digest));
         }
         ChangeState::Scheduled => add("it is published at", &change.publish_at),
@@ -32,8 +53,9 @@ pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
 }
 
 /// Everything that a reviewer needs.
-pub(super) fn describe(change: &ChangeRequest) -> String {
-    let approvals = format!("{} of {}", change.approvals.len(), change.approvals_needed);
+pub(super) fn describe(ChangeDetails { change: Extended { base: change, more }, diff }: &ChangeDetails) -> String {
+    let missing = waits_for(change, more).unwrap_or_default();
+    let approvals = format!("{} of {}{missing}", counted(change, more), change.approvals_needed);
     let mut text = field("change", &change.id);
     text += &field("state", &state(change));
     text += &field("reason", &change.reason);
@@ -63,7 +85,7 @@ pub(super) fn describe(change: &ChangeRequest) -> String {
     for it in &change.comments {
         text += &field("comment", &format!("{} at {}: {}", it.author, it.timestamp, it.text));
     }
-    text.extend(change.diff.iter().map(difference));
+    text.extend(change.diff.iter().zip(diff).map(difference));
     text
 }
 
@@ -72,9 +94,10 @@ fn field(name: &str, value: &str) -> String {
     format!("{name:<16}{}\n", value.replace('\n', &format!("\n{:16}", "")))
 }
 
-fn difference(item: &ChangeDiff) -> String {
+fn difference((item, DiffExtras { inherited, erased }): (&ChangeDiff, &DiffExtras)) -> String {
     let action = match (&item.base, &item.proposed) {
         (_, None) => "delete",
+        (None, Some(_)) if inherited.is_some() => "override",
         (None, Some(_)) => "create",
         (Some(_), Some(_)) => "update",
     };
@@ -82,6 +105,13 @@ fn difference(item: &ChangeDiff) -> String {
     let mut text = format!("\n{action} {}/{}{stale}\n", item.namespace, item.key);
     let proposed = item.proposed.as_ref().and_then(|new| new.value.as_deref());
     let base = item.base.as_ref().filter(|base| !base.masked).map(|base| base.value.as_str());
+    let (replaced, uncovered) =
+        if item.proposed.is_some() { (inherited.as_ref(), None) } else { (None, inherited.as_ref()) };
+    let base = base.or(replaced.and_then(|it| it.content.value.as_deref()));
+    let of_ancestor = |what: &str, InheritedValue { from, content }: &InheritedValue| {
+        heading(&format!("{what} from {from}"), content.value_type, content.labels.as_ref(), content.value.is_none())
+    };
+    let is_erased = |name: &str| erased.iter().any(|it| it == name);
     // Long values show as the lines that differ from the base.
     let excerpt = |value: Option<&str>, sign: char| {
         let lines = diff::of_long(base?, value?)?;
@@ -96,11 +126,12 @@ fn difference(item: &ChangeDiff) -> String {
             &format!("{name} at revision {}", entry.revision),
             entry.value_type,
             entry.labels.as_ref(),
-            entry.masked,
+            entry.masked && !is_erased(name),
         )
     };
     let changed = excerpt(proposed, '+');
     text.extend(item.base.iter().map(|entry| stored("base", entry) + &whole(base.filter(|_| changed.is_none()), '-')));
+    text.extend(replaced.map(|it| of_ancestor("inherited", it) + &whole(base.filter(|_| changed.is_none()), '-')));
     match &item.live {
         Some(live) => {
             let value = Some(live.value.as_str()).filter(|_| !live.masked);
@@ -111,8 +142,13 @@ fn difference(item: &ChangeDiff) -> String {
     }
     if let Some(new) = &item.proposed {
         let labels = new.labels.as_ref().or(item.base.as_ref().and_then(|base| base.labels.as_ref()));
-        text += &heading("proposed", new.value_type, labels, proposed.is_none());
+        text += &heading("proposed", new.value_type, labels, proposed.is_none() && !is_erased("proposed"));
         text += &changed.unwrap_or_else(|| whole(proposed, '+'));
+    }
+    text.extend(uncovered.map(|it| of_ancestor("then inherited", it) + &whole(it.content.value.as_deref(), '+')));
+    text.extend(erased.iter().map(|name| format!("  the {name} value was erased\n")));
+    if proposed.is_some() && replaced.is_some_and(|it| it.content.value.is_none()) {
+        text += "  warning: this plain value overrides a secret\n";
     }
     let others = item.reaches_others.map(|others| count(others as usize, "other namespace", "other namespaces"));
     let reached = Vec::from_iter(item.reaches.iter().cloned().chain(others));

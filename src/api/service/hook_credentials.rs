@@ -1,0 +1,97 @@
+//! With a master key, the URL and the signing secrets of a hook are encrypted like secrets.
+
+use std::sync::Arc;
+
+use crate::api::{Groups, Keys, SubmitError, WriteError};
+use crate::base::{Level, RequestId};
+use crate::model::{ExtraOp, Hook, HookAnnex, HookSecret, HookUrl, Key, Namespace, Record, SigningSecret};
+use crate::secrets::DataKeys;
+
+/// A hook with its credentials as plain text.
+#[derive(Clone)]
+pub(crate) struct OpenHook {
+    pub hook: Hook,
+    /// The secret before a rotation, while it signs too.
+    pub old_secret: Option<HookSecret>,
+}
+
+/// Encrypts the credentials of hooks.
+pub(crate) struct Sealer<'a>(&'a Groups, Arc<DataKeys>);
+
+/// What an encrypted credential is bound to.
+fn bound_to(hook: &str) -> (Namespace, Key) {
+    Namespace::parse("hook").ok().zip(Key::parse(hook).ok()).expect("the name of a hook is a valid key")
+}
+
+impl Sealer<'_> {
+    pub fn text(&self, hook: &str, plain: &str) -> String {
+        let (namespace, key) = bound_to(hook);
+        self.0.vault().seal(&self.1, (&namespace, &key), plain)
+    }
+
+    pub fn secret(&self, hook: &str, secret: SigningSecret) -> SigningSecret {
+        match secret {
+            SigningSecret::Plain(plain) => SigningSecret::Sealed(self.text(hook, &hex::encode(plain.0))),
+            sealed => sealed,
+        }
+    }
+}
+
+impl Keys {
+    fn open_credential(&self, hook: &str, sealed: &str) -> Result<String, String> {
+        let (namespace, key) = bound_to(hook);
+        match self {
+            Keys::Open(keys) => keys.open((&namespace, &key), sealed).map_err(|_| {
+                "the URL or the secret was lost with its master key: set the hook again, and rotate its secret"
+                    .to_owned()
+            }),
+            Keys::Locked(master_key) => Err(format!("the node lacks the master key {master_key}")),
+            Keys::Unused => Err("the node cannot read the keyring".to_owned()),
+        }
+    }
+
+    /// The error says why it cannot be decrypted.
+    pub(crate) fn hook_url(&self, record: &Record) -> Result<HookUrl, String> {
+        let (hook, annex): (_, HookAnnex) = record.annexed();
+        annex.url.map_or(Ok(hook.url), |sealed| self.open_credential(&record.id.name, &sealed).map(HookUrl))
+    }
+}
+
+impl Groups {
+    /// `None` if the credentials stay plain: the cluster has no master key, or has not reached format level 4.
+    pub(crate) async fn hook_sealer(&self, request_id: &RequestId) -> Result<Option<Sealer<'_>>, SubmitError> {
+        let is_unused = matches!(self.vault().keys().await.map_err(|_| WriteError::Overloaded)?, Keys::Unused);
+        if self.level() < Level::TEAMS || (is_unused && self.vault().master_keys().newest().is_none()) {
+            return Ok(None);
+        }
+        Ok(Some(Sealer(self, self.data_keys(request_id).await?)))
+    }
+
+    /// The operation that encrypts the credentials of a hook, if some are plain and need not be.
+    pub(crate) async fn sealing(&self, record: &Record) -> Option<ExtraOp> {
+        let (name, (hook, annex)) = (&record.id.name, record.annexed::<HookAnnex>());
+        let secrets = annex.secrets_of(&hook);
+        if annex.url.is_some() && secrets.iter().all(|secret| matches!(secret, SigningSecret::Sealed(_))) {
+            return None;
+        }
+        let sealer = self.hook_sealer(&RequestId::from_random(hook.nonce)).await.ok()??;
+        let url = annex.url.unwrap_or_else(|| sealer.text(name, &hook.url.0));
+        let secrets = secrets.into_iter().map(|secret| sealer.secret(name, secret)).collect();
+        Some(ExtraOp::SealHook { hook: name.clone(), revision: record.revision, url, secrets })
+    }
+
+    /// The error says why it cannot be decrypted.
+    pub(crate) async fn open_hook(&self, record: &Record) -> Result<OpenHook, String> {
+        let (keys, (hook, annex)) = (self.vault().keys().await.unwrap_or(Keys::Unused), record.annexed::<HookAnnex>());
+        let mut secrets = annex.secrets_of(&hook).into_iter().map(|secret| match secret {
+            SigningSecret::Plain(plain) => Ok(plain),
+            SigningSecret::Sealed(sealed) => {
+                let digits = keys.open_credential(&record.id.name, &sealed)?;
+                hex::FromHex::from_hex(digits).map(HookSecret).map_err(|_| "the secret is damaged".to_owned())
+            }
+        });
+        let (url, secret) = (keys.hook_url(record)?, secrets.next().expect("a hook has a secret")?);
+        let old_secret = secrets.flatten().next().filter(|_| annex.overlap_until > Some(self.host().clock.wall()));
+        Ok(OpenHook { hook: Hook { url, secret, ..hook }, old_secret })
+    }
+}

@@ -1,0 +1,128 @@
+//! What the author of a write should know, although it has passed. It is found afterwards, so it can refuse nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::api::groups::replica::Question;
+use crate::api::replica::prepare::schemas::Subject;
+use crate::api::{ApiHandle, Groups, ReadError, Wanted};
+use crate::apply::model_view;
+use crate::base::Level;
+use crate::base::limits::limits;
+use crate::host::StoreError;
+use crate::keys::StateView;
+use crate::model::{
+    Applied, ChangeState, Entry, Grants, HeirRules, Key, Namespace, Op, Outcome, Role, Rule, Step, Txn, Violation,
+    key_matches,
+};
+
+limits! {
+    /// How long the response to a write waits for its warnings.
+    WARNINGS_WAIT: Duration = Duration::from_secs(1);
+}
+
+/// The entries of a write. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Written {
+    keys: BTreeMap<Namespace, Vec<Key>>,
+    /// A schema could be used to guess other secrets.
+    rights: Arc<Grants>,
+}
+
+impl Written {
+    /// `None` if the operation writes no entries.
+    pub fn by(op: &Op, rights: &Arc<Grants>) -> Option<Written> {
+        let mut written = Written { keys: BTreeMap::new(), rights: rights.clone() };
+        match op {
+            Op::Set { namespace, key, .. } | Op::Delete { namespace, key } | Op::Rollback { namespace, key, .. } => {
+                written.keys.insert(namespace.clone(), vec![key.clone()]);
+            }
+            Op::Txn(txn) => written.add(txn),
+            // Its outcome has the entries.
+            Op::Review(review) if matches!(review.step, Step::Publish(_) | Step::Revert) => {}
+            _ => return None,
+        }
+        Some(written)
+    }
+
+    fn add(&mut self, txn: &Txn) {
+        txn.ops().iter().for_each(|op| self.keys.entry(op.name().0.clone()).or_default().push(op.name().1.clone()));
+    }
+
+    /// The warnings that need no schema, and the values for the advisory schemas of descendants.
+    fn read(&self, view: &StateView) -> Result<(Vec<String>, Subject), StoreError> {
+        let (mut warnings, mut subject) = (Vec::new(), Subject::default());
+        for (namespace, keys) in &self.keys {
+            let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
+            ancestors.namespaces.remove(0);
+            let advisory = HeirRules::of(&state, namespace)?.advisory;
+            for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
+                let inherited = view.effective_entry(&ancestors, key)?;
+                let Some(Entry { content, .. }) = view.entry(namespace, key)? else {
+                    let policy = advisory.get(&Rule::Required(key.clone())).filter(|_| inherited.is_none());
+                    warnings.extend(
+                        policy.map(|it| unbound(Violation::required(namespace.clone(), key.clone(), it.clone()))),
+                    );
+                    continue;
+                };
+                if let Some(secret) = inherited.filter(|it| it.content.is_sealed && !content.is_sealed) {
+                    warnings.push(plain_over_secret(namespace, &secret));
+                }
+                let matching = advisory.iter().filter_map(|(rule, prefix)| match rule {
+                    Rule::Schema { pattern, .. } if key_matches(pattern, key.as_str()) => {
+                        Some((prefix.clone(), pattern.clone()))
+                    }
+                    _ => None,
+                });
+                if !content.is_sealed || self.rights.allow(Role::Secrets, namespace) {
+                    subject.add(&state, (namespace.clone(), key.clone(), content), matching.collect())?;
+                }
+            }
+        }
+        Ok((warnings, subject))
+    }
+}
+
+pub(crate) fn plain_over_secret(heir: &Namespace, Entry { namespace, key, .. }: &Entry) -> String {
+    format!("{heir}/-/{key} is plain, and overrides a secret of {namespace}: all readers of {heir} can see it")
+}
+
+fn unbound(Violation { namespace, key, policy, message, .. }: Violation) -> String {
+    format!("{policy} inherits {namespace}/-/{key}, and its policy refuses this: {message}")
+}
+
+impl Groups {
+    /// Empty also if they cannot be read in time.
+    pub(crate) async fn warnings(&self, mut written: Written, Applied { revision, outcome }: &Applied) -> Vec<String> {
+        match outcome {
+            Outcome::Set { .. } | Outcome::Deleted | Outcome::Txn { .. } => {}
+            Outcome::Reviewed { change, .. } if !ChangeState::is_pending(change.change.state) => {
+                written.add(&change.change.draft.txn)
+            }
+            _ => return Vec::new(),
+        }
+        let (group, host) = (revision.group(), self.host());
+        let read = async {
+            match self.local(group) {
+                Some(replica) => self.warnings_in(&replica, written).await,
+                None if self.level() < Level::TEAMS => Ok(Vec::new()),
+                None => Box::pin(self.ask(group, &Wanted::default(), Question::Warnings(written))).await,
+            }
+        };
+        host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await.and_then(Result::ok).unwrap_or_default()
+    }
+
+    pub(in crate::api) async fn warnings_in(
+        &self,
+        replica: &ApiHandle,
+        written: Written,
+    ) -> Result<Vec<String>, ReadError> {
+        let (mut warnings, subject) = replica.look(&replica.view()?, move |view| Ok(written.read(view)?)).await?;
+        let violations = replica.shared.advice.violations(self.host(), self.vault(), subject).await;
+        warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
+        Ok(warnings)
+    }
+}

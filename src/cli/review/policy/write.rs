@@ -1,0 +1,178 @@
+//! `confman policy set` and `update`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::{HEADING, Whole, not_found, row, warn};
+use crate::cli::Failure;
+use crate::cli::connection::ConnectionOptions;
+use crate::cli::review::if_supported;
+use crate::cli::terminal::input;
+use crate::cli::terminal::output::{self, Screen};
+use crate::wire::{Extended, PolicyExtras, SetPolicyRequest};
+
+#[derive(clap::Args)]
+pub(super) struct Set {
+    /// The namespace of the policy.
+    prefix: String,
+    /// How many principals must approve a change. From 1 on, entries cannot be written directly.
+    #[arg(long, value_name = "COUNT")]
+    approvals: Option<u64>,
+    /// Count the approval of the author.
+    #[arg(long)]
+    self_approval: bool,
+    /// Check the keys of this pattern with the JSON Schema in this file. * matches any characters. Can be repeated.
+    #[arg(long = "schema", value_name = "PATTERN=FILE")]
+    schemas: Vec<String>,
+    /// Let the keyword format of the schemas refuse values.
+    #[arg(long)]
+    check_formats: bool,
+    /// A key that no namespace may lose. Can be repeated.
+    #[arg(long = "require", alias = "required", value_name = "KEY")]
+    required: Vec<String>,
+    /// Set the policy even if a schema refuses current values.
+    #[arg(long)]
+    force: bool,
+    /// Do not ask on a terminal before the policy is weakened.
+    #[arg(long, short)]
+    yes: bool,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+#[derive(clap::Args)]
+pub(super) struct Update {
+    /// Do not count the approval of the author.
+    #[arg(long, conflicts_with = "self_approval")]
+    no_self_approval: bool,
+    /// Do not check formats.
+    #[arg(long, conflicts_with = "check_formats")]
+    no_check_formats: bool,
+    /// Remove the schema of this pattern. Can be repeated.
+    #[arg(long, value_name = "PATTERN")]
+    remove_schema: Vec<String>,
+    /// No longer require this key. Can be repeated.
+    #[arg(long, value_name = "KEY")]
+    remove_required: Vec<String>,
+    #[command(flatten)]
+    added: Set,
+}
+
+/// All that a policy asks.
+#[derive(Default, PartialEq)]
+struct Rules {
+    base: SetPolicyRequest,
+    checks_formats: bool,
+    required: BTreeSet<String>,
+}
+
+impl Rules {
+    fn of(Extended { base, more }: &Whole) -> Rules {
+        let base = SetPolicyRequest {
+            approvals: base.approvals,
+            self_approval: base.self_approval,
+            schemas: base.schemas.clone(),
+        };
+        Rules {
+            base,
+            checks_formats: more.check_formats == Some(true),
+            required: more.required.iter().flatten().cloned().collect(),
+        }
+    }
+
+    fn add(&mut self, named: &Set, schemas: BTreeMap<String, Value>) {
+        self.base.approvals = named.approvals.unwrap_or(self.base.approvals);
+        self.base.self_approval |= named.self_approval;
+        self.base.schemas.extend(schemas);
+        self.checks_formats |= named.check_formats;
+        self.required.extend(named.required.iter().cloned());
+    }
+
+    /// What is lost if these replace the old ones.
+    fn weakened(&self, old: &Rules) -> Vec<String> {
+        let (before, after, mut lost) = (old.base.approvals, self.base.approvals, Vec::new());
+        lost.extend((after < before).then(|| format!("lowers the approvals from {before} to {after}")));
+        let counts_own = before > 0 && self.base.self_approval && !old.base.self_approval;
+        lost.extend(counts_own.then(|| "lets authors approve their own changes".to_owned()));
+        let removed = old.base.schemas.keys().filter(|pattern| !self.base.schemas.contains_key(*pattern));
+        lost.extend(removed.map(|pattern| format!("removes the schema of {pattern}")));
+        lost.extend((old.checks_formats && !self.checks_formats).then(|| "no longer checks formats".to_owned()));
+        lost.extend(old.required.difference(&self.required).map(|key| format!("no longer requires {key}")));
+        lost
+    }
+}
+
+pub(super) fn set(named: &Set) -> Result<(), Failure> {
+    let mut rules = Rules::default();
+    rules.add(named, read_schemas(&named.schemas)?);
+    write(named, current(named)?.as_ref(), rules, ". `confman policy update` keeps all that you do not name")
+}
+
+pub(super) fn update(
+    Update { no_self_approval, no_check_formats, remove_schema, remove_required, added }: &Update,
+) -> Result<(), Failure> {
+    let (schemas, old) = (read_schemas(&added.schemas)?, current(added)?.ok_or_else(|| not_found(&added.prefix))?);
+    let mut rules = Rules::of(&old);
+    rules.base.self_approval &= !no_self_approval;
+    rules.checks_formats &= !no_check_formats;
+    if let Some(pattern) = remove_schema.iter().find(|pattern| rules.base.schemas.remove(*pattern).is_none()) {
+        return Err(Failure::not_found(format!("nothing was changed: the policy has no schema for {pattern}")));
+    }
+    if let Some(key) = remove_required.iter().find(|key| !rules.required.remove(*key)) {
+        return Err(Failure::not_found(format!("nothing was changed: the policy does not require {key}")));
+    }
+    rules.add(added, schemas);
+    write(added, Some(&old), rules, "")
+}
+
+fn current(Set { prefix, connection, .. }: &Set) -> Result<Option<Whole>, Failure> {
+    connection.run_linearizable(async |client| Ok(client.resource(prefix).await?))
+}
+
+fn write(
+    Set { prefix, force, yes, connection, .. }: &Set,
+    old: Option<&Whole>,
+    new: Rules,
+    advice: &str,
+) -> Result<(), Failure> {
+    let (format, before) = (connection.format()?, old.map(Rules::of).unwrap_or_default());
+    let lost = new.weakened(&before);
+    if !lost.is_empty() {
+        output::note(&format!("warning: this {}{advice}", lost.join(", and ")));
+        if !yes {
+            output::confirm(&format!("Weaken the policy of {prefix}?"))?;
+        }
+    }
+    // Older nodes refuse these members.
+    let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
+    let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
+    let request = Extended::new(new.base, PolicyExtras { check_formats, required });
+    let policy = connection.run(async |client| {
+        let revision = old.map(|old| old.revision.as_str());
+        let policy =
+            if_supported(revision, |revision| client.replace_policy(prefix, &request, revision, *force)).await?;
+        // The body has all of them.
+        client.take_warnings();
+        Ok(policy)
+    })?;
+    warn(&policy.more);
+    output::print_painted_result(format, &policy, &Screen::stdout().table(HEADING, &[row(policy.base.clone())]))
+}
+
+fn read_schemas(options: &[String]) -> Result<BTreeMap<String, Value>, Failure> {
+    let mut schemas = BTreeMap::new();
+    for option in options {
+        let (pattern, file) = option.split_once('=').ok_or_else(|| {
+            Failure::invalid(format!("invalid --schema {option:?}: use PATTERN=FILE, like limits=limits.json"))
+        })?;
+        let text = if file == "-" { input::stdin() } else { input::file(file.as_ref()) };
+        let text = text.map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?;
+        let schema: Value = serde_json::from_str(&text)
+            .map_err(|error| Failure::invalid(format!("invalid JSON in {file}: {error}")))?;
+        if schemas.insert(pattern.to_owned(), schema).is_some() {
+            return Err(Failure::invalid(format!("the pattern {pattern:?} has two schemas")));
+        }
+    }
+    Ok(schemas)
+}

@@ -1,0 +1,136 @@
+//! What a reviewer sees of a change request.
+
+use std::collections::BTreeMap;
+use std::slice::from_ref;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    ApprovalTerms, CHANGE_BYTES_MAX, ChangeRequest, Compare, Entry, Key, KeyState, Namespace, Policies, Reach, Record,
+    TxnOp, View, lineage_in,
+};
+use crate::base::{Level, LogId, WallTime};
+
+/// A change request, compared with the current entries and policies.
+///
+/// This type cannot grow. So from format level 4 on, two lists of a pending one continue after the last operation:
+/// `change.base` with the inherited entry for each operation, and `reach` with each namespace that lacks approvals, and
+/// their number.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeView {
+    pub id: String,
+    pub revision: LogId,
+    pub updated_at: WallTime,
+    pub change: ChangeRequest,
+    pub approvals_needed: u32,
+    /// The entries that prevent its publishing.
+    pub moved: Vec<Moved>,
+    /// For each operation, while the change request is open.
+    pub reach: Vec<Reach>,
+}
+
+/// An entry that has changed since a change request has recorded it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Moved {
+    pub namespace: Namespace,
+    pub key: Key,
+    /// `None` if it is absent, or if the entries before it have more than [`CHANGE_BYTES_MAX`].
+    pub live: Option<Entry>,
+}
+
+/// The entries that do not have these revisions.
+pub(super) fn moved<V: View>(view: &V, expected: Vec<Compare>) -> Result<Vec<Moved>, V::Error> {
+    let (mut moved, mut bytes) = (Vec::new(), 0);
+    for Compare { namespace, key, revision } in expected {
+        let live = view.key(&namespace, &key)?.and_then(KeyState::live);
+        if live.as_ref().map(|entry| entry.revision) != revision {
+            bytes += live.as_ref().map_or(0, |entry| entry.content.value.len());
+            moved.push(Moved { namespace, key, live: live.filter(|_| bytes <= CHANGE_BYTES_MAX) });
+        }
+    }
+    Ok(moved)
+}
+
+impl ChangeView {
+    pub fn of<V: View>(view: &V, record: &Record) -> Result<ChangeView, V::Error> {
+        let change = ChangeRequest::of(record, view.restored());
+        let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
+        let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
+        let (id, revision, updated_at) = (record.id.name.clone(), record.revision, record.updated_at);
+        let reach = if change.state.is_open() { Reach::of(view, change.draft.txn.ops())? } else { Vec::new() };
+        let mut shown = ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach };
+        if view.level() >= Level::TEAMS {
+            shown.veil_old_values(view)?;
+            if shown.change.state.is_pending() {
+                let lacking = record.annexed::<ApprovalTerms>().1.shortfalls(view, &shown.change)?.into_iter();
+                shown
+                    .reach
+                    .extend(lacking.map(|it| Reach { count: (it.needs - it.has).into(), named: vec![it.namespace] }));
+                shown.change.base.extend(inherited(view, &shown.change, record)?);
+            }
+        }
+        Ok(shown)
+    }
+
+    /// For each operation, the inherited entry that it replaces or uncovers.
+    #[cfg(feature = "node")]
+    pub(crate) fn inherited(&self) -> &[Option<Entry>] {
+        self.change.base.get(self.change.draft.txn.ops().len()..).unwrap_or_default()
+    }
+
+    /// The number of approvals that each namespace still needs.
+    #[cfg(feature = "node")]
+    pub(crate) fn missing_approvals(&self) -> impl Iterator<Item = (&Namespace, u64)> {
+        self.reach.iter().skip(self.change.draft.txn.ops().len()).filter_map(|it| Some((it.named.first()?, it.count)))
+    }
+
+    /// Hides the plain values of entries that have become secrets.
+    fn veil_old_values<V: View>(&mut self, view: &V) -> Result<(), V::Error> {
+        let ChangeRequest { draft, base, .. } = &mut self.change;
+        let bases = base.iter_mut().flatten().map(|entry| (&entry.namespace, &entry.key, &mut entry.content));
+        for (namespace, key, content) in bases.chain(draft.txn.contents_mut()) {
+            if matches!(view.key(namespace, key)?, Some(KeyState::Live(now)) if now.content.is_sealed) {
+                content.veil();
+            }
+        }
+        Ok(())
+    }
+
+    /// The size of its values and comments.
+    pub fn bytes(&self) -> usize {
+        let live = self.moved.iter().filter_map(|moved| moved.live.as_ref());
+        let entries = self.change.base.iter().flatten().chain(live).map(|entry| entry.content.value.len());
+        let comments = self.change.comments.iter().map(|comment| comment.text.len());
+        let reached = self.reach.iter().flat_map(|reach| &reach.named).map(|namespace| namespace.as_str().len());
+        entries.chain(reached).chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
+    }
+}
+
+/// A new entry replaces what its namespace inherits now. A delete uncovers what it inherits after all operations.
+fn inherited<V: View>(view: &V, change: &ChangeRequest, record: &Record) -> Result<Vec<Option<Entry>>, V::Error> {
+    let ops = BTreeMap::from_iter(change.draft.txn.ops().iter().map(|op| (op.name(), op)));
+    let (mut all, mut bytes) = (Vec::new(), 0);
+    for (op, base) in change.draft.txn.ops().iter().zip(&change.base) {
+        let ((namespace, key), is_delete) = (op.name(), matches!(op, TxnOp::Delete { .. }));
+        let entry_of = |ancestor: &Namespace| match ops.get(&(ancestor, key)).filter(|_| is_delete) {
+            None => Ok(view.key(ancestor, key)?.and_then(KeyState::live)),
+            Some(TxnOp::Delete { .. }) => Ok(None),
+            Some(TxnOp::Set { content, .. }) => Ok(Some(Entry {
+                namespace: ancestor.clone(),
+                key: key.clone(),
+                content: content.clone(),
+                version: 0,
+                revision: record.revision,
+                created_at: record.updated_at,
+                updated_at: record.updated_at,
+                updated_by: String::new(),
+            })),
+        };
+        let is_wanted = (is_delete || base.is_none()) && bytes <= CHANGE_BYTES_MAX;
+        let lineage = if is_wanted { lineage_in(view, from_ref(namespace))? } else { Vec::new() };
+        let found = lineage.iter().skip(1).find_map(|ancestor| entry_of(ancestor).transpose()).transpose()?;
+        bytes += found.as_ref().map_or(0, |entry| entry.content.value.len());
+        all.push(found);
+    }
+    Ok(all)
+}

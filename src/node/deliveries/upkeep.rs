@@ -1,0 +1,55 @@
+//! The leader of group 0 encrypts the credentials of older hooks, and tells deleted ones of their end.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use super::courier::{BACKOFF_MIN, bare};
+use crate::base::LogIndex;
+use crate::hooks::{self, Message};
+use crate::host::Work;
+use crate::model::{EndedHook, Hook, Record, ResourceOp};
+use crate::node::duties::{CHECK_INTERVAL, Duties};
+
+/// A hook is often deleted because its receiver is gone.
+const LAST_MESSAGE_ATTEMPTS: u32 = 4;
+
+pub(super) async fn run(duties: Duties) {
+    let (Duties { host, main, groups, api, .. }, mut running) = (&duties, BTreeMap::<String, Weak<Record>>::new());
+    loop {
+        host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
+        if !duties.leads() {
+            continue;
+        }
+        running.retain(|_, task| task.strong_count() > 0);
+        for ended in duties.records::<EndedHook>(main, usize::MAX).await.into_iter().flatten().map(Arc::new) {
+            running.entry(ended.id.name.clone()).or_insert_with(|| {
+                host.spawn("hook", end(duties.clone(), ended.clone()));
+                Arc::downgrade(&ended)
+            });
+        }
+        for record in duties.records::<Hook>(main, usize::MAX).await.into_iter().flatten() {
+            if !Hook::is_paused(&record, groups.restored())
+                && let Some(op) = groups.sealing(&record).await
+            {
+                drop(duties.write(api, op.into()).await);
+            }
+        }
+    }
+}
+
+async fn end(duties: Duties, ended: Arc<Record>) {
+    let (Duties { host, main, groups, api, .. }, revision, EndedHook(record)) = (&duties, ended.revision, ended.body());
+    let (view, before) = (main.view(), (LogIndex(revision.index.0 - 1), u32::MAX));
+    let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
+    let message = Message { revision, records: events.iter().map(bare).collect(), ..Message::default() };
+    // A restore fires nothing.
+    let attempts = if Hook::is_paused(&ended, groups.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS };
+    for number in 0..attempts {
+        let hook = groups.open_hook(&record).await;
+        if hooks::send_message(host, groups.receivers(), hook, message.clone()).await.0.is_delivered() {
+            break;
+        }
+        host.sleep(BACKOFF_MIN.get() * (1 << number)).await;
+    }
+    drop(duties.write(api, ResourceOp::delete::<EndedHook>(&ended.id.name)).await);
+}

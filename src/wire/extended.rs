@@ -1,0 +1,41 @@
+//! New members of released types, which cannot get new fields.
+
+use std::ops::Deref;
+
+use serde::{Deserialize, Serialize};
+
+/// One JSON object with the members of both.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Extended<B, M> {
+    #[serde(flatten)]
+    pub base: B,
+    #[serde(flatten)]
+    pub more: M,
+}
+
+impl<B, M> Extended<B, M> {
+    pub fn new(base: B, more: M) -> Extended<B, M> {
+        Extended { base, more }
+    }
+}
+
+impl<B, M> Deref for Extended<B, M> {
+    type Target = B;
+
+    fn deref(&self) -> &B {
+        &self.base
+    }
+}
+
+/// Adds the members of `M` to the schema of a released type. They are all optional.
+#[cfg(feature = "node")]
+pub(super) fn add_members<M: schemars::JsonSchema>(schema: &mut schemars::Schema) {
+    let settings = schemars::generate::SchemaSettings::draft2020_12().with(|it| it.inline_subschemas = true);
+    let more = M::json_schema(&mut settings.into_generator()).remove("properties");
+    if let (Some(serde_json::Value::Object(members)), Some(serde_json::Value::Object(more))) =
+        (schema.get_mut("properties"), more)
+    {
+        members.extend(more);
+    }
+}
