@@ -9,8 +9,8 @@ use crate::base::{LogId, sha256};
 use crate::host::{KeyRange, StoreError};
 use crate::keys::{RowError, Space, Steps, audit, changes, config, dedup, history, resources};
 use crate::model::{
-    ApprovalTerms, ChangeRequest, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource, StoredOutcome,
-    View, encode_annexed,
+    ApprovalTerms, ChangeRequest, ChangeState, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource,
+    StoredOutcome, View, encode_annexed,
 };
 
 /// Decides which copies of a value go.
@@ -116,6 +116,11 @@ impl Overlay<'_> {
                 || record.body::<ChangeRequest>().draft.txn.ops().iter().any(|op| op.name() == (namespace, key));
             Ok(record.namespaces.contains(namespace) && has_op())
         })
+    }
+
+    pub(super) fn id_and_state(&self, change_row: &[u8]) -> Result<(String, ChangeState), StoreError> {
+        let record = self.decoded(change_row, resources::decode)?;
+        Ok((record.id.name.clone(), record.body::<ChangeRequest>().state))
     }
 
     /// The keys of the wanted rows, as of now in the batch.

@@ -16,9 +16,9 @@ use crate::keys::{
     namespace_history, namespaces, quotas, resources, terms,
 };
 use crate::model::{
-    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, Counted, CursorKey, Effects, Erasure, IdempotencyKey,
-    Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource,
-    Usage, View,
+    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, ChangeState, Counted, CursorKey, Effects, Erasure,
+    IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record,
+    Registry, Resource, Usage, View,
 };
 
 limits! {
@@ -505,8 +505,8 @@ impl View for Overlay<'_> {
         (rows.len() <= limit).then(|| names.collect()).transpose()
     }
 
-    fn is_proposed(&self, namespace: &Namespace, key: &Key) -> Result<bool, StoreError> {
-        Ok(!self.changes_of(namespace, key)?.is_empty())
+    fn proposals(&self, namespace: &Namespace, key: &Key) -> Result<Vec<(String, ChangeState)>, StoreError> {
+        self.changes_of(namespace, key)?.iter().map(|row_key| self.id_and_state(row_key)).collect()
     }
 
     fn restored(&self) -> Option<LogIndex> {

@@ -19,10 +19,10 @@ use self::quotas::Quotas;
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, Command, Content, Counted, CursorKey, Digest,
-    Effects, Entry, EventId, ExtraOp, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord,
-    Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn,
-    TxnOp, Usage,
+    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, ChangeState, Command, Content, Counted, CursorKey,
+    Digest, Effects, Entry, EventId, ExtraOp, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace,
+    NamespaceRecord, Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings,
+    Tombstone, Txn, TxnOp, Usage,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
@@ -96,9 +96,9 @@ pub trait View {
     ) -> Result<Option<BTreeSet<(Namespace, Key)>>, Self::Error> {
         Ok(None)
     }
-    /// Whether any change request has an operation on this entry.
-    fn is_proposed(&self, _namespace: &Namespace, _key: &Key) -> Result<bool, Self::Error> {
-        Ok(false)
+    /// The ids and states of the change requests with an operation on this entry.
+    fn proposals(&self, _namespace: &Namespace, _key: &Key) -> Result<Vec<(String, ChangeState)>, Self::Error> {
+        Ok(Vec::new())
     }
     /// The last entry of the backup from which the group was last restored.
     fn restored(&self) -> Option<LogIndex> {
@@ -303,6 +303,7 @@ impl<V: View> Transition<'_, V> {
             ExtraOp::EraseCopies(namespace, key) => self.erase(&namespace, &key, false),
             ExtraOp::Approve(review, key) => self.review(&review, Some(key)),
             ExtraOp::VoidApprovals { id, keys, .. } => self.void_approvals(&id, &keys, None).map(|()| Outcome::None),
+            ExtraOp::GiveUpTimer { id, .. } => self.give_up_timer(&id),
             ExtraOp::Delivered(progress) => self.advance_hooks(&progress),
             ExtraOp::SkipMessage { hook, revision } => self.skip_message(&hook, revision),
             ExtraOp::RotateHook { hook, secret, keep_old } => self.rotate_hook(&hook, secret, keep_old),

@@ -32,6 +32,8 @@ pub enum ExtraOp {
     RotateHook { hook: String, secret: SigningSecret, keep_old: Duration },
     /// Replaces the credentials of a hook with their encrypted forms, if it still has this revision.
     SealHook { hook: String, revision: LogId, url: String, secrets: Vec<SigningSecret> },
+    /// Ends the timer of a change request that would write a secret whose master key is lost.
+    GiveUpTimer { home: Namespace, id: String },
 }
 
 impl Resource for ExtraOp {
@@ -74,6 +76,7 @@ impl From<ExtraOp> for Op {
             ExtraOp::SkipMessage { .. } => ("skip-message", None),
             ExtraOp::RotateHook { .. } => ("rotate-hook", None),
             ExtraOp::SealHook { .. } => ("seal-hook", None),
+            ExtraOp::GiveUpTimer { home, .. } => ("give-up-timer", Some(home)),
         };
         let id = ResourceId { kind: ExtraOp::KIND.byte, name: name.to_owned(), home: home.cloned() };
         Op::Resource(Box::new(ResourceOp { id, set: Some(([].into(), encode(&op))) }))

@@ -113,18 +113,28 @@ impl<R: AsyncRuntime> StateMachine<R> {
     }
 
     async fn replay(&self, first: LogIndex, last: LogIndex) -> Result<Vec<Option<Applied>>, ApplyError> {
-        let mut applied = self.apply.reopen().await?;
-        if self.wal.purged().is_some_and(|purged| applied.is_none_or(|applied| applied.index < purged.index)) {
-            let snapshot = self.snapshots.current().ok_or(ApplyError::Empty)?;
-            self.install_rows(&snapshot, &Arc::default()).await?;
-            applied = Some(snapshot.meta().last);
-        }
+        let applied = self.apply.reopen().await?;
         let log_error = |error: io::Error| ApplyError::File { path: "log".to_owned(), what: error.to_string() };
         let mut next = applied.map_or(LogIndex(0), |applied| applied.index.next());
         // Entries that had been committed after all have no result.
-        let mut answers: Vec<Option<Applied>> = (first.0..next.0.clamp(first.0, last.0 + 1)).map(|_| None).collect();
+        let before = |next: LogIndex| (next.0.clamp(first.0, last.0 + 1) - first.0) as usize;
+        let mut answers: Vec<Option<Applied>> = (0..before(next)).map(|_| None).collect();
         while next <= last {
             let entries = self.wal.read(next, last.next(), APPEND_BYTES.get()).await.map_err(log_error)?;
+            // A snapshot can be finished at any time during the replay, and the log is then purged.
+            if entries.first().is_none_or(|entry| entry.id.index != next)
+                && self.wal.purged().is_some_and(|purged| next <= purged.index)
+            {
+                let snapshot = self
+                    .snapshots
+                    .current()
+                    .filter(|snapshot| next <= snapshot.meta().last.index)
+                    .ok_or(ApplyError::Empty)?;
+                self.install_rows(&snapshot, &Arc::default()).await?;
+                next = snapshot.meta().last.index.next();
+                answers.resize_with(before(next), || None);
+                continue;
+            }
             let entries = entries.into_iter().map(|entry| Ok(apply_entry(codec::raft_entry(entry)?)));
             let entries = entries.collect::<io::Result<Vec<_>>>().map_err(log_error)?;
             let from = next;

@@ -174,8 +174,8 @@ fn configuration_in_git_as_the_page_says() {
         cluster.url(1)
     );
     let Some(tried) = Tried::pages_after(&prelude, &["src/docs/git.md"], false) else { return };
-    tried.says("could not check what only a write to shop/prod would show");
-    tried.says("```diff\n- timeout [from shop/base]: 30\n+ timeout: 60\n```");
+    tried.says("could not check what only a write to shop/prod/web would show");
+    tried.says("```diff\n- timeout [from shop/base/web]: 30\n+ timeout: 60\n```");
     tried.says("created change");
     tried.says("oidc:repo:example/config:ref:refs/heads/main");
     tried.says("the timeout is 60");

@@ -2,10 +2,12 @@
 
 mod commands;
 mod consul;
+mod erasure;
 mod folder;
 mod inheritance;
 mod plans;
 mod secrets;
+mod teams;
 
 use std::io::Write;
 use std::process::{Output, Stdio};
@@ -30,7 +32,7 @@ pub fn give_keys(cluster: &mut Cluster, id: u64, keys: &str) {
 }
 
 /// A running cluster whose nodes have a master key.
-fn with_keys(count: u64) -> Cluster {
+pub fn with_keys(count: u64) -> Cluster {
     let mut cluster = Cluster::prepare(count, KEY_FILE);
     for id in 1..=count {
         give_keys(&mut cluster, id, &master_key('1'));
@@ -41,17 +43,17 @@ fn with_keys(count: u64) -> Cluster {
 
 impl User<'_> {
     #[track_caller]
-    fn put(&self, path: &str, value: &str) -> Value {
+    pub fn put(&self, path: &str, value: &str) -> Value {
         self.send(&format!("PUT config/{path}"), json!({ "value": value })).with_status(&[200, 201]).unwrap().json()
     }
 
     #[track_caller]
-    fn put_secret(&self, path: &str, value: &str) -> Value {
+    pub fn put_secret(&self, path: &str, value: &str) -> Value {
         let new = json!({ "value": value, "secret": true });
         self.send(&format!("PUT config/{path}"), new).with_status(&[200, 201]).unwrap().json()
     }
 
-    fn inherit(&self, namespace: &str, parents: &[&str]) -> Answer {
+    pub fn inherit(&self, namespace: &str, parents: &[&str]) -> Answer {
         self.send(&format!("PUT namespaces/{namespace}"), json!({ "parents": parents }))
     }
 
@@ -66,7 +68,7 @@ impl User<'_> {
     }
 
     #[track_caller]
-    fn says(&self, words: &str, code: i32, part: &str) -> String {
+    pub fn says(&self, words: &str, code: i32, part: &str) -> String {
         let (ended, printed) = self.run(words, "");
         assert!(ended == code && printed.contains(part), "{words}: exit code {ended}\n{printed}");
         printed

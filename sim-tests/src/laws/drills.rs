@@ -12,3 +12,4 @@ pub const COSTS: &str = "a load stays within its budget";
 pub const REPAIRS: &str = "a node with a broken disk says so, and recovers";
 /// Source: "Health checks" and "Move a node to another address" in the guide on operation.
 pub const MEETINGS: &str = "nodes find each other";
+pub const ERASURE: &str = "an erased value leaves all responses and files";

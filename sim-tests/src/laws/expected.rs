@@ -18,6 +18,7 @@ pub fn expected(law: &'static str) -> &'static str {
         cut_off::NAME => "A node without contact to a leader refuses requests for new data.",
         damage::NAME => "A node that reads damaged data repairs it, or stops and names the file.",
         deaths::NAME => "A node stops itself only after an error of its disk.",
+        drills::ERASURE => "After 30 seconds, no response and no file of a node has an erased value.",
         drills::COSTS => "A load needs no more time, frames, reads and writes than its budget allows.",
         drills::LIMITS => "A request at a documented limit succeeds, and one beyond it is refused.",
         drills::MEETINGS => "A new cluster waits for its members, and members with new addresses are found.",

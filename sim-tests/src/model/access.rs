@@ -20,6 +20,8 @@ const SECRETS_KEPT: usize = 31;
 #[derive(Clone)]
 pub struct Caller {
     pub principal: String,
+    /// See [`key_id`].
+    pub key: Option<String>,
     grants: Vec<Grant>,
 }
 
@@ -46,6 +48,11 @@ struct Secret {
 /// A status with its problem type.
 type Refusal = (u16, &'static str);
 
+/// Tells an API key from a later one with the same name.
+pub fn key_id(row: &Value) -> String {
+    format!("{} {}", text(&row["name"]), text(&row["createdAt"]))
+}
+
 impl Caller {
     /// Whether it has the role on a namespace, or on any.
     pub fn has(&self, needed: Role, namespace: Option<&str>) -> bool {
@@ -63,7 +70,7 @@ impl Caller {
 
     /// A node that writes by itself.
     pub fn leader() -> Caller {
-        Caller { principal: "confman".to_owned(), grants: vec![(Role::Admin, String::new())] }
+        Caller { principal: "confman".to_owned(), key: None, grants: vec![(Role::Admin, String::new())] }
     }
 }
 
@@ -76,7 +83,7 @@ pub fn grants_of(key: &Value) -> impl Iterator<Item = (Role, &str)> {
 
 impl Default for Secrets {
     fn default() -> Secrets {
-        let admin = Caller { principal: ADMIN.to_owned(), grants: vec![(Role::Admin, String::new())] };
+        let admin = Caller { principal: ADMIN.to_owned(), key: None, grants: vec![(Role::Admin, String::new())] };
         Secrets { admin, all: Vec::new() }
     }
 }
@@ -134,7 +141,11 @@ impl Secrets {
             self.all.push(Secret {
                 text: told.and_then(|told| Some(told.body["secret"].as_str()?.to_owned())),
                 key: key.clone(),
-                caller: Caller { principal: text(&row["principal"]).to_owned(), grants: grants.unwrap_or_default() },
+                caller: Caller {
+                    principal: text(&row["principal"]).to_owned(),
+                    key: Some(key_id(row)),
+                    grants: grants.unwrap_or_default(),
+                },
                 made: stamp.at,
                 until,
                 ended: None,

@@ -58,6 +58,7 @@ impl Audit<'_> {
         let key = match id {
             Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) | Id::Hook(key) => Some(key),
             Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) | Id::Keyring => None,
+            Id::Event(key) => key.as_ref(),
         };
         let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == stamp.at).count();
         let hash = |number| variable(format_args!("hash {number}"));
@@ -112,9 +113,11 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
         Id::Entry(_) => format!("{} {} {}", xxh3_64(text(&row["value"]).as_bytes()), row["type"], row["labels"]),
         Id::Namespace(_) => format!("{} {} {}", row["description"], row["owner"], row["parents"]),
         Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
-        Id::Key(_) | Id::Group(_) | Id::Keyring => describe(row),
-        Id::Policy(_) => format!("{} {} {}", row["approvals"], row["selfApproval"], row["schemas"]),
-        Id::Hook(_) => format!("{} {} {} {}", row["namespace"], row["actions"], row["format"], row["values"]),
+        Id::Key(_) | Id::Group(_) | Id::Keyring | Id::Event(_) => describe(row),
+        Id::Policy(_) => format!("{} {} {} {}", row["required"], row["approvals"], row["selfApproval"], row["schemas"]),
+        Id::Hook(_) => {
+            format!("{} {} {} {} {}", row["effective"], row["namespace"], row["actions"], row["format"], row["values"])
+        }
         Id::Change(_) => return Some(row["digest"].clone()),
     };
     Some(variable(format_args!("digest {content}")))
@@ -144,7 +147,13 @@ impl Reading<'_> {
     pub(super) fn check_audit(&mut self, read: &Read, namespace: Option<&str>, version: LogId) -> Result<(), String> {
         let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
         self.check_status(200)?;
-        let is_shown = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);
+        let heir = namespace.filter(|_| self.request.is_effective);
+        // The state at the floor decides about older events, and a split may take a former parent away.
+        if heir.is_some() && (logs.has_groups() || logs.floor(GroupId::MAIN, u64::MAX).most > 0) {
+            return Ok(());
+        }
+        let is_own = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);
+        let is_shown = |it: &Change| is_own(it) || heir.is_some_and(|heir| state.has_inherited(heir, it, logs));
         let position = match self.continued() {
             Some(position) => position,
             None if self.request.is_head => return Ok(()),

@@ -3,14 +3,15 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use confman::base::LogId;
 use serde_json::Value;
 
-use super::Expected;
 use super::access::Caller;
 use super::reads::Reading;
 use super::request::{Content, Name, Ops, Role};
-use super::state::{Cut, Id, State, text};
+use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
+use super::{Expected, Logs};
 
 /// The maximum number of namespaces in a line from a child to an ancestor.
 const LEVELS_MAX: usize = 8;
@@ -51,6 +52,22 @@ impl State {
     pub fn sources(&self, namespace: &str, cut: &Cut) -> Vec<String> {
         let inherited = self.parents(namespace, cut).into_iter().flat_map(|parent| self.sources(parent, cut));
         [namespace.to_owned()].into_iter().chain(inherited).collect()
+    }
+
+    /// Whether a change of an ancestor has reached a namespace.
+    pub fn has_inherited(&self, heir: &str, change: &Change, logs: &Logs) -> bool {
+        let key = match &change.id {
+            Id::Entry((_, key)) => key,
+            Id::Namespace(_) if change.notes.iter().any(|(member, _)| *member == "detail") => "",
+            _ => return false,
+        };
+        [0, 1].map(|back| logs.cut(change.stamp.at.group(), change.stamp.at.index.0 - back)).iter().all(|cut| {
+            let sources = self.sources(heir, cut);
+            sources
+                .iter()
+                .position(|it| *it == change.namespace)
+                .is_some_and(|n| self.winner(&sources[..n], key, cut).is_none())
+        })
     }
 
     /// The entry that wins.
@@ -105,8 +122,10 @@ impl Writing<'_> {
         {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
+        let overridden = self.obeys_approvals([path])?;
+        self.keeps_required_keys(path, &[], Some(parents))?;
         let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };
-        Ok(vec![("detail", format!("parents: {names}").into()), ("override", self.obeys_approvals([path])?.into())])
+        Ok(vec![("detail", format!("parents: {names}").into()), ("override", overridden.into())])
     }
 
     pub(super) fn has_no_children(&self, path: &str) -> Result<(), Expected> {
@@ -148,6 +167,45 @@ impl Reading<'_> {
     pub(super) fn seen<'v>(&self, entry: &'v Value, namespace: &str) -> Option<Cow<'v, Value>> {
         let is_masked = self.request.is_masked;
         (is_masked || self.caller.may_see(entry)).then(|| shown(entry, namespace, is_masked))
+    }
+
+    /// An old plain value reads like a secret while its entry is one. The node has read in a state from `since` on. Where
+    /// those differ, `is_hidden` tells what it has done.
+    pub(super) fn veiled_since<'v>(
+        &self,
+        entry: &'v Value,
+        since: Option<LogId>,
+        is_hidden: impl Fn() -> bool,
+    ) -> Cow<'v, Value> {
+        let changes =
+            self.state.changes(&Id::Entry((text(&entry["namespace"]).to_owned(), text(&entry["key"]).to_owned())));
+        let makes_secret = |it: &Change| it.after.as_deref().is_some_and(is_secret);
+        if is_secret(entry) || !changes.clone().any(makes_secret) {
+            return Cow::Borrowed(entry);
+        }
+        let since = since.filter(|_| !self.logs.has_groups()).max(revision(entry));
+        let known = changes.clone().filter(|it| Some(it.stamp.at) <= since).count();
+        let end = self.exchange.response.as_ref().map(|(end, _)| *end);
+        let mut states =
+            changes.skip(known.saturating_sub(1)).take_while(|it| end.is_none_or(|end| it.stamp.asked <= end));
+        let mut row = Cow::Borrowed(entry);
+        if states.clone().any(makes_secret) && (states.all(makes_secret) || is_hidden()) {
+            row.to_mut()["secret"] = true.into();
+        }
+        row
+    }
+
+    /// The same for a read of a state.
+    pub(super) fn veiled<'v>(&self, entry: &'v Value) -> Cow<'v, Value> {
+        self.veiled_since(entry, self.told.version, || {
+            let body = &self.told.body;
+            let items = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
+            let is_same =
+                |it: &Value| ["key", "revision"].iter().all(|name| it[name].is_null() || it[name] == entry[name]);
+            matches!(self.told.status.as_u16(), 400 | 403)
+                || body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
+                || items.chain([body]).any(|it| is_same(it) && is_secret(it))
+        })
     }
 
     /// Whether a split may have taken a former parent away, so that the past cannot be read.

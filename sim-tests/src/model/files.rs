@@ -16,7 +16,11 @@ impl Reading<'_> {
         if told.status == 413 && entries.iter().map(|it| text(&it["value"]).len()).sum::<usize>() > LARGE_FILE_BYTES {
             return Ok(());
         }
-        match entries.iter().find(|entry| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry))) {
+        match entries
+            .iter()
+            .map(|entry| self.veiled(entry))
+            .find(|entry| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry)))
+        {
             Some(_) => return self.check_status(if request.is_masked { 400 } else { 403 }),
             None => self.check_condition()?,
         }

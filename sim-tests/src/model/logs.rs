@@ -32,7 +32,7 @@ pub struct Checked {
     pub policies: BTreeMap<String, LogId>,
     /// The revision of the row that the values are from, if the request does not contain them.
     pub source: Option<LogId>,
-    /// When descendants of these namespaces last added or removed one of the policies.
+    /// When descendants of these namespaces last changed what they ask of them.
     pub heirs: Option<LogId>,
 }
 
@@ -52,6 +52,12 @@ pub enum Does {
     Prepare(Vec<String>),
     /// Ends the copying for this group.
     Born(GroupId),
+    /// A node reports to another group that these keys are revoked.
+    Void {
+        change: String,
+        keys: Vec<String>,
+        request: String,
+    },
     /// The leader fires the timer of a change request, because the clocks of a majority have passed `agreed`.
     Fire {
         change: String,

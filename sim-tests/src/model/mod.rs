@@ -293,9 +293,7 @@ impl Model {
         }
         let read = match &request.op {
             Op::Read(read) => read,
-            Op::Write(write) => {
-                return self.executions.check(exchange, told).and(self.check_no_violation(exchange, caller, write));
-            }
+            Op::Write(_) => return self.executions.check(exchange, told),
         };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)

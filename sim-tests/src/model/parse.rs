@@ -62,6 +62,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         seen: Vec::new(),
         is_linearizable: http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
         tags: http.condition(|tag| Some(opaque(tag).to_owned())),
+        condition: http.condition(revision_in),
         limit: http.parameter("limit").map_or(DEFAULT_LIMIT, |limit| limit.parse().unwrap_or(0)),
         cursor: http.parameter("cursor").map(str::to_owned),
         is_misspelt: http.parameter("typo").is_some() || http.body.get("typo").is_some(),
@@ -146,7 +147,7 @@ impl Http<'_> {
             ("PUT", "policies", [path]) => {
                 let policy = json!({
                     "approvals": or("approvals", json!(0)), "selfApproval": or("selfApproval", json!(false)),
-                    "schemas": or("schemas", json!({})),
+                    "schemas": or("schemas", json!({})), "required": body["required"],
                 });
                 Write::SetPolicy {
                     path: (*path).to_owned(),
@@ -159,6 +160,7 @@ impl Http<'_> {
                 let hook = json!({
                     "url": body["url"], "namespace": body["namespace"], "actions": or("actions", json!([])),
                     "format": or("format", json!("json")), "values": or("values", json!(false)),
+                    "effective": body["effective"],
                 });
                 Write::SetHook((*name).to_owned(), hook)
             }

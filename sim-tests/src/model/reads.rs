@@ -181,8 +181,8 @@ impl Reading<'_> {
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
             Read::Entry { name: (namespace, key), is_raw, .. } => {
-                let row = state.winner(&self.sources(namespace, cut), key, cut);
-                match row.map(|row| self.seen(row, namespace)) {
+                let row = state.winner(&self.sources(namespace, cut), key, cut).map(|row| self.veiled(row));
+                match row.as_deref().map(|row| self.seen(row, namespace)) {
                     Some(None) => self.check_all(&Expected::problem(403, "forbidden")),
                     Some(Some(entry)) if *is_raw && entry["value"].is_null() => self.check_status(400),
                     entry => {
@@ -204,6 +204,8 @@ impl Reading<'_> {
                 self.check_condition()?;
                 self.check_named("revision", group, cut)?;
                 let is_masked = self.request.is_masked || fields.as_ref().is_some_and(|it| !it.contains("value"));
+                let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
+                let entries = Vec::from_iter(entries.into_iter().map(|entry| self.veiled(entry)));
                 let item = |(number, entry): (usize, _)| match shown(entry, &filter.namespace, is_masked) {
                     _ if !is_masked && !caller.may_see(entry) => {
                         Item::of_key(number, text(&entry["key"]), Place::Withheld)
@@ -211,8 +213,7 @@ impl Reading<'_> {
                     entry if let Some(fields) = fields => Item::new(number, Cow::Owned(only(&entry, fields))),
                     entry => Item::new(number, entry),
                 };
-                let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
-                self.check_page(position, entries.into_iter().enumerate().skip(*next).map(item))
+                self.check_page(position, entries.iter().map(Cow::as_ref).enumerate().skip(*next).map(item))
             }
             Read::File(filter, format) => {
                 self.check_file(format, selected(state, filter, &self.sources(&filter.namespace, cut), cut))

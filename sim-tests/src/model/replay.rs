@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::access::{Caller, Secrets};
 use super::logs::{Checked, Does, Logged, Logs};
 use super::pattern::Variables;
-use super::request::{Op, Request, Step, Write, is_within};
+use super::request::{Condition, Op, Request, Step, Write, is_within};
 use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
@@ -121,6 +121,11 @@ impl Model {
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
+                    Does::Void { change, keys, request } => {
+                        let (caller, stamp) =
+                            (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
+                        replay.writing(&caller, &stamp, None).void_approvals(change, keys);
+                    }
                     Does::Keyring if audited.contains_key(at) => {
                         replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
                     }
@@ -193,7 +198,19 @@ impl<'a> Replay<'a> {
         let Replay { state, logs, audited, splitting, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
-        Writing { state, caller, stamp, floor, took_effect, events, checked, logs, splitting, override_reason: None }
+        Writing {
+            state,
+            caller,
+            stamp,
+            floor,
+            took_effect,
+            events,
+            checked,
+            logs,
+            splitting,
+            override_reason: None,
+            condition: Condition::default(),
+        }
     }
 
     /// `None` if the log entry decides nothing.
@@ -220,7 +237,8 @@ impl<'a> Replay<'a> {
         let earlier = receipt.iter().filter_map(|receipt| self.receipts.get(receipt)).flatten();
         let mut earlier = earlier.filter(|it| it.2.status != Expected::UNSURE || !took_effect);
         if let Some((first, same, expected)) = earlier.rfind(|it| self.logs.index_in(at.group(), it.0).is_some()) {
-            let is_same = (&same.op, &same.override_reason) == (&request.op, &request.override_reason);
+            let is_same = (&same.op, &same.override_reason, &same.condition)
+                == (&request.op, &request.override_reason, &request.condition);
             let mismatch = (at, Expected::problem(422, "idempotency-mismatch"));
             let mut again = expected.clone();
             if same.credential != request.credential {
@@ -234,6 +252,7 @@ impl<'a> Replay<'a> {
         let writing = Writing {
             took_effect,
             override_reason: request.override_reason.as_deref(),
+            condition: request.condition.clone(),
             ..self.writing(&caller, stamp, checked)
         };
         let expected = writing.write(write).unwrap_or_else(|refusal| refusal);

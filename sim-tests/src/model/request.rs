@@ -23,6 +23,8 @@ pub struct Request {
     pub is_linearizable: bool,
     /// The condition of a read.
     pub tags: Condition<String>,
+    /// The same for a write.
+    pub condition: Condition,
     /// Of the items on a page.
     pub limit: usize,
     pub cursor: Option<String>,

@@ -12,6 +12,7 @@ use super::environments::stored_bytes;
 use super::logs::Logs;
 use super::pattern::any;
 use super::request::{Name, is_within};
+use super::reviews::Heirs;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Id {
@@ -27,6 +28,8 @@ pub enum Id {
     Group(String),
     /// It has only audit events too.
     Keyring,
+    /// Any other event without a row, with its key.
+    Event(Option<String>),
 }
 
 /// Who writes, and when.
@@ -67,8 +70,8 @@ pub struct State {
     rows: BTreeMap<Id, Vec<usize>>,
     /// The numbers of all changes, sorted by time, group and index.
     pub by_time: Vec<usize>,
-    /// For each namespace, the policies whose schemas apply only because of its descendants, and since when.
-    pub heir_policies: BTreeMap<String, (Vec<String>, LogId)>,
+    /// What the policies of its descendants ask of each namespace.
+    pub heirs: BTreeMap<String, Heirs>,
 }
 
 impl fmt::Display for Id {
@@ -78,6 +81,7 @@ impl fmt::Display for Id {
             Id::Namespace(name) | Id::Quota(name) | Id::Key(name) | Id::Group(name) => f.write_str(name),
             Id::Policy(name) | Id::Change(name) | Id::Hook(name) => f.write_str(name),
             Id::Keyring => f.write_str("keyring"),
+            Id::Event(key) => f.write_str(key.as_deref().unwrap_or_default()),
         }
     }
 }

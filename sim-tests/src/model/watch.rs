@@ -95,7 +95,15 @@ impl<'a> Reading<'a> {
                 return Err(format!("its position goes back in group {group}"));
             }
             for Watched { at, name: (of, key), before, after } in self.watched(namespace, prefix, group, (begin, end)) {
-                let [previous, entry] = [before, after].map(|entry| self.seen(entry?, &of).map(Cow::into_owned));
+                let own = found
+                    .peek()
+                    .copied()
+                    .filter(|it| revision(it) == Some(at) && it["namespace"] == of && it["key"] == key);
+                let [previous, entry] = [(before, "previous"), (after, "entry")].map(|(entry, member)| {
+                    let is_hidden =
+                        || own.is_none_or(|event| event[member].is_null() || event[member]["secret"] == true);
+                    self.seen(&self.veiled_since(entry?, Some(at), is_hidden), &of).map(Cow::into_owned)
+                });
                 if after.is_some() && entry.is_none() {
                     withheld.insert(if namespace.is_some() { key } else { format!("{of}/-/{key}") });
                     continue;

@@ -6,7 +6,7 @@ use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::Expected;
-use super::access::{Caller, grants_of};
+use super::access::{Caller, grants_of, key_id};
 use super::environments::{is_secret, stored_bytes};
 use super::logs::{Checked, Floor, Logs};
 use super::pattern::{any, optional};
@@ -28,11 +28,14 @@ pub struct Writing<'a> {
     /// The prefixes of each split that was asked for so far.
     pub splitting: &'a [&'a [String]],
     pub override_reason: Option<&'a str>,
+    /// For a policy, a hook or a change request.
+    pub condition: Condition,
 }
 
 impl Writing<'_> {
     pub fn write(mut self, write: &Write) -> Result<Expected, Expected> {
         let (first, overridden) = (self.state.changes.len(), self.obeys_policies(write)?);
+        let violated = self.violated_by(write);
         let expected = self.perform(write)?;
         if let Some(reason) = overridden {
             self.state.note(first, "override", reason.into());
@@ -42,12 +45,13 @@ impl Writing<'_> {
         | Write::SetPolicy { .. }
         | Write::DeletePolicy(_) = write
         {
-            self.passes_policies_on(first)?;
+            self.passes_policies_on(first, write, violated)?;
         }
         // Not each step of a change request needs a quota.
         if !matches!(write, Write::Step(..)) {
             self.obeys_quotas(first)?;
         }
+        self.tell_reviewed_heirs(first);
         Ok(expected)
     }
 
@@ -178,11 +182,14 @@ impl Writing<'_> {
             }
             Write::RotateKey { name, .. } => self.put_key("key.rotate", self.managed(name)?),
             Write::RevokeKey(name) => {
-                self.remove("key.revoke", &innermost(&self.managed(name)?), Id::Key(name.clone()))?
+                let key = self.managed(name)?;
+                let revoked = self.remove("key.revoke", &innermost(&key), Id::Key(name.clone()))?;
+                self.void_all_approvals(key_id(&key));
+                revoked
             }
             Write::Propose(draft) => self.propose(draft)?,
             Write::Step(id, step) => self.step(id, step)?,
-            Write::SetPolicy { path, policy, .. } => self.set_policy(path, policy),
+            Write::SetPolicy { path, policy, .. } => self.set_policy(path, policy)?,
             Write::DeletePolicy(path) => self.delete_policy(path)?,
             Write::SetHook(name, hook) => self.set_hook(name, hook)?,
             Write::DeleteHook(name) => self.delete_hook(name)?,
@@ -245,7 +252,7 @@ impl Writing<'_> {
         key.filter(|key| self.caller.manages(key)).cloned().ok_or_else(Expected::absent)
     }
 
-    fn meets(&self, id: &Id, condition: &Condition) -> Result<(), Expected> {
+    pub(super) fn meets(&self, id: &Id, condition: &Condition) -> Result<(), Expected> {
         let current = self.state.latest(id).and_then(revision);
         let refusal = Expected { etag: current, ..Expected::problem(412, "precondition-failed") };
         if condition.holds(current.as_ref()) == (true, true) { Ok(()) } else { Err(refusal) }

@@ -16,11 +16,12 @@ pub enum DrillKind {
     Repairs,
     Meetings,
     Budgets,
+    Erasure,
 }
 
 pub(super) fn add(schedule: &mut Schedule) {
     use DrillKind::*;
-    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets];
+    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure];
     schedule.drill = Some(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
 }

@@ -144,6 +144,7 @@ impl Feature {
                 REVIEW_KINDS,
                 &[
                     (SameKeys, &[70, 100, 100]),
+                    (Teams, &[10, 30, 60]),
                     (Reviewed, &[0, 0, 10]),
                     (DryRun, &[0, 5, 20]),
                     (Override, &[0, 30, 80]),

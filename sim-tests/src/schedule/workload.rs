@@ -126,6 +126,8 @@ pub enum Share {
     Cas,
     /// A change request or a schema is about the keys that all other requests use.
     SameKeys,
+    /// It has a required key, inherited events, or a condition on a policy, a hook or a change request.
+    Teams,
     /// A file has any format.
     Format,
     /// It accepts a compressed response.

@@ -87,7 +87,10 @@ pub const KINDS: &[Kind] = &[
     }),
     ("audit", 2, |d| {
         let path = if d.one_in(3) { "/api/v1/audit".to_owned() } else { d.of("audit") };
-        Plain::get(path).asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0))
+        let is_effective = !path.ends_with("/audit") && d.has_option(Share::Teams);
+        Plain::get(path)
+            .asking("effective", is_effective.then_some(true))
+            .asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0))
     }),
     ("compare", 1, |d| {
         let plain = Plain::get(d.of("diff")).asking("against", [escaped(d.pick(&NAMESPACES[..d.workload.namespaces]))]);

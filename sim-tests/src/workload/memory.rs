@@ -46,6 +46,7 @@ pub struct KnownChange {
     pub approvals: usize,
     pub needs: usize,
     pub is_stale: bool,
+    pub revision: String,
     index: u64,
 }
 
@@ -114,6 +115,7 @@ impl Memory {
             approvals: row["approvals"].as_array().map_or(0, Vec::len),
             needs: row["approvalsNeeded"].as_u64().unwrap_or(0) as usize,
             is_stale: row["stale"] == true,
+            revision: text(&row["revision"]),
             index: text(&row["revision"]).parse().map_or(0, |revision: LogId| revision.index.0),
         };
         let Some(place) = self.changes.iter().position(|known| known.id == change.id) else {

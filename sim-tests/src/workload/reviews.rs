@@ -49,8 +49,11 @@ pub const REVIEW_KINDS: &[Kind] = &[
         Plain::get("/api/v1/changes").asking("state", state).asking("namespace", namespace).asking("limit", [limit])
     }),
     ("setPolicy", 3, |d| {
-        let body =
+        let mut body =
             json!({ "approvals": d.pick(&[0, 0, 1, 1, 2]), "selfApproval": d.one_in(3), "schemas": d.schemas() });
+        if d.has_option(Share::Teams) {
+            body["required"] = Value::from_iter((!d.one_in(5)).then(|| d.reviewed_name().1));
+        }
         Plain::put(d.of_a_parent("policies"), body).asking("force", (!d.one_in(3)).then_some(true))
     }),
     ("deletePolicy", 1, |d| Plain::delete(d.of_a_parent("policies"))),
@@ -77,12 +80,24 @@ impl Draw<'_> {
     /// Adds the options of a direct write, or lets a reviewer make a step.
     pub(super) fn with_review_options(&mut self, mut drawn: Drawn) -> Drawn {
         let is_of = |resource| drawn.plain.path.split(['/', '?']).nth(3) == Some(resource);
+        let is_of_resource = is_of("policies") || is_of("hooks") || drawn.plain.path.starts_with("/api/v1/changes/");
         if drawn.plain.method != Method::GET && (is_of("config") || is_of("txn")) {
             let (is_dry_run, overrides) = (self.has_option(Share::DryRun), self.has_option(Share::Override));
             drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
         } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
             drawn.secret = self.recent(&self.memory.reviewers).unwrap_or(drawn.secret);
+        }
+        let is_write = drawn.plain.method != Method::GET && !drawn.plain.path.ends_with("/test");
+        if is_of_resource && is_write && self.has_option(Share::Teams) {
+            let known = self.memory.changes.iter().find(|it| drawn.plain.path.contains(&it.id));
+            let tag = known.map_or("*".to_owned(), |it| format!("\"{}\"", it.revision));
+            drawn.plain = match self.pick(&[0, 1, 1, 2, 2, 2, 2]) {
+                0 => drawn.plain.with("if-none-match", tag),
+                1 => drawn.plain.with("if-match", tag),
+                _ if drawn.plain.path.ends_with("/revert") => drawn.plain.asking("override", [self.id]),
+                _ => drawn.plain,
+            };
         }
         drawn
     }
@@ -187,6 +202,10 @@ impl Draw<'_> {
         };
         let host = if self.has(Share::Extreme) { "elsewhere.test" } else { HOST };
         let url = format!("http://{host}/{name}/{}", self.id);
-        Plain::put(&path, json!({ "url": url, "namespace": namespace, "actions": actions, "values": self.one_in(3) }))
+        let mut body = json!({ "url": url, "namespace": namespace, "actions": actions, "values": self.one_in(3) });
+        if self.has_option(Share::Teams) {
+            body["effective"] = (!self.one_in(8)).into();
+        }
+        Plain::put(&path, body)
     }
 }

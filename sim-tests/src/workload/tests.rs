@@ -27,6 +27,10 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
     ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
+    (
+        "a drill erases with crashes; the black-box tests have a receiver that refuses messages and checks signatures",
+        &["/api/v1/config/{namespace}/{key}/erase", "/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"],
+    ),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),

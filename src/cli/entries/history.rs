@@ -112,8 +112,12 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
     let row = |Extended { base: item, more }: Extended<HistoryItem, HistoryExtras>| {
         let action = if item.deleted { "deleted" } else { more.erased.map_or("set", |_| "erased") };
-        let kind =
-            if item.secret.is_some() { "secret" } else { item.value_type.map_or("", ValueType::as_str) }.to_owned();
+        let kind = if item.secret.is_some() && more.erased.is_none() {
+            "secret"
+        } else {
+            item.value_type.map_or("", ValueType::as_str)
+        }
+        .to_owned();
         let version = item.version.map(|version| version.to_string()).unwrap_or_default();
         let value = item.value.unwrap_or_default();
         [item.revision, item.updated_at, item.updated_by, action.to_owned(), kind, version, value].map(plain).to_vec()

@@ -220,11 +220,16 @@ pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
     }
 }
 
+async fn was_deleted_as_plain(client: &Client, namespace: &str, key: &str) -> Option<bool> {
+    let newest = client.masked().history(namespace, key).ok()?.next_page().await.ok()??;
+    Some(newest.items.iter().find(|item| !item.deleted)?.secret.is_none())
+}
+
 /// Warns that an entry has become a secret.
 pub(super) fn warn_of_old_values(name: &str) {
     output::note(&format!(
         "{name} was not a secret before. Its old values remain readable in the history, the audit log and backups: change \
-         the password"
+         the password, and see `confman erase --help`"
     ));
 }
 
@@ -304,7 +309,11 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
             labels: labels.clone(),
             secret: secret.then_some(true),
         };
-        Ok((new, lost_type, old.is_some_and(|old| !old.secret)))
+        let was_plain = match old {
+            Some(old) => !old.secret,
+            None => *secret && was_deleted_as_plain(client, namespace, key).await == Some(true),
+        };
+        Ok((new, lost_type, was_plain))
     };
     let warn = |lost_type: Option<ValueType>, was_plain: bool| {
         if let Some(lost) = lost_type.map(ValueType::as_str) {

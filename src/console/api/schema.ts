@@ -82,7 +82,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "hook.set" | "hook.delete" | "keyring.set" | "keyring.delete";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -150,6 +150,26 @@ export interface components {
         ChangeDiff: {
             /** @description The entry when the change was written. Absent if there was none. */
             base?: components["schemas"]["Entry"];
+            /** @description Which of `base` and `proposed` have lost their value in an erasure. */
+            erased?: string[];
+            /** @description The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after 4 MiB of such values. */
+            inherited?: {
+                /** @description The namespace that stores it. */
+                from: components["schemas"]["Revision"];
+                /** @description Absent: the entry keeps the labels that it has. */
+                labels?: {
+                    [key: string]: string;
+                };
+                /** @description Present only in a secret. */
+                secret?: boolean;
+                /**
+                 * @description The type of a value. A value that does not parse as its type is refused with the position of the error. `string`: Any text. `number`: A JSON number (RFC 8259, section 6), with nothing around it. `boolean`: `true` or `false`. `json`: A JSON text (RFC 8259), nested at most 128 deep. `yaml`: One or more YAML 1.2 documents; lists in brackets may be indented as PyYAML takes them.
+                 * @enum {string}
+                 */
+                type: "string" | "number" | "boolean" | "json" | "yaml";
+                /** @description Absent from a secret. */
+                value?: components["schemas"]["Value"];
+            };
             key: components["schemas"]["Key"];
             /** @description The current entry, if it is stale and exists. Absent after 4 MiB of such values. */
             live?: components["schemas"]["Entry"];
@@ -167,6 +187,11 @@ export interface components {
         ChangeRequest: {
             /** @description Of the current digest. */
             approvals: components["schemas"]["Approval"][];
+            /** @description The namespaces that lack approvals, until it is published. */
+            approvalsMissing?: {
+                count: number;
+                namespace: components["schemas"]["NamespacePath"];
+            }[];
             /** @description What its policies require now. */
             approvalsNeeded: number;
             author: components["schemas"]["Principal"];
@@ -422,6 +447,33 @@ export interface components {
              */
             reason: string;
         };
+        /** @description The new content of a change. It needs at least one item in `ops` or `keep`. */
+        EditRequest: {
+            /** @description As in a transaction. They must hold now, and when it is published. */
+            compare?: components["schemas"]["Compare"][];
+            /**
+             * @description It is reverted unless it is confirmed within this time after its publishing.
+             * @example 10m
+             */
+            confirmWithin?: string;
+            /** @description The entries whose operations stay as they are, so that secrets need not be sent again. */
+            keep?: components["schemas"]["EntryName"][];
+            /**
+             * @description As in a transaction. The old and new values may have 4 MiB together. By default [].
+             * @example []
+             */
+            ops?: components["schemas"]["TxnOp"][];
+            /**
+             * Format: date-time
+             * @description Publishing only schedules it for this time.
+             */
+            publishAt?: string;
+            /**
+             * @description Why it is needed.
+             * @example Move to the new database
+             */
+            reason: string;
+        };
         /** @description One entry. */
         Entry: {
             createdAt: components["schemas"]["Time"];
@@ -454,11 +506,29 @@ export interface components {
             /** @description The keys of the secrets that are left out, because the key may not read them. Absent if there are none. */
             withheld?: string[];
         };
+        /** @description Names an entry. */
+        EntryName: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+        };
         /**
          * @description The number of writes to the entry since it was created, from 1.
          * @example 3
          */
         EntryVersion: number;
+        /** @description The result of an erasure. */
+        Erasure: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            revision: components["schemas"]["Revision"];
+            /**
+             * @description What it cannot undo.
+             * @example [
+             *       "old backups still have the values"
+             *     ]
+             */
+            warnings: string[];
+        };
         /**
          * @description An audit event: its revision, and its number within that.
          * @example 5:42:0
@@ -587,6 +657,8 @@ export interface components {
              * @example false
              */
             deleted: boolean;
+            /** @description Present if the value was erased. */
+            erased?: boolean;
             key: components["schemas"]["Key"];
             labels?: {
                 [key: string]: string;
@@ -619,6 +691,8 @@ export interface components {
              *     ]
              */
             actions: string[];
+            /** @description Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has. */
+            effective?: boolean;
             format: components["schemas"]["HookFormat"];
             /** @description The number of revisions that wait for delivery, within the next 10,000 events of each group. Only a request for one hook has it, and only if all groups respond. */
             lag?: number;
@@ -631,7 +705,7 @@ export interface components {
             /** @description The last attempts, newest first. */
             responses: components["schemas"]["HookResponse"][];
             revision: components["schemas"]["Revision"];
-            /** @description The key for signatures. Only the response that creates the hook has it. */
+            /** @description The key for signatures. Only the responses that create the hook or rotate its secret have it. */
             secret?: string;
             updatedAt: components["schemas"]["Time"];
             updatedBy: components["schemas"]["Principal"];
@@ -1020,7 +1094,11 @@ export interface components {
         /** @description The rules for a namespace and all namespaces below it. */
         Policy: {
             approvals: number;
+            /** @description Whether the keyword `format` refuses values. A request without it keeps what the policy has. */
+            checkFormats?: boolean;
             prefix: components["schemas"]["NamespacePath"];
+            /** @description The keys that no namespace may lose. A request without it keeps what the policy has. */
+            required?: string[];
             revision: components["schemas"]["Revision"];
             schemas: {
                 [key: string]: unknown;
@@ -1028,6 +1106,8 @@ export interface components {
             selfApproval: boolean;
             updatedAt: components["schemas"]["Time"];
             updatedBy: components["schemas"]["Principal"];
+            /** @description Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check. */
+            warnings?: string[];
         };
         /** @description The current values that the schemas of a policy refuse. */
         PolicyCheck: {
@@ -1035,6 +1115,8 @@ export interface components {
             hasMore: boolean;
             /** @description At most 1000. */
             violations: components["schemas"]["Violation"][];
+            /** @description Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check. */
+            warnings?: string[];
         };
         /** @description A page of policies, changes or hooks. */
         PolicyList: {
@@ -1058,6 +1140,8 @@ export interface components {
             current?: string | null;
             /** @description What happened this time, and what to do next. */
             detail: string;
+            /** @description Of compacted: the entry whose value was erased. `oldest` is the revision of that value. */
+            erased?: string;
             /** @description Of precondition-failed: the comparisons of a transaction that do not hold. */
             failed?: components["schemas"]["FailedCompare"][];
             /** @description Of storage-full: the free bytes on the disk. */
@@ -1107,7 +1191,7 @@ export interface components {
             version?: string;
             /** @description Of schema-violation: what is refused. */
             violations?: components["schemas"]["Violation"][];
-            /** @description Of forbidden: the secret. */
+            /** @description Of forbidden or compacted: the secret. */
             withheld?: components["schemas"]["Key"][];
         };
         /** @description What a learner becomes. */
@@ -1197,6 +1281,14 @@ export interface components {
              */
             keepOld?: string;
         };
+        /** @description A new signing secret. */
+        RotateHookRequest: {
+            /**
+             * @description How long messages also have the signature of the old secret. By default `24h`.
+             * @example 24h
+             */
+            keepOld?: string;
+        };
         /** @description An entry that contains the text. */
         SearchItem: {
             /**
@@ -1231,6 +1323,8 @@ export interface components {
              *     ]
              */
             actions?: string[];
+            /** @description Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has. */
+            effective?: boolean;
             /**
              * @description By default "json".
              * @example json
@@ -1263,8 +1357,12 @@ export interface components {
              * @example 0
              */
             approvals?: number;
+            /** @description Whether the keyword `format` refuses values. A request without it keeps what the policy has. */
+            checkFormats?: boolean;
+            /** @description The keys that no namespace may lose. A request without it keeps what the policy has. */
+            required?: string[];
             /**
-             * @description A JSON Schema (2020-12) for each pattern of keys. `*` matches any characters. By default {}.
+             * @description A JSON Schema for each pattern of keys. `*` matches any characters. By default {}.
              * @example {}
              */
             schemas?: {
@@ -1312,6 +1410,11 @@ export interface components {
         /** @description How a browser can sign in, besides with an API key. */
         SignIn: {
             identityProvider?: components["schemas"]["IdentityProvider"];
+        };
+        /** @description A message to give up. */
+        SkipMessageRequest: {
+            /** @description That of a response that has failed. By default the last one. */
+            revision?: components["schemas"]["Revision"];
         };
         /** @description What a split would move. */
         SplitPreview: {

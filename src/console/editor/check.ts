@@ -74,10 +74,17 @@ function duplicates(document: Document): Finding[] {
 /** These only say that a subschema has failed, which has its own error. */
 const SUMMARIES = ["properties", "patternProperties", "items", "prefixItems", "$ref", "allOf", "if", "false"];
 
+/** Draft 6 is a part of draft 7. */
+function draftOf({ $schema = "" }: Schema): "4" | "7" | "2019-09" | "2020-12" {
+  if ($schema.includes("draft-04")) return "4";
+  if (/draft-0[67]/.test($schema)) return "7";
+  return $schema.includes("2019-09") ? "2019-09" : "2020-12";
+}
+
 function violations(value: unknown, schemas: unknown[]): { path: string[]; message: string }[] {
   return schemas.flatMap((schema) => {
     try {
-      const { errors } = new Validator(schema as Schema, "2020-12", false).validate(value);
+      const { errors } = new Validator(schema as Schema, draftOf(schema as Schema), false).validate(value);
       const causes = errors.filter(({ keyword }) => !SUMMARIES.includes(keyword));
       return (causes.length > 0 ? causes : errors.slice(0, 1)).map(({ instanceLocation, error }) => {
         const parts = instanceLocation.split("/").slice(1).map(decodeURIComponent);

@@ -128,6 +128,27 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of a quota of {{ $labels.job }} is used"
           runbook: src/docs/monitoring.md#quota-nearly-used
+      - alert: ConfmanMasterKeyMissing
+        expr: confman_master_key_missing == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} lacks the master key"
+          runbook: src/docs/monitoring.md#master-key-missing
+      - alert: ConfmanChangeFailed
+        expr: max by (job) (confman_changes_failed) > 0
+        for: 0m
+        labels: { severity: critical }
+        annotations:
+          summary: "A change of {{ $labels.job }} was not published or reverted at its time"
+          runbook: src/docs/monitoring.md#change-failed
+      - alert: ConfmanChangeOverdue
+        expr: max by (job) (confman_changes_overdue) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A change of {{ $labels.job }} still waits after its time"
+          runbook: src/docs/monitoring.md#change-overdue
       - alert: ConfmanHookFailing
         expr: max by (job, hook) (confman_hook_failures) > 0
         for: 15m

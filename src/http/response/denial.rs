@@ -24,8 +24,10 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             if let [one] = &found[..]
                 && one.message == Violation::REQUIRED =>
         {
-            let why =
-                format!("the policy of {} requires the key {}, and a namespace would lose it", one.policy, one.key);
+            let why = format!(
+                "the policy of {} requires the key {}, and a namespace would lose it. Change that policy first",
+                one.policy, one.key
+            );
             refuse(Slug::SchemaViolation, why).member("violations", json!([wire::Violation::from(one.clone())]))
         }
         Denial::Violations(found) => violations(found, "Correct the values"),
@@ -51,7 +53,7 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             let first = moved.first().map(|(namespace, key)| format!("{namespace}/-/{key}")).unwrap_or_default();
             let others = if moved.len() > 1 { format!(" and {} more", moved.len() - 1) } else { String::new() };
             let why = format!(
-                "somebody has changed {first}{others} in the meantime. Edit the draft, or propose a new change"
+                "somebody has changed {first}{others} in the meantime. Propose a new change, or edit this one if it is a draft"
             );
             refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
         }

@@ -160,10 +160,8 @@ impl From<WriteError> for Problem {
             .member("freeBytes", free_bytes),
             WriteError::UpgradeInProgress => Problem::new(
                 Slug::UpgradeInProgress,
-                "nothing was written: erasures, parents, secrets, policies, changes, hooks, their newer options, dry runs, \
-                 API keys of the cluster, \
-                 tokens of an identity provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
-                 need the new version on all nodes. See `confman status` for what the upgrade waits for",
+                "nothing was written: this request uses features that need the new version on all nodes. See `confman \
+                 status` for what the upgrade waits for",
             ),
             // The frame from the leader has only a text.
             WriteError::Conflict(why) => match why.rsplit_once(FORCE) {

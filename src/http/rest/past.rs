@@ -110,11 +110,9 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
     let reader = call.reader(&state);
     let (limit, disclosure) = (page.limit, reader.disclosure().await?);
     let item = move |state: KeyState| {
+        // It also has `secret`. Older clients take any other revision without a value for a delete.
         if matches!(&state, KeyState::Live(entry) if entry.content.is_erased()) {
-            return Ok(Extended::new(
-                HistoryItem { secret: None, ..state.into() },
-                HistoryExtras { erased: Some(true) },
-            ));
+            return Ok(Extended::new(HistoryItem::from(state), HistoryExtras { erased: Some(true) }));
         }
         let plain = if let KeyState::Live(entry) = &state { Hidden::withheld(disclosure.plain(entry))? } else { None };
         let item = HistoryItem::from(state);

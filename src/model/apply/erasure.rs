@@ -12,8 +12,15 @@ impl<V: View> Transition<'_, V> {
             return Ok(Outcome::GroupRefused(why.to_owned()));
         }
         if has_entry {
-            if self.view.key(namespace, key)?.is_none() && !self.view.is_proposed(namespace, key)? {
-                return Ok(Outcome::Absent);
+            if self.view.key(namespace, key)?.is_none() {
+                let changes = self.view.proposals(namespace, key)?;
+                if changes.is_empty() {
+                    return Ok(Outcome::Absent);
+                }
+                if let Some((id, _)) = changes.iter().find(|(_, state)| state.is_pending()) {
+                    let why = format!("nothing was erased: the change {id} still proposes this entry. Reject it first");
+                    return Ok(Denial::change_conflict(why).into());
+                }
             }
             if let Some(id) = self.unconfirmed_change_of(&[(namespace, key)].into())? {
                 let why =

@@ -68,6 +68,17 @@ impl Subject {
         self.stored.map(|(revision, _)| revision)
     }
 
+    /// Ends the timer with a notice, and returns the action of the audit event.
+    fn fail(&mut self, why: &str) -> &'static str {
+        let change = &mut self.change;
+        let (state, what, action) = match change.state {
+            ChangeState::Scheduled => (ChangeState::Draft, "not published", "change.publish-failed"),
+            _ => (ChangeState::Published, "not confirmed, and not reverted", "change.revert-failed"),
+        };
+        (change.state, change.timer, change.notice) = (state, None, Some(format!("{what}: {why}")));
+        action
+    }
+
     fn must_be<E>(&self, allowed: &[ChangeState]) -> Result<(), Stop<E>> {
         unless((!allowed.contains(&self.change.state)).then_some(Denial::Conflict(self.change.state)))
     }
@@ -365,13 +376,15 @@ impl<V: View> Transition<'_, V> {
                 other => return other,
             }
         };
-        let (state, what, action) = match is_scheduled {
-            true => (ChangeState::Draft, "not published", "change.publish-failed"),
-            false => (ChangeState::Published, "not confirmed, and not reverted", "change.revert-failed"),
-        };
-        let change = &mut subject.change;
-        (change.state, change.timer, change.notice) = (state, None, Some(format!("{what}: {why}")));
-        Ok(action)
+        Ok(subject.fail(&why))
+    }
+
+    pub(super) fn give_up_timer(&mut self, id: &str) -> Result<Outcome, V::Error> {
+        let subject = self.view.resource(ChangeRequest::KIND.byte, id)?.map(|record| self.subject(record));
+        let is_due = |subject: &Subject| subject.change.timer.is_some_and(|timer| timer.due <= self.effects.log_time);
+        let Some(mut subject) = subject.filter(is_due) else { return Ok(Outcome::None) };
+        let action = subject.fail("one of its secrets was lost with the master key");
+        self.conclude(&subject, action, subject.change.notice.clone(), &subject.change.draft.changed(), false)
     }
 
     /// Stores a change request, with an audit event in each of these namespaces.

@@ -6,6 +6,7 @@
 mod commands;
 mod data;
 mod interface;
+mod teams;
 mod upgrade;
 
 use std::fs;

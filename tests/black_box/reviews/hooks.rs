@@ -7,15 +7,23 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use confman::base::WallTime;
+use hmac::{Hmac, Mac};
 use serde_json::{Value, json};
 
+use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, confman, hold_for, printed, wait_for};
 use crate::user::{User, draft, refused, set, text};
+
+const BODY_BYTES_MAX: usize = 10_000;
 
 #[derive(Clone, Debug)]
 struct Message {
     id: String,
+    /// What was signed, and the signatures.
+    signed: [String; 2],
     body: Value,
     /// What the receiver has responded.
     status: u16,
@@ -36,9 +44,9 @@ impl Receiver {
         let (status, messages) = (Arc::clone(&receiver.status), Arc::clone(&receiver.messages));
         std::thread::spawn(move || {
             for mut socket in listener.incoming().map_while(Result::ok) {
-                let Some((id, body)) = read_request(&socket) else { continue };
-                let status = status.load(Ordering::SeqCst);
-                messages.lock().expect("no holder of this lock panics").push(Message { id, body, status });
+                let Some((id, signed, body)) = read_request(&socket) else { continue };
+                let status = if signed[0].len() > BODY_BYTES_MAX { 413 } else { status.load(Ordering::SeqCst) };
+                messages.lock().expect("no holder of this lock panics").push(Message { id, signed, body, status });
                 let response = format!("HTTP/1.1 {status} Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
                 _ = socket.write_all(response.as_bytes());
             }
@@ -76,8 +84,8 @@ impl Receiver {
     }
 }
 
-/// The `webhook-id` and the body. `None` if the sender was killed.
-fn read_request(socket: &TcpStream) -> Option<(String, Value)> {
+/// The `webhook-id`, the signatures and the body. `None` if the sender was killed.
+fn read_request(socket: &TcpStream) -> Option<(String, [String; 2], Value)> {
     socket.set_read_timeout(Some(PATIENCE)).ok()?;
     let mut reader = BufReader::new(socket);
     let mut headers = BTreeMap::new();
@@ -86,7 +94,13 @@ fn read_request(socket: &TcpStream) -> Option<(String, Value)> {
     }
     let mut body = vec![0; headers.get("content-length")?.parse().ok()?];
     reader.read_exact(&mut body).ok()?;
-    Some((headers.remove("webhook-id")?, serde_json::from_slice(&body).ok()?))
+    let signed =
+        format!("{}.{}.{}", headers["webhook-id"], headers["webhook-timestamp"], String::from_utf8_lossy(&body));
+    Some((
+        headers.remove("webhook-id")?,
+        [signed, headers.remove("webhook-signature")?],
+        serde_json::from_slice(&body).ok()?,
+    ))
 }
 
 #[test]
@@ -205,4 +219,76 @@ fn a_restore_fires_nothing() {
     receiver.wait_event("after");
     admin.step("confirm", &unconfirmed).expect(200);
     admin.verify_audit();
+}
+
+#[test]
+fn no_message_blocks_a_hook_for_good() {
+    let receiver = Receiver::start();
+    let cluster = Cluster::start(1, &receiver.allowed());
+    let (admin, mut hook) = (User::admin(&cluster), receiver.hook());
+    hook["values"] = true.into();
+    admin.send("PUT hooks/ci", hook).expect(201);
+    admin
+        .send("POST txn", json!({ "ops": Value::from_iter((0..100).map(|n| set("app", &format!("k{n}"), "1"))) }))
+        .expect(200);
+    cluster.set("app", "large", &"x".repeat(BODY_BYTES_MAX));
+    receiver.wait_event("large");
+    let mut accepted =
+        Vec::from_iter(receiver.messages().into_iter().filter(|it| it.status == 200).map(|it| it.body["data"].clone()));
+    assert_eq!(accepted.pop().unwrap()["valuesTrimmed"], true);
+    assert!(accepted.iter().zip(1..).all(|(data, number)| data["part"] == number && data["parts"] == accepted.len()));
+    assert_eq!(receiver.events().len(), 101);
+
+    receiver.status.store(400, Ordering::SeqCst);
+    let bad = cluster.set("app", "bad", "1").json()["revision"].clone();
+    cluster.set("app", "next", "1");
+    wait_for("the failure", || admin.send("POST hooks/ci/skip", json!({ "revision": bad })).with_status(&[200]));
+    assert_eq!(admin.get("audit/app")["items"][0]["action"], "hook.skip");
+    wait_for("the next message", || {
+        receiver.messages().pop().unwrap().such_that(|it| it.body["data"]["revision"] != bad)
+    });
+    receiver.status.store(200, Ordering::SeqCst);
+    receiver.wait_event("next");
+    assert!(!receiver.has("bad"));
+    admin.says(&format!("hook skip ci --revision {}", text(&bad)), 3, "nothing was skipped");
+}
+
+#[test]
+fn a_hook_hears_what_it_inherits_and_its_credentials_are_encrypted_and_rotated() {
+    let receiver = Receiver::start();
+    let mut cluster = Cluster::prepare(1, &(receiver.allowed() + KEY_FILE));
+    give_keys(&mut cluster, 1, &master_key('1'));
+    let cluster = cluster.run_all();
+    let (admin, leaver) = (User::admin(&cluster), User::create(&cluster, "leaver", "admin"));
+    admin.put("base/own", "1");
+    admin.put("prod%2Fshop/own", "1");
+    admin.inherit("prod%2Fshop", &["base"]).expect(200);
+    let url = format!("http://{}/token-of-the-channel", receiver.address);
+    let old = leaver
+        .send("PUT hooks/ci", json!({ "url": url, "namespace": "prod/shop", "effective": true }))
+        .expect(201)
+        .json();
+    admin.says("key revoke leaver", 0, "leaver has set them: ci");
+    let new = admin.send("POST hooks/ci/rotate", json!({})).expect(200).json();
+    assert_eq!(new["url"], url);
+    admin.put("base/own", "2");
+    admin.send("PUT policies/prod", json!({})).expect(201);
+    admin.put("base/shared", "2");
+    receiver.wait_event("shared");
+    assert!(!receiver.has("own") && receiver.events().iter().any(|event| event["action"] == "policy.set"));
+
+    let secrets = [new, old].map(|hook| STANDARD.decode(&text(&hook["secret"])["whsec_".len()..]).unwrap());
+    let [signed, signatures] = receiver.messages().pop().unwrap().signed;
+    let sign = |secret: &Vec<u8>| {
+        Hmac::<sha2::Sha256>::new_from_slice(secret).unwrap().chain_update(&signed).finalize().into_bytes()
+    };
+    assert_eq!(signatures, secrets.each_ref().map(|secret| format!("v1,{}", STANDARD.encode(sign(secret)))).join(" "));
+    let folder = tempfile::tempdir().unwrap();
+    admin.says(&format!("backup {}", folder.path().join("all").display()), 0, "");
+    let backup = std::fs::read(folder.path().join("all")).unwrap();
+    for plain in secrets.iter().map(Vec::as_slice).chain([&b"token-of-the-channel"[..]]) {
+        assert!(!backup.windows(plain.len()).any(|bytes| bytes == plain));
+    }
+    admin.ask("DELETE hooks/ci").expect(204);
+    wait_for("its end", || receiver.messages().pop().unwrap().such_that(|it| it.body["type"] == "hook.delete"));
 }

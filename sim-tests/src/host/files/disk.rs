@@ -6,30 +6,16 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::rngs::StdRng;
-use serde::{Deserialize, Serialize};
 
 use super::content::Content;
 use super::damage::{self, Damage};
 use super::inode::Inode;
+pub use super::settings::DiskSettings;
 use super::tap::{Change, DiskTap, DurableFiles};
 use super::wrongs::{DiskFault, Wrongs};
 use crate::coverage::Point;
 use crate::runtime::elapsed;
 use crate::schedule::Damaged;
-
-/// The speed of a disk, and the risks of a power loss for its stores.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct DiskSettings {
-    /// The minimum and maximum time of a read or write, in microseconds.
-    pub access_us: (u64, u64),
-    /// The minimum and maximum time of a sync, in microseconds.
-    pub sync_us: (u64, u64),
-    /// The probability that a store does not open after a power loss.
-    pub store_breaks: f64,
-    /// The probability that a store is silently empty after a power loss.
-    pub store_empties: f64,
-}
 
 impl Default for DiskSettings {
     fn default() -> DiskSettings {
@@ -251,6 +237,13 @@ impl Disk {
     /// The paths of all files.
     pub fn paths(&self) -> Vec<String> {
         self.lock().names.files.keys().cloned().collect()
+    }
+
+    /// The paths of the files whose durable content has these bytes.
+    pub fn paths_with(&self, bytes: &[u8]) -> Vec<String> {
+        let has = |it: &Content| it.get(0..it.len()).is_some_and(|all| memchr::memmem::find(&all, bytes).is_some());
+        let files = self.lock().names.files.clone().into_iter();
+        files.filter(|(_, file)| has(file.lock().expect("no panic under this lock").durable())).map(|it| it.0).collect()
     }
 
     /// The size of all files and stores.

@@ -5,6 +5,7 @@ mod damage;
 mod disk;
 mod inode;
 mod sectors;
+mod settings;
 mod tap;
 mod wrongs;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::{Command, GroupOp, Key, Keyring, Namespace, Op, Resource, Step};
+use confman::model::{Command, ExtraOp, GroupOp, Key, Keyring, Namespace, Op, Resource, Step};
 use confman::wire;
 
 use super::log::Event;
@@ -54,6 +54,15 @@ pub fn logged(payload: &[u8]) -> Logged {
     });
     let does = match write.op {
         Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
+        Op::Resource(op) if op.id.noun() == "ended hook" => Does::Nothing,
+        Op::Resource(op) if let Some(extra) = ExtraOp::of(&op) => match extra {
+            ExtraOp::VoidApprovals { id, keys, .. } => {
+                let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
+                Does::Void { change: id, keys, request: request_id.to_string() }
+            }
+            ExtraOp::Delivered(_) | ExtraOp::SealHook { .. } => Does::Nothing,
+            _ => Does::Request(request_id.to_string()),
+        },
         Op::Trim { floor } => Does::Trim(floor.index.0),
         Op::RaiseLevel { .. } => Does::RaiseLevel,
         Op::Group(op) => match *op {

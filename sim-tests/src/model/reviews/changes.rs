@@ -1,5 +1,6 @@
 //! A change request as a row. It has the members that the API shows, except those that depend on other rows. It also
-//! has `home`, the namespace with which it moves, and `writers`, the principals that have written or edited it.
+//! has `home`, the namespace with which it moves, `writers`, the principals that have written or edited it, and `terms`,
+//! the namespaces and the API key of each approval.
 
 use std::collections::BTreeSet;
 
@@ -86,6 +87,32 @@ pub fn moved(change: &Value, state: &State, cut: &Cut) -> Vec<Name> {
     expected.into_iter().map(|(name, _)| name).collect()
 }
 
+/// How many approvals each of its namespaces lacks.
+pub fn missing(change: &Value, state: &State, cut: &Cut) -> Vec<Value> {
+    let of = |namespace| {
+        let policies = Policies::above(state, cut, [namespace]);
+        let counts = |principal: &&Value| {
+            items(&change["terms"][text(principal)]["namespaces"]).contains(&json!(namespace))
+                && (policies.allow_self_approval() || !items(&change["writers"]).contains(principal))
+        };
+        let has = items(&change["approvals"]).iter().map(|it| &it["principal"]).filter(counts).count();
+        (has < policies.approvals()).then(|| json!({ "namespace": namespace, "count": policies.approvals() - has }))
+    };
+    changed(change).into_iter().filter_map(of).collect()
+}
+
+/// The value of an ancestor that an item of its diff replaces or uncovers.
+fn inherited(change: &Value, item: &Value, state: &State, cut: &Cut) -> Option<Value> {
+    let ((namespace, key), is_delete) = (name(item), item["proposed"].is_null());
+    state.sources(&namespace, cut).into_iter().skip(1).filter(|_| is_delete || item["base"].is_null()).find_map(|from| {
+        let entry = (from.clone(), key.clone());
+        let (own, row) = (items(&change["diff"]).iter().find(|it| is_delete && name(it) == entry), state.row(&Id::Entry(entry), cut));
+        let it = own.map_or(row, |own| Some(&own["proposed"]).filter(|it| it.is_object()))?;
+        let secret = (is_secret(it) || row.is_some_and(is_secret)).then_some(true);
+        Some(json!({ "from": from, "value": it["value"], "type": it["type"], "labels": it["labels"], "secret": secret }))
+    })
+}
+
 /// The namespaces that inherit one of its entries, once all its operations are performed.
 fn reached<'a>(change: &Value, (source, key): &Name, state: &'a State, cut: &Cut) -> Vec<&'a str> {
     let mut heirs = state.descendants(source, cut);
@@ -120,13 +147,22 @@ pub fn show_again(body: &mut Value, caller: &Caller) {
 
 /// What the API shows of it to a caller in a state.
 pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &Cut) -> Value {
-    let moved = if is_in(change, &["draft", "scheduled"]) { moved(change, state, cut) } else { Vec::new() };
+    let is_pending = is_in(change, &["draft", "scheduled"]);
+    let moved = if is_pending { moved(change, state, cut) } else { Vec::new() };
     let mut shown = change.clone();
     for item in shown["diff"].as_array_mut().into_iter().flatten() {
         let is_stale = moved.contains(&name(item));
         item["live"] = state.row(&Id::Entry(name(item)), cut).filter(|_| is_stale).cloned().into();
         item["stale"] = is_stale.into();
-        for member in ["base", "live", "proposed"] {
+        item["inherited"] = inherited(change, item, state, cut).filter(|_| is_pending).into();
+        let is_veiled = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
+        let is_apart = !is_open(change) && logs.owner(&name(item).0) != logs.owner(text(&change["home"]));
+        for member in ["base", "live", "proposed", "inherited"] {
+            match item[member].is_object() && member != "inherited" {
+                true if is_apart => (item[member]["secret"], item[member]["value"]) = (any(), any()),
+                true if is_veiled => item[member]["secret"] = true.into(),
+                _ => {}
+            }
             if is_secret(&item[member]) {
                 item[member]["value"] = Value::Null;
             }
@@ -142,6 +178,8 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         true => any(),
         false => Policies::above(state, cut, changed(change)).approvals().into(),
     };
+    shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
+    shown["terms"] = Value::Null;
     (shown["stale"], shown["home"], shown["writers"]) = (json!(!moved.is_empty()), Value::Null, Value::Null);
     shown
 }

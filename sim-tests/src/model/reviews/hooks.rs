@@ -26,14 +26,8 @@ pub fn manages(caller: &Caller, hook: &Value) -> bool {
 }
 
 fn describe(hook: &Value) -> Value {
-    format!("host: {HOST}, values: {}", hook["values"]).into()
-}
-
-/// Whether the filter of a hook lets the event of a change pass.
-fn wants(hook: &Value, change: &Change) -> bool {
-    let patterns = items(&hook["actions"]);
-    is_within(&change.namespace, text(&hook["namespace"]))
-        && (patterns.is_empty() || patterns.iter().any(|pattern| matches(text(pattern), change.action)))
+    let effective = if hook["effective"] == true { ", effective: true" } else { "" };
+    format!("host: {HOST}, values: {}{effective}", hook["values"]).into()
 }
 
 impl Writing<'_> {
@@ -44,10 +38,15 @@ impl Writing<'_> {
             Some(_) => 200,
             None => 201,
         };
+        self.meets(&id, &self.condition)?;
+        let is_effective =
+            row["effective"].as_bool().or(self.state.latest(&id).and_then(|it| it["effective"].as_bool()));
+        row["effective"] = is_effective.filter(|is| *is).into();
+        let detail = describe(&row);
         (row["name"], row["updatedAt"], row["updatedBy"]) = (json!(name), self.stamp.time(), json!(self.stamp.actor));
         (row["paused"], row["position"], row["lag"], row["responses"]) = (false.into(), any(), any(), any());
         self.state.change(self.stamp, "hook.set", text(&hook["namespace"]), id.clone(), Some(row));
-        self.state.note(first, "detail", describe(hook));
+        self.state.note(first, "detail", detail);
         let set = Expected { status, ..Expected::ok(self.state.latest(&id).cloned().into()) };
         Ok(if status == 201 { set.with("secret", any()) } else { set })
     }
@@ -56,6 +55,7 @@ impl Writing<'_> {
         let (id, first) = (Id::Hook(name.to_owned()), self.state.changes.len());
         let hook =
             self.state.latest(&id).filter(|it| manages(self.caller, it)).cloned().ok_or_else(Expected::absent)?;
+        self.meets(&id, &self.condition)?;
         let deleted = self.remove("hook.delete", text(&hook["namespace"]), id);
         self.state.note(first, "detail", describe(&hook));
         deleted
@@ -67,7 +67,7 @@ struct Life<'a> {
     creation: &'a Change,
     /// Its rows.
     settings: Vec<&'a Value>,
-    is_deleted: bool,
+    deletion: Option<&'a Change>,
 }
 
 /// When the node received a request, and when it acknowledged it.
@@ -87,48 +87,79 @@ impl Model {
             let own = Vec::from_iter(own.into_iter().filter(|(message, _)| message.body["type"] != "hook.test"));
             let failed = |what| format!("{}, created at {}: {what}", life.creation.id, life.creation.stamp.at);
             for (message, hook) in &own {
-                let expected = self.message(hook, message.revision()).map_err(failed)?;
+                let expected = self.message(hook, message.revision(), &message.body).map_err(failed)?;
                 variables.check(format_args!("{message}"), &expected, &message.body).map_err(failed)?;
             }
-            self.check_order(&life, &Vec::from_iter(own.into_iter().map(|it| it.0)), &times).map_err(failed)?;
+            // The message of its end does not wait for the others.
+            let earlier = own
+                .into_iter()
+                .map(|it| it.0)
+                .filter(|it| life.deletion.is_none_or(|end| end.stamp.at != it.revision()));
+            self.check_order(&life, &Vec::from_iter(earlier), &times).map_err(failed)?;
         }
         self.learned.variables = variables;
         if judged == messages.len() { Ok(()) } else { Err("a message has gone to a URL that no hook had".to_owned()) }
+    }
+
+    /// Whether the filter of a hook lets the event of a change pass. `None` if that depends on when the leader looks.
+    fn wants(&self, hook: &Value, change: &Change) -> Option<bool> {
+        let (patterns, top, Model { state, logs, .. }) = (items(&hook["actions"]), text(&hook["namespace"]), self);
+        let has_action = patterns.is_empty() || patterns.iter().any(|pattern| matches(text(pattern), change.action));
+        let is_own = is_within(&change.namespace, top)
+            || (matches!(change.id, Id::Policy(_)) && is_within(top, &change.namespace));
+        if !has_action || is_own || hook["effective"] != true {
+            return Some(has_action && is_own);
+        }
+        let is_known = !logs.has_groups() && logs.floor(GroupId::MAIN, u64::MAX).most < change.stamp.at.index.0;
+        is_known.then(|| state.namespaces().any(|heir| is_within(heir, top) && state.has_inherited(heir, change, logs)))
     }
 
     fn lives(&self) -> Vec<Life<'_>> {
         let mut lives: Vec<Life<'_>> = Vec::new();
         for change in self.state.changes.iter().filter(|change| matches!(change.id, Id::Hook(_))) {
             if change.before.is_none() {
-                lives.push(Life { creation: change, settings: Vec::new(), is_deleted: false });
+                lives.push(Life { creation: change, settings: Vec::new(), deletion: None });
             }
             let life = lives.iter_mut().rfind(|life| life.creation.id == change.id).expect("it was created");
             life.settings.extend(change.after.as_deref());
-            life.is_deleted = change.after.is_none();
+            life.deletion = change.after.is_none().then_some(change);
         }
         lives
     }
 
     /// The body of the message about a revision. Values may be left out, as in the audit log.
-    fn message(&self, hook: &Value, at: LogId) -> Result<Value, String> {
+    fn message(&self, hook: &Value, at: LogId, sent: &Value) -> Result<Value, String> {
         let (changes, audit) =
             (&self.state.changes, Audit { state: &self.state, logs: &self.logs, version: None, own_floor: 0 });
         let first = changes.partition_point(|it| (it.stamp.at.group(), it.stamp.at.index) < (at.group(), at.index));
         let numbers = (first..changes.len()).take_while(|number| changes[*number].stamp.at == at);
-        let events = Vec::from_iter(numbers.filter(|number| wants(hook, &changes[*number])).map(|number| {
-            let mut event = audit.event(number);
-            for (member, row) in [("oldValue", &changes[number].before), ("newValue", &changes[number].after)] {
-                match row.as_ref().filter(|row| !is_secret(row)).and_then(|row| row["value"].as_str()) {
-                    _ if hook["values"] == false => event[member] = Value::Null,
-                    Some(value) => event[member] = optional(value),
-                    None => {}
-                }
-            }
-            event
-        }));
-        let main = events.iter().rfind(|event| text(&event["action"]).starts_with("change.")).or(events.last());
+        let is_sent =
+            |number| items(&sent["data"]["events"]).iter().any(|it| it["id"] == format!("{at}:{}", number - first));
+        let events = Vec::from_iter(
+            numbers.filter(|number| self.wants(hook, &changes[*number]).unwrap_or_else(|| is_sent(*number))).map(
+                |number| {
+                    let mut event = audit.event(number);
+                    for (member, row) in [("oldValue", &changes[number].before), ("newValue", &changes[number].after)] {
+                        match row.as_ref().filter(|row| !is_secret(row)).and_then(|row| row["value"].as_str()) {
+                            _ if hook["values"] == false => event[member] = Value::Null,
+                            Some(value) => event[member] = optional(value),
+                            None => {}
+                        }
+                    }
+                    event
+                },
+            ),
+        );
+        let mut own = events
+            .iter()
+            .filter(|it| !["policy.override", "change.reason", "change.approval-void"].contains(&text(&it["action"])));
+        let main = own
+            .clone()
+            .rfind(|event| text(&event["action"]).starts_with("change."))
+            .or(own.next_back())
+            .or(events.last());
         let main = main.ok_or_else(|| format!("it gets {at}, which has no event for {}", brief(hook)))?;
-        let data = json!({ "revision": at.to_string(), "events": events });
+        let data = json!({ "revision": at.to_string(), "events": events, "valuesTrimmed": (hook["values"] == true).then(any) });
         Ok(json!({ "type": main["action"], "timestamp": main["timestamp"], "data": data }))
     }
 
@@ -147,7 +178,7 @@ impl Model {
             begun.contains(&at.group())
         };
         let later = self.state.changes.iter().filter(is_after_creation);
-        later.filter(|change| life.settings.iter().all(|hook| wants(hook, change))).collect()
+        later.filter(|change| life.settings.iter().all(|hook| self.wants(hook, change) == Some(true))).collect()
     }
 
     fn check_order(&self, life: &Life<'_>, messages: &[&Message], times: &Times<'_>) -> Result<(), String> {
@@ -174,7 +205,7 @@ impl Model {
             }
             owed.retain(|change| !message.is_accepted || change.stamp.at != at);
         }
-        match owed.first().filter(|_| !life.is_deleted) {
+        match owed.first().filter(|_| life.deletion.is_none()) {
             Some(change) => Err(format!("it never gets {}, {}", change.stamp.at, change.action)),
             None => Ok(()),
         }

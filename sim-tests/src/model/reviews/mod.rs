@@ -3,6 +3,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `policies.rs` | which policies apply, their schemas, and what they allow a direct write |
+//! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
 //! | `violations.rs` | the checks of current values against schemas |
@@ -10,6 +11,7 @@
 //! | `reads.rs` | the responses that no log entry decides |
 
 mod changes;
+mod heirs;
 mod hooks;
 mod policies;
 mod reads;
@@ -17,6 +19,7 @@ mod steps;
 mod violations;
 
 pub(super) use changes::{check_split, show_again};
+pub(super) use heirs::Heirs;
 
 /// Whether a text matches a pattern, in which `*` stands for any characters.
 fn matches(pattern: &str, text: &str) -> bool {

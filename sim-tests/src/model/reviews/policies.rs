@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman::base::LogId;
 use serde_json::{Value, json};
 
-use super::matches;
+use super::{items, matches};
 use crate::model::Expected;
 use crate::model::logs::Checked;
-use crate::model::pattern::some_text;
+use crate::model::pattern::{any, some_text};
 use crate::model::request::{Content, Name, Role, Write, is_within};
 use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::writes::{Writing, with_parents};
@@ -21,13 +21,6 @@ impl<'a> Policies<'a> {
         let prefixes = BTreeSet::from_iter(namespaces.into_iter().flat_map(with_parents));
         let policy = |prefix: &str| Some((prefix.to_owned(), state.row(&Id::Policy(prefix.to_owned()), cut)?));
         Policies(prefixes.into_iter().filter_map(policy).collect())
-    }
-
-    /// Those whose schemas apply to the values of a namespace: also the policies of its descendants.
-    pub fn checking(state: &'a State, cut: &Cut, namespace: &str) -> Policies<'a> {
-        let mut all = Policies::above(state, cut, state.descendants(namespace, cut).into_iter().chain([namespace]));
-        all.0.retain(|_, policy| schemas(policy).next().is_some());
-        all
     }
 
     pub fn approvals(&self) -> usize {
@@ -44,7 +37,7 @@ impl<'a> Policies<'a> {
     }
 }
 
-fn schemas(policy: &Value) -> impl Iterator<Item = (&String, &Value)> {
+pub fn schemas(policy: &Value) -> impl Iterator<Item = (&String, &Value)> {
     policy["schemas"].as_object().into_iter().flatten()
 }
 
@@ -72,18 +65,23 @@ pub fn values(ops: &[(Name, Option<Content>)]) -> Vec<(&Name, &Content)> {
 }
 
 impl Writing<'_> {
-    pub(in crate::model) fn set_policy(&mut self, path: &str, policy: &Value) -> Expected {
+    pub(in crate::model) fn set_policy(&mut self, path: &str, policy: &Value) -> Result<Expected, Expected> {
         let (id, first, mut row) = (Id::Policy(path.to_owned()), self.state.changes.len(), policy.clone());
-        let status = if self.state.latest(&id).is_some() { 200 } else { 201 };
+        self.meets(&id, &self.condition)?;
+        let before = self.state.latest(&id).cloned().unwrap_or_default();
+        let required = if row["required"].is_null() { &before["required"] } else { &row["required"] };
+        row["required"] = json!(Some(required).filter(|keys| !items(keys).is_empty()));
+        let (status, detail) = (if before.is_null() { 201 } else { 200 }, describe(&before, &row));
         (row["prefix"], row["updatedAt"], row["updatedBy"]) = (json!(path), self.stamp.time(), json!(self.stamp.actor));
         self.state.change(self.stamp, "policy.set", path, id.clone(), Some(row));
-        self.state.note(first, "detail", describe(policy));
-        Expected { status, ..Expected::ok(self.state.latest(&id).cloned().into()) }
+        self.state.note(first, "detail", detail);
+        Ok(Expected { status, ..Expected::ok(self.state.latest(&id).cloned().into()) }.with("warnings", any()))
     }
 
     pub(in crate::model) fn delete_policy(&mut self, path: &str) -> Result<Expected, Expected> {
         let (id, first) = (Id::Policy(path.to_owned()), self.state.changes.len());
-        let detail = describe(self.existing(&id)?);
+        let detail = describe(self.existing(&id)?, &Value::Null);
+        self.meets(&id, &self.condition)?;
         let deleted = self.remove("policy.delete", path, id);
         self.state.note(first, "detail", detail);
         deleted
@@ -93,29 +91,6 @@ impl Writing<'_> {
     pub(in crate::model) fn evades_review(&self, parent: &str, child: &str) -> bool {
         let [parent, child] = [parent, child].map(|it| Policies::above(self.state, &self.now(), [it]));
         parent.approvals() < child.approvals() || parent.approvals_of_others() < child.approvals_of_others()
-    }
-
-    /// Follows new parents or policies. Undoes the changes from `first` on if a parent would evade a review.
-    pub(in crate::model) fn passes_policies_on(&mut self, first: usize) -> Result<(), Expected> {
-        let (now, at) = (self.now(), self.stamp.at);
-        let own = self.state.namespaces().filter(|it| self.logs.owners(it, false, at) == [at.group()]);
-        let own = Vec::from_iter(own.map(str::to_owned));
-        if own.iter().any(|child| self.state.parents(child, &now).iter().any(|it| self.evades_review(it, child))) {
-            self.state.undo(first);
-            return Err(Expected::problem(409, "inheritance-conflict"));
-        }
-        let parents = BTreeSet::from_iter(own.iter().flat_map(|it| self.state.parents(it, &now)).map(str::to_owned));
-        for namespace in own {
-            let all =
-                parents.contains(&namespace).then(|| Policies::checking(self.state, &now, &namespace).0.into_keys());
-            let prefixes = Vec::from_iter(all.into_iter().flatten().filter(|prefix| !is_within(&namespace, prefix)));
-            if prefixes.is_empty() {
-                self.state.heir_policies.remove(&namespace);
-            } else if self.state.heir_policies.get(&namespace).is_none_or(|(before, _)| *before != prefixes) {
-                self.state.heir_policies.insert(namespace, (prefixes, at));
-            }
-        }
-        Ok(())
     }
 
     /// Checks that these namespaces take a direct write. Returns its reason if it has overridden their approvals.
@@ -134,14 +109,6 @@ impl Writing<'_> {
         Ok(self.override_reason.filter(|_| policies.approvals() > 0).map(str::to_owned))
     }
 
-    /// The policies whose schemas apply to a namespace now.
-    fn checking(&self, namespace: &str) -> Policies<'_> {
-        let of_heirs = self.state.heir_policies.get(namespace).into_iter().flat_map(|(prefixes, _)| prefixes);
-        let mut all = Policies::above(self.state, &self.now(), of_heirs.map(String::as_str).chain([namespace]));
-        all.0.retain(|_, policy| schemas(policy).next().is_some());
-        all
-    }
-
     /// Checks a write of entries against its approvals and schemas. See [`Self::obeys_approvals`].
     pub(in crate::model) fn obeys_policies(&self, write: &Write) -> Result<Option<String>, Expected> {
         let names = match write {
@@ -152,10 +119,11 @@ impl Writing<'_> {
         let overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
-            Write::Txn { ops, .. } => self.obeys_schemas(&values(ops), None)?,
-            Write::RollBack(name, to, _) if !self.checking(&name.0).0.is_empty() => {
+            Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,
+            Write::Txn { ops, .. } => self.obeys_rules(ops, None)?,
+            Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
                 match self.content_at(&Id::Entry(name.clone()), *to) {
-                    Ok(Some(content)) => self.obeys_schemas(&[(name, &content)], Some(*to))?,
+                    Ok(content) => self.obeys_rules(&[(name.clone(), content)], Some(*to))?,
                     Err(refusal) if refusal.status == Expected::REFUSED => return Err(Expected::unsure()),
                     _ => {}
                 }
@@ -165,20 +133,29 @@ impl Writing<'_> {
         Ok(overridden)
     }
 
+    /// Required keys, and then [`Self::obeys_schemas`].
+    pub(super) fn obeys_rules(&self, ops: &[(Name, Option<Content>)], source: Option<LogId>) -> Result<(), Expected> {
+        ops.iter()
+            .filter(|op| op.1.is_none())
+            .try_for_each(|(name, _)| self.keeps_required_keys(&name.0, ops, None))?;
+        self.obeys_schemas(&values(ops), source)
+    }
+
     /// `source` is the revision of the row that the values are from, if the request does not contain them.
     pub(super) fn obeys_schemas(&self, values: &[(&Name, &Content)], source: Option<LogId>) -> Result<(), Expected> {
         let mut current = Checked { policies: BTreeMap::new(), source, heirs: None };
         for ((namespace, key), content) in values {
-            current.heirs = current.heirs.max(self.state.heir_policies.get(namespace).map(|(_, since)| *since));
-            for (prefix, policy) in self.checking(namespace).0 {
+            for (prefix, policy) in self.checking(namespace, key) {
+                let is_of_heir = !is_within(namespace, &prefix);
+                current.heirs = current.heirs.max(is_of_heir.then(|| self.state.heirs[namespace].since));
                 // The admin of a descendant must not guess a stored secret with one schema after the other.
                 let is_hidden = source.is_some()
                     && content.secret == Some(true)
                     && !self.caller.has(Role::Secrets, Some(namespace));
-                if is_hidden && !is_within(namespace, &prefix) && schemas(policy).any(|(it, _)| matches(it, key)) {
+                if is_hidden && is_of_heir {
                     return Err(Expected::problem(403, "forbidden"));
                 }
-                current.policies.extend(revision(policy).map(|revision| (prefix, revision)));
+                current.policies.extend(revision(&policy).map(|revision| (prefix, revision)));
             }
         }
         if !current.policies.is_empty() && !self.stamp.is_dry_run && self.checked != Some(&current) {
@@ -186,9 +163,9 @@ impl Writing<'_> {
         }
         let mut violations = Vec::new();
         for ((namespace, key), content) in values {
-            for (prefix, policy) in self.checking(namespace).0 {
+            for (prefix, policy) in self.checking(namespace, key) {
                 let one = json!({ "namespace": namespace, "key": key, "policy": prefix, "pointer": "", "message": some_text() });
-                violations.extend(vec![one; refusals(policy, key, content)]);
+                violations.extend(vec![one; refusals(&policy, key, content)]);
             }
         }
         match violations.is_empty() {
@@ -198,7 +175,21 @@ impl Writing<'_> {
     }
 }
 
-fn describe(policy: &Value) -> Value {
+fn describe(before: &Value, after: &Value) -> Value {
+    let policy = if after.is_null() { before } else { after };
     let (approvals, own, count) = (&policy["approvals"], &policy["selfApproval"], schemas(policy).count());
-    format!("approvals: {approvals}, selfApproval: {own}, schemas: {count}").into()
+    let differing = |of, other: &Value, is_in_other: bool| {
+        let differs = |(it, schema): &(&String, &Value)| {
+            other["schemas"].get(it).map_or(!is_in_other, |it| is_in_other && it != *schema)
+        };
+        Vec::from_iter(schemas(of).filter(differs).map(|(pattern, _)| pattern.as_str()))
+    };
+    let lists = [
+        ("required", items(&policy["required"]).iter().map(text).collect()),
+        ("added", differing(after, before, false)),
+        ("changed", differing(after, before, true)),
+        ("removed", differing(before, after, false)),
+    ];
+    let lists = lists.iter().filter(|it| !it.1.is_empty()).map(|(what, all)| format!(", {what}: {}", all.join(" ")));
+    format!("approvals: {approvals}, selfApproval: {own}, schemas: {count}{}", String::from_iter(lists)).into()
 }

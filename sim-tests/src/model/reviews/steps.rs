@@ -12,10 +12,11 @@ use super::changes::{self, changed, is_in, namespaces};
 use super::items;
 use super::policies::{Policies, values};
 use crate::model::Expected;
-use crate::model::pattern::variable;
+use crate::model::access::key_id;
+use crate::model::pattern::{some_text, variable};
 use crate::model::request::{Draft, Ops, Role, Step, is_within};
 use crate::model::state::{Id, revision, text};
-use crate::model::writes::Writing;
+use crate::model::writes::{Writing, with_parents};
 
 /// A scheduled change request that is later than this is not published.
 const LATE_MAX: Duration = Duration::from_secs(15 * 60);
@@ -57,7 +58,16 @@ impl Writing<'_> {
             Step::Reject if change["author"] != actor => Role::Publisher,
             _ => Role::Writer,
         };
-        require(changed(&before).into_iter().all(|it| self.caller.has(role, Some(it))), 403, "forbidden")?;
+        let covered = Vec::from_iter(changed(&before).into_iter().filter(|it| self.caller.has(role, Some(it))));
+        let reviewed =
+            covered.iter().map(|it| Policies::above(self.state, &self.now(), [*it])).filter(|it| it.approvals() > 0);
+        let allow_own = Vec::from_iter(reviewed.map(|policies| policies.allow_self_approval()));
+        require(
+            covered.len() == changed(&before).len() || (role == Role::Publisher && !allow_own.is_empty()),
+            403,
+            "forbidden",
+        )?;
+        self.meets(&Id::Change(id.to_owned()), &self.condition)?;
         if let Step::Approve(digest) | Step::Publish(digest) = step {
             must_be(&change, &["draft"])?;
             require(change["digest"] == *digest, 412, "precondition-failed")?;
@@ -74,7 +84,9 @@ impl Writing<'_> {
                 "change.edit"
             }
             Step::Approve(_) => {
-                require(self.counts(&change, &actor), 403, "forbidden")?;
+                let allows_own = allow_own.contains(&true) || self.policies(&change).allow_self_approval();
+                require(allows_own || !items(&change["writers"]).contains(&actor), 403, "forbidden")?;
+                change["terms"][text(&actor)] = json!({ "namespaces": covered, "key": self.caller.key });
                 change["approvals"] =
                     items(&before["approvals"]).iter().filter(|it| it["principal"] != actor).cloned().collect();
                 push(&mut change["approvals"], json!({ "principal": actor, "timestamp": now }));
@@ -83,6 +95,11 @@ impl Writing<'_> {
             Step::Publish(_) if change["publishAt"].is_string() => {
                 self.may_publish(&change)?;
                 enter(&mut change, "scheduled");
+                require(
+                    changes::due(&change).is_some_and(|due| self.stamp.time <= due.after(LATE_MAX)),
+                    409,
+                    "change-conflict",
+                )?;
                 "change.schedule"
             }
             Step::Publish(_) => self.publish(&mut change)?,
@@ -94,7 +111,14 @@ impl Writing<'_> {
             Step::Revert => {
                 must_be(&change, &["unconfirmed", "published"])?;
                 let ops = changes::undoing(&change);
-                if is_in(&change, &["published"]) && self.policies(&change).approvals() > 0 && !ops.is_empty() {
+                let needs_approvals = is_in(&change, &["published"]) && self.policies(&change).approvals() > 0;
+                if needs_approvals && self.override_reason.is_some() {
+                    let (first, reason) = (self.state.changes.len(), self.obeys_approvals(changed(&before))?);
+                    let action = self.revert(&mut change)?;
+                    let stored = self.store(change, action, None, &before);
+                    self.state.note(first, "override", reason.into());
+                    return Ok(stored);
+                } else if needs_approvals && !ops.is_empty() {
                     self.must_be_current(&change)?;
                     let draft = Draft { reason: format!("Revert {id}"), ops, ..Draft::default() };
                     return self.create(text(&change["home"]), &draft, Some(&change));
@@ -167,7 +191,7 @@ impl Writing<'_> {
             .map(|(name, at)| json!({ "namespace": name.0, "key": name.1, "revision": at.map(|at| at.to_string()) }));
         (change["diff"], change["compare"]) = (diff.collect(), compare.collect());
         self.must_be_together(change, namespaces(change))?;
-        self.obeys_schemas(&values(&draft.ops), source)?;
+        self.obeys_rules(&draft.ops, source)?;
         self.compares(&draft.compare)?;
         ops?;
         let earlier = self.state.changes(&Id::Change(text(&change["id"]).to_owned()));
@@ -189,9 +213,38 @@ impl Writing<'_> {
         Policies::above(self.state, &self.now(), changed(change))
     }
 
-    /// Whether the approval of a principal counts.
-    fn counts(&self, change: &Value, principal: &Value) -> bool {
-        !items(&change["writers"]).contains(principal) || self.policies(change).allow_self_approval()
+    /// The open change requests of this group.
+    fn open_changes(&self) -> Vec<Value> {
+        let (now, at) = (self.now(), self.stamp.at);
+        let all = self.state.rows(Id::Change(String::new()), &now).take_while(|it| matches!(it.0, Id::Change(_)));
+        let is_here = |it: &Value| self.logs.owners(text(&it["home"]), false, at) == [at.group()];
+        all.filter_map(|it| it.1).filter(|it| changes::is_open(it) && is_here(it)).cloned().collect()
+    }
+
+    pub(in crate::model) fn void_all_approvals(&mut self, key: String) {
+        self.open_changes()
+            .iter()
+            .for_each(|change| self.void_approvals(text(&change["id"]), std::slice::from_ref(&key)));
+    }
+
+    /// Only the approvals of keys that no longer exist may go.
+    pub(in crate::model) fn void_approvals(&mut self, id: &str, keys: &[String]) {
+        let is_pending = |it: &Value| it["id"] == id && is_in(it, &["draft", "scheduled"]);
+        let Some(before) = self.open_changes().into_iter().find(is_pending) else { return };
+        let exists = |key: &str| {
+            self.state.latest(&Id::Key(key.split(' ').take(1).collect())).is_some_and(|it| key_id(it) == key)
+        };
+        let is_void =
+            |it: &&Value| keys.iter().any(|key| before["terms"][text(&it["principal"])]["key"] == *key && !exists(key));
+        let (mut change, mut action) = (before.clone(), "change.approval-void");
+        change["approvals"] = items(&before["approvals"]).iter().filter(|it| !is_void(it)).cloned().collect();
+        if change == before {
+            return;
+        } else if is_in(&change, &["scheduled"]) && !changes::missing(&change, self.state, &self.now()).is_empty() {
+            enter(&mut change, "draft");
+            (change["notice"], action) = (some_text(), "change.publish-failed");
+        }
+        self.store(change, action, None, &before);
     }
 
     /// The namespaces must be in the group of the change request, also after a split in progress. The log does not say
@@ -221,10 +274,9 @@ impl Writing<'_> {
     }
 
     fn may_publish(&self, change: &Value) -> Result<(), Expected> {
-        let approvals = items(&change["approvals"]).iter().filter(|it| self.counts(change, &it["principal"])).count();
-        require(approvals >= self.policies(change).approvals(), 409, "approval-missing")?;
+        require(changes::missing(change, self.state, &self.now()).is_empty(), 409, "approval-missing")?;
         self.must_be_current(change)?;
-        self.obeys_schemas(&values(&changes::ops(change)), revision(change))
+        self.obeys_rules(&changes::ops(change), revision(change))
     }
 
     /// Writes all entries, or none.
@@ -237,6 +289,12 @@ impl Writing<'_> {
 
     fn publish(&mut self, change: &mut Value) -> Stepped {
         self.may_publish(change)?;
+        let unconfirmed = self
+            .open_changes()
+            .into_iter()
+            .filter(|it| change["confirmWithin"].is_string() && is_in(it, &["unconfirmed"]));
+        let mut guarded = unconfirmed.flat_map(|it| changes::undoing(&it));
+        require(!guarded.any(|(name, _)| changes::ops(change).iter().any(|op| op.0 == name)), 409, "change-conflict")?;
         self.write_entries(change, &changes::ops(change), true)?;
         let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();
         enter(change, if within.is_some() { "unconfirmed" } else { "published" });
@@ -255,7 +313,10 @@ impl Writing<'_> {
     fn revert(&mut self, change: &mut Value) -> Stepped {
         let ops = changes::undoing(change);
         self.must_be_current(change)?;
-        self.obeys_schemas(&values(&ops), revision(change))?;
+        match is_in(change, &["unconfirmed"]) {
+            true => self.obeys_schemas(&values(&ops), revision(change))?,
+            false => self.obeys_rules(&ops, revision(change))?,
+        }
         self.write_entries(change, &self.kept_secrets(&ops)?, is_in(change, &["published"]))?;
         enter(change, "reverted");
         Ok("change.revert")
@@ -267,6 +328,14 @@ impl Writing<'_> {
         let (id, first) = (Id::Change(text(&change["id"]).to_owned()), self.state.changes.len());
         let (mut told, at) = (&changed(before) | &changed(&change), self.stamp.at);
         told.retain(|namespace| action != "change.revert" || self.logs.owners(namespace, false, at) == [at.group()]);
+        let all = namespaces(&change);
+        if (told.len() > 1 || all.len() > 1) && ["change.create", "change.edit"].contains(&action) {
+            let common =
+                all.iter().flat_map(|it| with_parents(it)).filter(|top| all.iter().all(|it| is_within(it, top))).max();
+            let common = common.filter(|it| self.logs.owners(it, false, at) == [at.group()]).unwrap_or_default();
+            self.state.change(self.stamp, "change.reason", common, Id::Event(Some(id.to_string())), None);
+            self.state.note(first, "detail", change["reason"].clone());
+        }
         for namespace in &told {
             self.state.change(self.stamp, action, namespace, id.clone(), Some(change.clone()));
         }
@@ -274,6 +343,8 @@ impl Writing<'_> {
         // The readers of one namespace must not see the texts of a change request with several.
         if action.ends_with("-failed") {
             self.state.note(first, "detail", change["notice"].clone());
+        } else if action == "change.approval-void" {
+            self.state.note(first, "detail", some_text());
         } else if told.len() == 1 && namespaces(&change).len() == 1 {
             self.state.note(first, "detail", comment.unwrap_or_else(|| change["reason"].clone()));
         }

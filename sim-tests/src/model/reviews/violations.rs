@@ -8,16 +8,16 @@ use std::collections::BTreeSet;
 use confman::base::LogId;
 use serde_json::Value;
 
-use super::policies::{Policies, refusals};
+use super::policies::refusals;
 use super::{changes, items};
-use crate::history::{Answered, Exchange};
+use crate::history::Answered;
 use crate::model::Model;
 use crate::model::access::Caller;
 use crate::model::pattern::brief;
 use crate::model::reads::Reading;
 use crate::model::request::{Name, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
-use crate::model::writes::content_of;
+use crate::model::writes::{Writing, content_of};
 
 /// A check ends with this many.
 const VIOLATIONS_MAX: usize = 1_000;
@@ -43,25 +43,30 @@ fn may_see(state: &State, cut: &Cut, caller: &Caller, name: &Name) -> bool {
     state.row(&Id::Entry(name.clone()), cut).is_some_and(|entry| caller.may_see(entry))
 }
 
-/// The current entries because of which a write must be refused.
-fn of_write(state: &State, cut: &Cut, caller: &Caller, write: &Write) -> BTreeSet<Name> {
-    match write {
-        Write::SetPolicy { path, policy, is_forced: false } => {
-            let (before, mut new) = (state.row(&Id::Policy(path.clone()), cut).unwrap_or(&Value::Null), policy.clone());
-            if let Some(schemas) = new["schemas"].as_object_mut() {
-                schemas.retain(|pattern, schema| before["schemas"][pattern] != *schema);
+impl Writing<'_> {
+    /// Whether a current entry forbids a new policy or new parents. `None` for a write without that check.
+    pub(in crate::model) fn violated_by(&self, write: &Write) -> Option<bool> {
+        let (state, cut, caller) = (&*self.state, &self.now(), self.caller);
+        let refused = match write {
+            Write::SetPolicy { path, policy, is_forced: false } => {
+                let (before, mut new) =
+                    (state.row(&Id::Policy(path.clone()), cut).unwrap_or(&Value::Null), policy.clone());
+                if let Some(schemas) = new["schemas"].as_object_mut() {
+                    schemas.retain(|pattern, schema| before["schemas"][pattern] != *schema);
+                }
+                of_policy(state, cut, caller, path, &new)
             }
-            of_policy(state, cut, caller, path, &new)
-        }
-        Write::SetNamespace { path, parents: Some(parents), .. } => {
-            let known = state.sources(path, cut);
-            let new = parents.iter().flat_map(|it| state.sources(it, cut)).filter(|it| !known.contains(it));
-            let all = Policies::checking(state, cut, path).0.into_iter().flat_map(|(prefix, policy)| {
-                refused(state, cut, &new.clone().filter(|it| !is_within(it, &prefix)).collect(), policy)
-            });
-            all.filter(|name| may_see(state, cut, caller, name)).collect()
-        }
-        _ => BTreeSet::new(),
+            Write::SetNamespace { path, parents: Some(parents), .. } => {
+                let known = state.sources(path, cut);
+                let new = parents.iter().flat_map(|it| state.sources(it, cut)).filter(|it| !known.contains(it));
+                let all = self.binding_policies(path).into_iter().flat_map(|(prefix, policy)| {
+                    refused(state, cut, &new.clone().filter(|it| !is_within(it, &prefix)).collect(), &policy)
+                });
+                all.filter(|name| may_see(state, cut, caller, name)).collect()
+            }
+            _ => return None,
+        };
+        Some(!refused.is_empty())
     }
 }
 
@@ -91,10 +96,17 @@ impl Reading<'_> {
         let Some(cut) = self.check_found(&id, version)? else { return Ok(()) };
         self.check_status(200)?;
         let (policy, found) = (state.row(&id, &cut).expect("it was found"), items(&self.told.body["violations"]));
-        if let Some(wrong) = found.iter().find(|it| it["policy"] != prefix || !is_true(state, policy, it)) {
+        let states = self.shown.during(state, self.logs, prefix, self.exchange);
+        let lacks = |of: &str, key: &Value, cut: &Cut| state.winner(&state.sources(of, cut), text(key), cut).is_none();
+        let is_missing = |it: &Value| {
+            items(&policy["required"]).contains(&it["key"])
+                && states.iter().any(|cut| lacks(text(&it["namespace"]), &it["key"], cut))
+        };
+        if let Some(wrong) =
+            found.iter().find(|it| it["policy"] != prefix || !(is_true(state, policy, it) || is_missing(it)))
+        {
             return Err(format!("it must not have {}", brief(wrong)));
         }
-        let states = self.shown.during(state, self.logs, prefix, self.exchange);
         let required = in_all(&states, |cut| of_policy(state, cut, self.caller, prefix, policy));
         match required.difference(&found.iter().map(changes::name).collect()).next() {
             Some(name) if self.told.body["hasMore"] == false => Err(format!("it lacks {name:?}")),
@@ -121,25 +133,5 @@ impl Model {
                     policies.any(|policy| has_refused(state, policy, &changes::name(violation)))
                 }
             })
-    }
-
-    /// Checks that new schemas and parents have not taken effect in spite of a violation.
-    pub(in crate::model) fn check_no_violation(
-        &self,
-        exchange: &Exchange,
-        caller: &Caller,
-        write: &Write,
-    ) -> Result<(), String> {
-        let (Write::SetPolicy { path, .. } | Write::SetNamespace { path, .. }, Some(at)) =
-            (write, self.executions.effect_of(&exchange.id))
-        else {
-            return Ok(());
-        };
-        let mut states = self.shown.during(&self.state, &self.logs, path, exchange);
-        states.truncate(states.partition_point(|cut| !cut.has(at)).max(1));
-        match in_all(&states, |cut| of_write(&self.state, cut, caller, write)).first() {
-            Some(name) => Err(format!("it must be refused, because a schema refuses {name:?}")),
-            None => Ok(()),
-        }
     }
 }

@@ -4,6 +4,7 @@
 //! is right, and work can be counted. Heartbeats are slow, so that minutes of virtual time are cheap.
 
 mod budgets;
+mod erasure;
 mod judge;
 mod limits;
 mod meetings;
@@ -74,6 +75,7 @@ impl Course {
             Kind::Repairs => drills::REPAIRS,
             Kind::Meetings => drills::MEETINGS,
             Kind::Budgets => drills::COSTS,
+            Kind::Erasure => drills::ERASURE,
         };
         self.laws.judge(
             elapsed(),
@@ -133,6 +135,7 @@ impl Drill {
             Kind::Repairs => Box::pin(repairs::check(self)).await,
             Kind::Meetings => Box::pin(meetings::check(self)).await,
             Kind::Budgets => Box::pin(budgets::check(self)).await,
+            Kind::Erasure => Box::pin(erasure::check(self)).await,
         }
     }
 

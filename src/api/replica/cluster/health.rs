@@ -111,7 +111,7 @@ fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> 
     });
     let failed = named(&timers.failed).map(|ids| {
         format!(
-            "these changes were not published or reverted at their time: {ids}. `confman change show` says why. Any step, \
+            "the timers of these changes have failed: {ids}. `confman change show` says why. Any step, \
              also a comment, ends this warning"
         )
     });

@@ -19,7 +19,8 @@ pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
 /// The approvals that count for the namespace that lacks the most.
 pub(super) fn counted(change: &ChangeRequest, more: &ChangeExtras) -> u64 {
     let most = more.approvals_missing.iter().map(|missing| missing.count).max();
-    most.map_or(change.approvals.len() as u64, |most| u64::from(change.approvals_needed).saturating_sub(most))
+    let (given, needed) = (change.approvals.len() as u64, u64::from(change.approvals_needed));
+    most.map_or(if needed == 0 { given } else { given.min(needed) }, |most| needed.saturating_sub(most))
 }
 
 /// Names the namespaces that lack approvals, if the change has several.

@@ -123,6 +123,9 @@ pub(super) fn update(
         return Err(Failure::not_found(format!("nothing was changed: the policy does not require {key}")));
     }
     rules.add(added, schemas);
+    if rules == Rules::of(&old) {
+        output::note("the policy already has all this");
+    }
     write(added, Some(&old), rules, "")
 }
 

@@ -11,6 +11,7 @@ import {
   type Change,
   isMine,
   lacksFor,
+  lacksPublisher,
   missingApprovals,
   type Policy,
   takeStep,
@@ -118,11 +119,7 @@ export function Actions({ change, policies, onDone }: Props): VNode {
           >
             Schedule…
           </Button>
-          <Button
-            kind="danger"
-            whyNot={isMine(change) ? notWriter : lacksFor("publisher", change)}
-            onClick={open(Reject)}
-          >
+          <Button kind="danger" whyNot={isMine(change) ? notWriter : lacksPublisher(change)} onClick={open(Reject)}>
             Reject…
           </Button>
         </div>

@@ -5,7 +5,7 @@ import { Icon } from "../../ui/icon";
 import { Age, count } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
 import { useLeaveGuard } from "../../ui/route";
-import { type Change, lacksFor, takeStep } from "./steps";
+import { type Change, countedApprovals, lacksFor, namespacesOf, takeStep } from "./steps";
 
 /** The approvals and comments of a change. */
 export function Discussion({ change, onDone }: { change: Change; onDone: (change: Change) => void }): VNode {
@@ -18,11 +18,17 @@ export function Discussion({ change, onDone }: { change: Change; onDone: (change
     setText((now) => (now === text ? "" : now));
   };
   const forbidden = lacksFor("writer", change);
-  const needed = `${approvals.length} of ${count(approvalsNeeded, "approval")}`;
+  const needed = `${countedApprovals(change)} of ${count(approvalsNeeded, "approval")}`;
   return (
     <div class="stack">
       <section class="card stack">
         <h2>{approvalsNeeded > 0 ? needed : "Needs no approval"}</h2>
+        {namespacesOf(change).length > 1 &&
+          change.approvalsMissing?.map((it) => (
+            <p key={it.namespace}>
+              {it.namespace} needs {count(it.count, "more approval")}.
+            </p>
+          ))}
         {approvals.map(({ principal, timestamp }) => (
           <p>
             <span class="changes-approved">

@@ -14,7 +14,8 @@ export function contentAfter(proposed?: Schemas["Proposed"], before?: Entry): Co
 }
 
 export function Entries({ change }: { change: Change }): VNode {
-  const items = change.diff.map(({ namespace, key, base, live, stale, proposed, reaches = [], reachesOthers }) => {
+  const items = change.diff.map((item) => {
+    const { namespace, key, base, live, stale, proposed, inherited, erased, reaches = [], reachesOthers } = item;
     const before = stale ? live : base;
     const heirs = [...reaches, ...(reachesOthers ? [count(reachesOthers, "other namespace")] : [])];
     const note = (
@@ -30,10 +31,19 @@ export function Entries({ change }: { change: Change }): VNode {
             )}
           </span>
         )}
+        {inherited && (
+          <span>
+            {proposed ? "Overrides" : "Deletes the override, and then inherits"} the value of {inherited.from}.{" "}
+          </span>
+        )}
+        {inherited?.secret && proposed && !proposed.secret && (
+          <span class="problem">That is a secret, and the new value is plain. </span>
+        )}
+        {erased && <span>A value was erased. </span>}
         {heirs.length > 0 && <span>Reaches {heirs.join(", ")}.</span>}
       </>
     );
-    return { namespace, key, before, after: contentAfter(proposed, before), note };
+    return { namespace, key, before: before ?? inherited, after: contentAfter(proposed, before) ?? inherited, note };
   });
   const since = change.diff.filter(({ stale }) => stale);
   return (

@@ -7,7 +7,7 @@ import { Age, count, Empty, Screen, Tabs } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { go, link, linkWith, route } from "../../ui/route";
 import { Status } from "./status";
-import { type Change, namespacesOf } from "./steps";
+import { type Change, countedApprovals, namespacesOf } from "./steps";
 import { openChanges, waitingForMe } from "./waiting";
 
 const TABS = [
@@ -78,7 +78,7 @@ export function List(): VNode {
 }
 
 function Item({ change }: { change: Change }): VNode {
-  const { id, reason, author, diff, approvals, approvalsNeeded, comments } = change;
+  const { id, reason, author, diff, approvalsNeeded, comments } = change;
   return (
     <li>
       <a class="row" href={link("changes", { id })}>
@@ -92,7 +92,7 @@ function Item({ change }: { change: Change }): VNode {
         </div>
         {change.state === "draft" && approvalsNeeded > 0 && (
           <span class="muted optional">
-            {approvals.length} of {count(approvalsNeeded, "approval")}
+            {countedApprovals(change)} of {count(approvalsNeeded, "approval")}
           </span>
         )}
         <Status change={change} />

@@ -23,34 +23,53 @@ export function lacksFor(role: Role, change: Change): string | undefined {
 
 /** The policies matter only where an author could approve an own draft. */
 export async function policiesFor(changes: Change[], signal?: AbortSignal): Promise<Policy[]> {
-  const isNeeded = changes.some((it) => it.state === "draft" && isMine(it) && !lacksFor("publisher", it));
+  const isNeeded = changes.some((it) => it.state === "draft" && isMine(it) && !lacksPublisher(it));
   return isNeeded ? (await getAll<Policy>("policies", {}, signal)).items : [];
 }
 
 export function missingApprovals(change: Change): number {
-  return Math.max(0, change.approvalsNeeded - change.approvals.length);
+  const counts = change.approvalsMissing?.map(({ count }) => count) ?? [];
+  return Math.max(0, change.approvalsNeeded - change.approvals.length, ...counts);
+}
+
+/** The approvals that count for the namespace that lacks the most. */
+export function countedApprovals(change: Change): number {
+  return change.approvalsMissing ? change.approvalsNeeded - missingApprovals(change) : change.approvals.length;
+}
+
+/** The namespaces that wait for an approval which the principal can give. */
+function myPart(change: Change): string[] {
+  return (change.approvalsMissing ?? []).map(({ namespace }) => namespace).filter((it) => !lacks("publisher", it));
+}
+
+/** A publisher of one namespace that waits is enough. */
+export function lacksPublisher(change: Change): string | undefined {
+  return myPart(change).length > 0 ? undefined : lacksFor("publisher", change);
 }
 
 export function whyNotApprove(change: Change, policies: Policy[]): string | undefined {
   if (change.approvals.some(({ principal }) => principal === me.get().principal)) return "You have approved it.";
   if (isMine(change)) {
-    const above = policies.filter(({ prefix }) => change.diff.some(({ namespace }) => isWithin(namespace, prefix)));
-    if (above.length === 0 || above.some((it) => !it.selfApproval)) return "You cannot approve your own change.";
+    const allowsOwn = (namespaces: string[]): boolean => {
+      const above = policies.filter(({ prefix }) => namespaces.some((namespace) => isWithin(namespace, prefix)));
+      return above.length > 0 && above.every((it) => it.selfApproval);
+    };
+    const parts = [namespacesOf(change), ...myPart(change).map((namespace) => [namespace])];
+    if (!parts.some(allowsOwn)) return "You cannot approve your own change.";
   }
-  return lacksFor("publisher", change) ?? (change.stale ? "Rebase it first: that removes all approvals." : undefined);
+  return lacksPublisher(change) ?? (change.stale ? "Rebase it first: that removes all approvals." : undefined);
 }
 
 export function whyNotPublish(change: Change): string | undefined {
   if (change.stale) return "It is stale. Rebase it first.";
-  const { approvals, approvalsNeeded } = change;
-  const missing = missingApprovals(change) ? `It has ${approvals.length} of ${approvalsNeeded} approvals.` : undefined;
+  const missing = missingApprovals(change)
+    ? `It has ${countedApprovals(change)} of ${change.approvalsNeeded} approvals.`
+    : undefined;
   return lacksFor("writer", change) ?? missing;
 }
 
 export function whyNotEdit(change: Change): string | undefined {
-  const secret =
-    "An edit must send all values again, and a change never shows its secrets. Reject it and propose a new one.";
-  return lacksFor("writer", change) ?? (change.diff.some((it) => it.proposed?.secret) ? secret : undefined);
+  return lacksFor("writer", change);
 }
 
 /** Takes a step like `approve`. The result is another change if a revert needs approvals. */
@@ -69,9 +88,12 @@ export async function rewrite(
   const current = await request<Change>("GET", path, { headers: { "X-Confman-Consistency": "linearizable" } });
   if (current.digest !== change.digest)
     throw new Error("Somebody has edited the change. Close this and read it again.");
-  const ops = change.diff.map(({ namespace, key, proposed }) =>
-    proposed ? { set: { namespace, key, ...proposed } } : { delete: { namespace, key } },
-  );
-  const body = { reason: change.reason, ops, compare, publishAt, confirmWithin };
+  const keep = change.diff.filter((it) => it.proposed?.secret).map(({ namespace, key }) => ({ namespace, key }));
+  const ops = change.diff
+    .filter((it) => !it.proposed?.secret)
+    .map(({ namespace, key, proposed }) =>
+      proposed ? { set: { namespace, key, ...proposed } } : { delete: { namespace, key } },
+    );
+  const body = { reason: change.reason, ops, keep, compare, publishAt, confirmWithin };
   return request("PUT", path, { body, idempotencyKey: randomId() });
 }

@@ -13,11 +13,12 @@ export async function openChanges(namespace?: string, signal?: AbortSignal): Pro
 }
 
 function waits(change: Change, policies: Policy[]): boolean {
+  if (change.state === "draft" && missingApprovals(change) > 0 && !whyNotApprove(change, policies)) return true;
   if (lacksFor("writer", change)) return false;
   if (change.state === "unconfirmed") return true;
   if (change.stale) return isMine(change);
   if (change.state !== "draft") return false;
-  return missingApprovals(change) > 0 ? !whyNotApprove(change, policies) : isMine(change);
+  return missingApprovals(change) === 0 && isMine(change);
 }
 
 /** The changes that the principal can approve or confirm now, and the own ones to publish or rebase. */

@@ -23,12 +23,24 @@ const leads = ({ role }: Schemas["ClusterGroup"]): boolean => role === "leader";
 export const LAG_MAX = 10_000;
 
 /** A title, and what to do. Backticks enclose commands. */
-const ALARMS: Record<Schemas["AlarmKind"] | "no-majority" | "no-progress" | "slow-link", [string, string]> = {
+const ALARMS: Record<
+  | Schemas["AlarmKind"]
+  | "no-majority"
+  | "no-progress"
+  | "slow-link"
+  | "master-key-missing"
+  | "change-failed"
+  | "change-overdue",
+  [string, string]
+> = {
   "no-majority": [
     "No majority",
     "Restore the nodes or the network. The cluster then continues by itself. If a majority is lost for good, follow Disaster recovery in the manual.",
   ],
   "no-progress": ["No progress", "The node serves old data. It catches up by itself once the cause is gone."],
+  "master-key-missing": ["Master key missing", "While this node leads, hooks and some timers wait."],
+  "change-failed": ["Change failed", "A value that nobody has confirmed may be live. The change says why."],
+  "change-overdue": ["Change overdue", "The timer continues by itself once the cause is gone."],
   "slow-link": ["Slow link", "After a change of the settings, restart the nodes one at a time."],
   "state-hash-mismatch": [
     "Nodes have different data",

@@ -41,6 +41,11 @@ function Check({ prefix }: { prefix: string }): VNode {
           </Notice>
         </div>
       )}
+      {result?.warnings?.map((warning) => (
+        <Notice key={warning} tone="warning">
+          {warning}
+        </Notice>
+      ))}
       {found.length > 0 && <Violations rows={found} />}
     </>
   );
@@ -77,7 +82,7 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
     <>
       <h2>Approvals</h2>
       <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
-      {policy.schemas.length > 0 && <Check key={policy.revision} prefix={prefix} />}
+      <Check key={policy.revision} prefix={prefix} />
       {policy.schemas.map(({ pattern, text }) => (
         <section class="card stack">
           <h3>
