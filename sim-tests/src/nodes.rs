@@ -11,8 +11,9 @@ use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use confman::config::{ApiKey, NodeConfig};
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
 use confman::http::Entrance;
-use confman::keys::{Space, StateView, changes, namespace_changes};
+use confman::keys::{Space, StateView, changes, namespace_changes, resources};
 use confman::metrics::Metrics;
+use confman::model::{ChangeRequest, ClosedChange, Resource};
 use confman::node::{Node, Startup};
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote};
@@ -210,6 +211,16 @@ fn added(view: &StateView, group: GroupId, first: LogIndex, last: LogIndex) -> O
         let superseded = namespace_changes::decode(&row).ok()?;
         let index = namespace_changes::decode_key(group, &key).ok()?.0.0;
         added.push((index, (key.len() + row.len()) as u64 + superseded.bytes));
+    }
+    for (_, row) in scan(resources::range(group, ClosedChange::KIND.byte))? {
+        let closed = resources::decode(&row).ok()?;
+        if (first..=last).contains(&closed.revision.index) {
+            let whole = resources::key(group, ChangeRequest::KIND.byte, &closed.body::<ClosedChange>().0);
+            added.push((
+                closed.revision.index.0,
+                resources::decode(&view.raw().get(&whole).ok()??).ok()?.body.len() as u64,
+            ));
+        }
     }
     Some(added)
 }

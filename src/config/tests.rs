@@ -180,7 +180,7 @@ keySha256 = "9f9f5111f7b27a781f1f1ddde5ebc2dd2b796bfc7365c9c28b548e564176929f"
                 reserve_bytes: 1073741824,
                 memory_bytes: 2097152,
                 newest: Level(
-                    3,
+                    4,
                 ),
             },
             history: HistoryConfig {
@@ -509,6 +509,7 @@ fn effective_settings_have_their_source_and_no_secrets() {
         monitoring.slowRequest = "1s" # default
         protocols.consul = "on" # default
         protocols.spring = "on" # default
+        protocols.springSources = "all" # default
         tracing.samplePercent = 100 # default
         auth.apiKeys = { name = "ops", principal = "ops", role = "admin", (secret) } # node.toml:10"#]]
     .assert_eq(&lines);

@@ -53,6 +53,11 @@ pub(super) fn moved<V: View>(view: &V, expected: Vec<Compare>) -> Result<Vec<Mov
 
 impl ChangeView {
     pub fn of<V: View>(view: &V, record: &Record) -> Result<ChangeView, V::Error> {
+        ChangeView::during(view, record, None)
+    }
+
+    /// `applying` is the command that writes the record. The view is of the state before it.
+    pub(super) fn during<V: View>(view: &V, record: &Record, applying: Option<LogId>) -> Result<ChangeView, V::Error> {
         let change = ChangeRequest::of(record, view.restored());
         let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
         let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
@@ -60,7 +65,7 @@ impl ChangeView {
         let reach = if change.state.is_open() { Reach::of(view, change.draft.txn.ops())? } else { Vec::new() };
         let mut shown = ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach };
         if view.level() >= Level::TEAMS {
-            shown.veil_old_values(view)?;
+            shown.veil_old_values(view, applying)?;
             if shown.change.state.is_pending() {
                 let lacking = record.annexed::<ApprovalTerms>().1.shortfalls(view, &shown.change)?.into_iter();
                 shown
@@ -85,8 +90,17 @@ impl ChangeView {
     }
 
     /// Hides the plain values of entries that have become secrets.
-    fn veil_old_values<V: View>(&mut self, view: &V) -> Result<(), V::Error> {
-        let ChangeRequest { draft, base, .. } = &mut self.change;
+    fn veil_old_values<V: View>(&mut self, view: &V, applying: Option<LogId>) -> Result<(), V::Error> {
+        let ChangeRequest { draft, base, published, .. } = &mut self.change;
+        // While it is being published, the view lacks its entries.
+        let is_being_published = published.is_some_and(|(at, _)| Some(at) == applying);
+        for (op, old) in draft.txn.ops().iter().zip(base.iter_mut()).filter(|_| is_being_published) {
+            if let (TxnOp::Set { content, .. }, Some(old)) = (op, old)
+                && content.is_sealed
+            {
+                old.content.veil();
+            }
+        }
         let bases = base.iter_mut().flatten().map(|entry| (&entry.namespace, &entry.key, &mut entry.content));
         for (namespace, key, content) in bases.chain(draft.txn.contents_mut()) {
             if matches!(view.key(namespace, key)?, Some(KeyState::Live(now)) if now.content.is_sealed) {

@@ -18,7 +18,7 @@ use crate::base::{LogId, LogIndex};
 pub(crate) struct SchemaSet {
     /// By their patterns.
     pub texts: BTreeMap<String, String>,
-    #[cfg_attr(not(feature = "node"), expect(dead_code, reason = "only a node runs schemas"))]
+    #[cfg(feature = "node")]
     pub checks_formats: bool,
 }
 
@@ -47,7 +47,11 @@ impl SchemaSet {
         let (checked_formats, mut texts) = (old_annex.checks_formats.is_some(), policy.schemas);
         let checks_formats = annex.replacing(Some(old_annex)).checks_formats.is_some();
         texts.retain(|pattern, text| (checks_formats && !checked_formats) || old.schemas.get(pattern) != Some(text));
-        SchemaSet { texts, checks_formats }
+        SchemaSet {
+            texts,
+            #[cfg(feature = "node")]
+            checks_formats,
+        }
     }
 }
 

@@ -42,7 +42,7 @@ pub struct EditRequest {
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
     pub reason: String,
     /// As in a transaction. The old and new values may have 4 MiB together.
-    #[serde(default, deserialize_with = "objects")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
     #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX)))]
     pub ops: Vec<TxnOp>,
     /// The entries whose operations stay as they are, so that secrets need not be sent again.

@@ -149,6 +149,11 @@ impl Reading<'_> {
     /// Fails if another content has had the same ETag.
     pub(super) fn keep_copy(&mut self, content: &Value) -> Result<(), String> {
         let Some(etag) = &self.told.etag else { return Ok(()) };
+        // Old plain values are hidden once their entries are secrets. Who has read them before may keep them.
+        if matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some())
+        {
+            return Ok(());
+        }
         match self.learned.copies.insert(self.copy_key(), (etag.clone(), content.clone())) {
             Some((same, other)) if same == *etag && other != *content => {
                 Err(format!("its ETag {etag} is also that of {}", super::brief(&other)))

@@ -79,7 +79,7 @@ mod tests {
         let both = "Add --propose REASON to create a draft for review. In an emergency, an admin of prod can add \
                     --override REASON. See `confman change --help`";
         assert_eq!(advice("confman set a b c", &review).as_deref(), Some(both));
-        assert_eq!(advice("confman change revert 1", &review).as_deref(), Some("See `confman change --help`"));
+        assert_eq!(advice("confman change confirm 1", &review).as_deref(), Some("See `confman change --help`"));
         let of_new_node = refused(Slug::MembershipConflict, "no", json!({ "ifForced": "does it anyway" }));
         let of_old_node = refused(Slug::MembershipConflict, "no. force=true does it anyway", json!({}));
         for error in [of_new_node, of_old_node] {

@@ -137,6 +137,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/search: 200 200 200 200 200
         GET /api/v1/config/{namespace}/{key}/history: 200 200 200 200 200
         POST /api/v1/config/{namespace}/{key}/rollback: 403 404 404 403 404
+        POST /api/v1/config/{namespace}/{key}/erase: 403 403 409 403 409
         GET /api/v1/diff/{namespace}: 200 200 200 200 200
         GET /api/v1/watch: 200 200 200 200 200
         POST /api/v1/watch/ticket: 200 200 200 200 200
@@ -164,6 +165,8 @@ fn every_endpoint_stays_within_the_grants() {
         PUT /api/v1/hooks/{name}: 403 403 403 403 422
         DELETE /api/v1/hooks/{name}: 403 403 409 403 409
         POST /api/v1/hooks/{name}/test: 403 403 404 403 404
+        POST /api/v1/hooks/{name}/skip: 403 403 409 403 409
+        POST /api/v1/hooks/{name}/rotate: 403 403 409 403 409
         GET /api/v1/quotas: 200 200 200 200 200
         GET /api/v1/quotas/{namespace}: 404 404 404 404 404
         PUT /api/v1/quotas/{namespace}: 403 403 403 403 200
@@ -177,6 +180,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/sign-in: 200 200 200 200 200
         GET /api/v1/keyring: 403 403 403 403 409
         POST /api/v1/keyring/rotate: 403 403 403 403 409
+        POST /api/v1/keyring/reset: 403 403 403 403 409
         GET /api/v1/audit: 403 403 200 403 200
         GET /api/v1/audit/verify: 403 403 403 403 200
         GET /api/v1/audit/{namespace}: 200 200 200 200 200

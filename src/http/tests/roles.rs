@@ -56,6 +56,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/search [401, 401, 400, 400]
         GET /api/v1/config/a/k/history [401, 401, 200, 200]
         POST /api/v1/config/a/k/rollback [401, 401, 403, 404]
+        POST /api/v1/config/a/k/erase [401, 401, 403, 409]
         GET /api/v1/diff/a [401, 401, 400, 400]
         GET /api/v1/watch [401, 401, 200, 200]
         POST /api/v1/watch/ticket [401, 401, 200, 200]
@@ -83,6 +84,8 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         PUT /api/v1/hooks/ci [401, 401, 403, 422]
         DELETE /api/v1/hooks/ci [401, 401, 403, 409]
         POST /api/v1/hooks/ci/test [401, 401, 403, 404]
+        POST /api/v1/hooks/ci/skip [401, 401, 403, 409]
+        POST /api/v1/hooks/ci/rotate [401, 401, 403, 409]
         GET /api/v1/quotas [401, 401, 200, 200]
         GET /api/v1/quotas/a [401, 401, 404, 404]
         PUT /api/v1/quotas/a [401, 401, 403, 200]
@@ -96,6 +99,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/sign-in [200, 200, 200, 200]
         GET /api/v1/keyring [401, 401, 403, 409]
         POST /api/v1/keyring/rotate [401, 401, 403, 409]
+        POST /api/v1/keyring/reset [401, 401, 403, 409]
         GET /api/v1/audit [401, 401, 403, 200]
         GET /api/v1/audit/verify [401, 401, 403, 200]
         GET /api/v1/audit/a [401, 401, 200, 200]
@@ -148,6 +152,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/search GET, HEAD
         /api/v1/config/{namespace}/{key}/history GET, HEAD
         /api/v1/config/{namespace}/{key}/rollback POST
+        /api/v1/config/{namespace}/{key}/erase POST
         /api/v1/diff/{namespace} GET, HEAD
         /api/v1/watch GET, HEAD
         /api/v1/watch/ticket POST
@@ -167,6 +172,8 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/hooks GET, HEAD
         /api/v1/hooks/{name} GET, HEAD, PUT, DELETE
         /api/v1/hooks/{name}/test POST
+        /api/v1/hooks/{name}/skip POST
+        /api/v1/hooks/{name}/rotate POST
         /api/v1/quotas GET, HEAD
         /api/v1/quotas/{namespace} GET, HEAD, PUT, DELETE
         /api/v1/keys GET, HEAD, POST
@@ -176,6 +183,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/sign-in GET, HEAD
         /api/v1/keyring GET, HEAD
         /api/v1/keyring/rotate POST
+        /api/v1/keyring/reset POST
         /api/v1/audit GET, HEAD
         /api/v1/audit/verify GET, HEAD
         /api/v1/audit/{namespace} GET, HEAD

@@ -436,7 +436,7 @@ impl<V: View> Transition<'_, V> {
         if action != "change.approval-void" {
             self.mark_failed(id, action.ends_with("-failed"));
         }
-        let shown = Box::new(ChangeView::of(self.view, &record)?);
+        let shown = Box::new(ChangeView::during(self.view, &record, Some(self.at))?);
         self.effects.changes.extend(earlier.map(Change::DeleteResource));
         self.effects.changes.extend([index, record].map(Change::Resource));
         Ok(Outcome::Reviewed { change: shown, created })

@@ -5,13 +5,16 @@ use std::sync::{Arc, Weak};
 
 use super::courier::{BACKOFF_MIN, bare};
 use crate::base::LogIndex;
+use crate::base::limits::limits;
 use crate::hooks::{self, Message};
 use crate::host::Work;
 use crate::model::{EndedHook, Hook, Record, ResourceOp};
 use crate::node::duties::{CHECK_INTERVAL, Duties};
 
-/// A hook is often deleted because its receiver is gone.
-const LAST_MESSAGE_ATTEMPTS: u32 = 4;
+limits! {
+    /// A hook is often deleted because its receiver is gone.
+    LAST_MESSAGE_ATTEMPTS: usize = 4;
+}
 
 pub(super) async fn run(duties: Duties) {
     let (Duties { host, main, groups, api, .. }, mut running) = (&duties, BTreeMap::<String, Weak<Record>>::new());
@@ -43,7 +46,7 @@ async fn end(duties: Duties, ended: Arc<Record>) {
     let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
     let message = Message { revision, records: events.iter().map(bare).collect(), ..Message::default() };
     // A restore fires nothing.
-    let attempts = if Hook::is_paused(&ended, groups.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS };
+    let attempts = if Hook::is_paused(&ended, groups.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS.get() as u32 };
     for number in 0..attempts {
         let hook = groups.open_hook(&record).await;
         if hooks::send_message(host, groups.receivers(), hook, message.clone()).await.0.is_delivered() {

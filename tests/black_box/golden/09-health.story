@@ -77,6 +77,9 @@ The metrics of a node are for those who have a key.
 < confman_raft_apply_lag_entries gauge
 < confman_age_seconds gauge
 < confman_stalled_replicas gauge
+< confman_master_key_missing gauge
+< confman_changes_failed gauge
+< confman_changes_overdue gauge
 < confman_link_round_trip_seconds gauge
 < confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge

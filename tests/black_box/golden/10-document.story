@@ -44,6 +44,7 @@
 < GET /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
 < HEAD /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
 < PUT /api/v1/config/{namespace}/{key} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
+< POST /api/v1/config/{namespace}/{key}/erase (admin): 200 307 400 401 403 404 406 408 409 422 429 431 500 503 504 507
 < GET /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < HEAD /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < POST /api/v1/config/{namespace}/{key}/rollback (admin): 200 201 204 307 400 401 403 404 406 408 409 410 412 413 415 422 429 431 500 501 503 504 507
@@ -58,13 +59,16 @@
 < POST /api/v1/groups/{group}/move (admin): 200 202 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
 < GET /api/v1/hooks (admin): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/hooks (admin): 200 307 400 401 403 406 408 409 429 431 500 503
-< DELETE /api/v1/hooks/{name} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
+< DELETE /api/v1/hooks/{name} (admin): 204 307 400 401 403 404 408 409 412 429 431 500 503 504 507
 < GET /api/v1/hooks/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/hooks/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
-< PUT /api/v1/hooks/{name} (admin): 200 201 307 400 401 403 406 408 409 413 415 422 429 431 500 501 503 504 507
+< PUT /api/v1/hooks/{name} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
+< POST /api/v1/hooks/{name}/rotate (admin): 200 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
+< POST /api/v1/hooks/{name}/skip (admin): 200 307 400 401 403 404 406 408 409 412 413 415 429 431 500 501 503 504 507
 < POST /api/v1/hooks/{name}/test (admin): 200 307 400 401 403 404 406 408 429 431 500 503 504 507
 < GET /api/v1/keyring (admin): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/keyring (admin): 200 307 400 401 403 406 408 409 429 431 500 503
+< POST /api/v1/keyring/reset (admin): 200 307 400 401 403 406 408 409 429 431 500 503 504 507
 < POST /api/v1/keyring/rotate (admin): 200 307 400 401 403 406 408 409 429 431 500 503 504 507
 < GET /api/v1/keys (admin): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/keys (admin): 200 307 400 401 403 406 408 409 429 431 500 503
@@ -84,10 +88,10 @@
 < POST /api/v1/plans (reader): 200 400 401 403 404 406 408 409 410 413 415 429 431 500 501 503
 < GET /api/v1/policies (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/policies (reader): 200 307 400 401 403 406 408 409 429 431 500 503
-< DELETE /api/v1/policies/{namespace} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
+< DELETE /api/v1/policies/{namespace} (admin): 204 307 400 401 403 404 408 409 412 429 431 500 503 504 507
 < GET /api/v1/policies/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/policies/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
-< PUT /api/v1/policies/{namespace} (admin): 200 201 307 400 401 403 406 408 409 413 415 422 429 431 500 501 503 504 507
+< PUT /api/v1/policies/{namespace} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < GET /api/v1/policies/{namespace}/check (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/policies/{namespace}/check (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < GET /api/v1/quotas (reader): 200 307 400 401 403 406 408 409 429 431 500 503

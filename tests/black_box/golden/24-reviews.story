@@ -6,6 +6,7 @@
 > {"approvals":1,"selfApproval":true,"schemas":{"*.port":{"type":"integer"}}}
 < 201 Created
 < content-type: application/json
+< etag: "<r1>"
 < x-confman-version: <r1>
 <
 < {
@@ -58,6 +59,7 @@
 > leader reader GET /api/v1/policies/prod
 < 200 OK
 < content-type: application/json
+< etag: "<r1>"
 < x-confman-version: <r1>
 <
 < {
@@ -77,6 +79,7 @@
 > leader reader HEAD /api/v1/policies/prod
 < 200 OK
 < content-type: application/json
+< etag: "<r1>"
 < x-confman-version: <r1>
 
 > leader reader GET /api/v1/policies/prod/check
@@ -149,6 +152,7 @@ A change is published with its approvals.
 > {"reason":"new database","ops":[{"set":{"namespace":"prod","key":"db.port","value":"5433","type":"number"}}],"confirmWithin":"1h"}
 < 201 Created
 < content-type: application/json
+< etag: "<r4>"
 < x-confman-version: <r4>
 <
 < {
@@ -176,7 +180,13 @@ A change is published with its approvals.
 <   "approvalsNeeded": 1,
 <   "stale": false,
 <   "comments": [],
-<   "confirmWithin": "1h"
+<   "confirmWithin": "1h",
+<   "approvalsMissing": [
+<     {
+<       "namespace": "prod",
+<       "count": 1
+<     }
+<   ]
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/publish
@@ -202,6 +212,7 @@ A change is published with its approvals.
 > {"digest":"{{digest}}"}
 < 200 OK
 < content-type: application/json
+< etag: "<r6>"
 < x-confman-version: <r6>
 <
 < {
@@ -243,6 +254,7 @@ A change is published with its approvals.
 > {"digest":"{{digest}}"}
 < 200 OK
 < content-type: application/json
+< etag: "<r7>"
 < x-confman-version: <r7>
 <
 < {
@@ -284,6 +296,7 @@ A change is published with its approvals.
 > leader admin POST /api/v1/changes/{{change}}/confirm
 < 200 OK
 < content-type: application/json
+< etag: "<r8>"
 < x-confman-version: <r8>
 <
 < {
@@ -341,6 +354,7 @@ Its revert is a draft, which a write makes stale.
 > leader admin POST /api/v1/changes/{{change}}/revert
 < 201 Created
 < content-type: application/json
+< etag: "<r10>"
 < x-confman-version: <r10>
 <
 < {
@@ -375,7 +389,13 @@ Its revert is a draft, which a write makes stale.
 <   "approvalsNeeded": 1,
 <   "stale": false,
 <   "comments": [],
-<   "reverts": "<change 1>"
+<   "reverts": "<change 1>",
+<   "approvalsMissing": [
+<     {
+<       "namespace": "prod",
+<       "count": 1
+<     }
+<   ]
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/approve
@@ -384,6 +404,7 @@ Its revert is a draft, which a write makes stale.
 > {"digest":"{{digest}}"}
 < 200 OK
 < content-type: application/json
+< etag: "<r11>"
 < x-confman-version: <r11>
 <
 < {
@@ -459,7 +480,7 @@ Its revert is a draft, which a write makes stale.
 <   "type": "https://confman/errors/change-stale",
 <   "title": "Change stale",
 <   "status": 409,
-<   "detail": "nothing was written: somebody has changed prod/-/db.port in the meantime. Edit the draft, or propose a new change",
+<   "detail": "nothing was written: somebody has changed prod/-/db.port in the meantime. Propose a new change, or edit this one if it is a draft",
 <   "instance": "/api/v1/changes/<change 2>/publish",
 <   "requestId": "<request id>",
 <   "keys": [
@@ -470,6 +491,7 @@ Its revert is a draft, which a write makes stale.
 > leader reader GET /api/v1/changes/{{change}}
 < 200 OK
 < content-type: application/json
+< etag: "<r11>"
 < x-confman-version: <r13>
 <
 < {
@@ -526,6 +548,7 @@ Its revert is a draft, which a write makes stale.
 > leader reader HEAD /api/v1/changes/{{change}}
 < 200 OK
 < content-type: application/json
+< etag: "<r11>"
 < x-confman-version: <r13>
 
 > leader admin PUT /api/v1/changes/{{change}}
@@ -534,6 +557,7 @@ Its revert is a draft, which a write makes stale.
 > {"reason":"back to the old one","ops":[{"set":{"namespace":"prod","key":"db.port","value":"5432","type":"number"}}]}
 < 200 OK
 < content-type: application/json
+< etag: "<r14>"
 < x-confman-version: <r14>
 <
 < {
@@ -571,7 +595,13 @@ Its revert is a draft, which a write makes stale.
 <   "approvals": [],
 <   "approvalsNeeded": 1,
 <   "stale": false,
-<   "comments": []
+<   "comments": [],
+<   "approvalsMissing": [
+<     {
+<       "namespace": "prod",
+<       "count": 1
+<     }
+<   ]
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/comments
@@ -580,6 +610,7 @@ Its revert is a draft, which a write makes stale.
 > {"text":"not today"}
 < 200 OK
 < content-type: application/json
+< etag: "<r15>"
 < x-confman-version: <r15>
 <
 < {
@@ -623,12 +654,19 @@ Its revert is a draft, which a write makes stale.
 <       "timestamp": "<time>",
 <       "text": "not today"
 <     }
+<   ],
+<   "approvalsMissing": [
+<     {
+<       "namespace": "prod",
+<       "count": 1
+<     }
 <   ]
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/reject
 < 200 OK
 < content-type: application/json
+< etag: "<r16>"
 < x-confman-version: <r16>
 <
 < {
