@@ -36,6 +36,7 @@ pub use service::feed::{Feed, Message};
 pub(crate) use service::hook_credentials::OpenHook;
 pub use service::hooks::Pending;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
+pub(crate) use service::references::{BrokenReference, Resolved};
 pub use service::submit::{Submission, SubmitError};
 pub(crate) use service::warnings::{Written, plain_over_secret};
 

@@ -70,10 +70,17 @@ impl Cached {
             return Err(format!("it is of another cluster: {}", cached.addresses.join(", ")));
         }
         if cached.selection != *selection {
-            let Selection { namespace, prefix, own } = cached.selection;
+            let Selection { namespace, prefix, own, resolve } = cached.selection;
+            let more = if resolve {
+                ", resolved"
+            } else if selection.resolve {
+                ", not resolved"
+            } else {
+                ""
+            };
             let inherited = if own { "without" } else { "with" };
             return Err(format!(
-                "it is of another selection: namespace {namespace}, prefix {prefix:?}, {inherited} inherited entries"
+                "it is of another selection: namespace {namespace}, prefix {prefix:?}, {inherited} inherited entries{more}"
             ));
         }
         if !cached.withheld.is_empty() {

@@ -31,10 +31,17 @@ impl Client {
         Client { is_masked: true, ..self.clone() }
     }
 
+    /// A client whose entries, lists and live views have references like `${db.host}` replaced with those entries.
+    pub fn resolved(&self) -> Client {
+        Client { is_resolved: true, ..self.clone() }
+    }
+
     /// Executes a read with the options of this client. Nodes of version 0.2.0 do not know them, and have neither
     /// parents nor secrets.
     pub(super) async fn show(&self, call: Call, shows: Shows) -> Result<Response<Bytes>, Error> {
+        let resolves = self.is_resolved && shows == Shows::Namespace && call.path.starts_with("/api/v1/config/");
         let options = [
+            ("resolve=true", resolves),
             ("effective=true", self.is_effective && shows == Shows::Namespace),
             ("reveal=false", self.is_masked && shows != Shows::Neither),
         ];
@@ -42,7 +49,7 @@ impl Client {
         if !query.is_empty() {
             let separator = if call.path.contains('?') { '&' } else { '?' };
             match self.exchange(&call.clone().with_path(format!("{}{separator}{query}", call.path))).await {
-                Err(error) if error.is_unknown_parameter() => {}
+                Err(error) if error.is_unknown_parameter() && !resolves => {}
                 outcome => return outcome,
             }
         }

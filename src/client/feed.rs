@@ -63,6 +63,9 @@ pub struct Selection {
     pub prefix: String,
     /// Whether inherited entries are left out.
     pub own: bool,
+    /// Whether references are resolved.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resolve: bool,
 }
 
 #[doc(hidden)]
@@ -96,7 +99,8 @@ struct Listing {
 
 impl Feed {
     pub fn new(client: &Client, selection: Selection, cache: Option<Arc<dyn CacheFile>>, caches_secrets: bool) -> Feed {
-        let client = Client { is_effective: !selection.own, is_masked: false, ..client.clone() };
+        let client =
+            Client { is_effective: !selection.own, is_masked: false, is_resolved: selection.resolve, ..client.clone() };
         Feed {
             client,
             selection,
@@ -164,9 +168,12 @@ impl Feed {
             self.clock().sleep_until(self.clock().now().after(pause)).await;
         }
         if let Some(position) = self.position.take() {
-            let Selection { namespace, prefix, .. } = &self.selection;
+            let Selection { namespace, prefix, resolve, .. } = &self.selection;
+            // A reference can lead to any effective entry.
+            let (client, prefix) =
+                if *resolve { (self.client.effective(), "") } else { (self.client.clone(), &**prefix) };
             let from = Some(position.as_str()).filter(|position| !position.is_empty());
-            let mut watch = self.client.masked().watch(Some(namespace), prefix, from).await?;
+            let mut watch = client.masked().watch(Some(namespace), prefix, from).await?;
             self.reported = None;
             watch.next().await?;
             let (clock, burst) = (self.clock(), Burst::new(self.clock(), quiet_period));

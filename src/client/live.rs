@@ -37,7 +37,8 @@ impl Client {
     /// # Ok(()) }
     /// ```
     pub fn live<T: DeserializeOwned>(&self, namespace: &str) -> LiveBuilder<T> {
-        let selection = Selection { namespace: namespace.to_owned(), prefix: String::new(), own: false };
+        let selection =
+            Selection { namespace: namespace.to_owned(), prefix: String::new(), own: false, resolve: self.is_resolved };
         LiveBuilder { client: self.clone(), selection, cache: None, caches_secrets: false, value: PhantomData }
     }
 }

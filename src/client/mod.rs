@@ -130,6 +130,8 @@ pub struct Client {
     is_effective: bool,
     /// See [`Client::masked`].
     is_masked: bool,
+    /// See [`Client::resolved`].
+    is_resolved: bool,
     /// The timeout of an operation: that of the configuration, or less.
     timeout: Duration,
 }
@@ -180,6 +182,7 @@ impl Client {
             override_reason: None,
             is_effective: false,
             is_masked: false,
+            is_resolved: false,
         }
     }
 

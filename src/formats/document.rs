@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
 use super::problems::refuse;
-use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, toml};
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, toml};
 use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
@@ -69,6 +69,8 @@ pub(super) struct Walk<'a> {
     notation: Notation,
     /// The prefix of the destination, and the path to the current node.
     key: String,
+    /// Where the names of that path end.
+    ends: Vec<usize>,
     leaves: Vec<Leaf>,
     is_nested: bool,
     /// Whether the file declares the types of `to.objects`. Then no program has to guess the type of such a scalar.
@@ -87,6 +89,7 @@ impl<'a> Walk<'a> {
             value,
             notation,
             key,
+            ends: Vec::new(),
             leaves,
             is_nested: false,
             has_types: false,
@@ -129,8 +132,10 @@ impl<'a> Walk<'a> {
                 }
                 (Kind::Map(inner), None) if !inner.is_empty() && !self.is_one_entry(node) => {
                     self.is_nested = true;
+                    self.ends.push(self.key.len());
                     self.key.push_str(self.to.separator);
                     self.members(inner, is_repeated)?;
+                    self.ends.pop();
                 }
                 _ => {
                     let mut doubts = Vec::new();
@@ -169,7 +174,7 @@ impl<'a> Walk<'a> {
         &mut self,
         line: usize,
         value: Result<(ValueType, String), String>,
-        doubts: Vec<(usize, &'static str)>,
+        mut doubts: Vec<(usize, &'static str)>,
         is_repeated: bool,
     ) -> Result<(), Unreadable> {
         if is_repeated {
@@ -182,7 +187,16 @@ impl<'a> Walk<'a> {
         if self.repeated_key_bytes > ALIAS_BYTES_MAX {
             return Err(refuse(line, format!("aliases add more than {} MiB of keys", ALIAS_BYTES_MAX >> 20)));
         }
-        self.leaves.push(Leaf { doubts, ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value) });
+        let labels = match self.has_types || self.key.len() > KEY_BYTES_MAX {
+            true => Ok(None),
+            false => nesting::label(&self.key, self.to.separator, self.to.prefix.len(), &self.ends),
+        };
+        doubts.extend(labels.as_ref().err().filter(|_| self.is_nested).map(|why| (line, *why)));
+        self.leaves.push(Leaf {
+            doubts,
+            labels: labels.unwrap_or_default(),
+            ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value)
+        });
         Ok(())
     }
 }

@@ -51,6 +51,8 @@ pub(super) enum Nested<'a> {
 pub(crate) struct Group<'a> {
     /// By the rest of their keys, which are distinct.
     entries: Vec<(&'a str, Value<'a>)>,
+    /// Those whose keys are already divided.
+    divided: Vec<(&'a [&'a str], Value<'a>)>,
     dialect: Dialect,
     is_root: bool,
     /// The number of levels from this one on. Deeper parts of a key stay together.
@@ -60,17 +62,30 @@ pub(crate) struct Group<'a> {
 impl<'a> Group<'a> {
     /// The mapping at the root of a document with at most this many levels. The keys are distinct.
     pub fn root(entries: impl Iterator<Item = (&'a str, Value<'a>)>, dialect: Dialect, levels: usize) -> Group<'a> {
-        Group { entries: entries.collect(), dialect, is_root: true, levels }
+        Group { entries: entries.collect(), divided: Vec::new(), dialect, is_root: true, levels }
+    }
+
+    /// The mapping of entries with these names. No list of names is empty, or the start of another one.
+    pub(super) fn divided(divided: Vec<(&'a [&'a str], Value<'a>)>) -> Group<'a> {
+        Group { divided, ..Group::root(std::iter::empty(), Dialect::Plain, usize::MAX) }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.entries.is_empty() && self.divided.is_empty()
     }
 
     /// Keys with the same first part share a group, unless that part is a key too: beside `a`, `a.b` is one name.
     pub(super) fn members(self) -> BTreeMap<Step<'a>, Nested<'a>> {
-        let Group { entries, dialect, is_root, levels } = self;
+        let Group { entries, divided, dialect, is_root, levels } = self;
         let (mut members, mut deeper) = (BTreeMap::new(), Vec::new());
+        let new = || Nested::Group(Group { is_root: false, ..Group::root(std::iter::empty(), dialect, levels - 1) });
+        for (names, value) in divided {
+            if let [name] = names {
+                members.insert(Step::Name(name), Nested::Value(value));
+            } else if let Nested::Group(group) = members.entry(Step::Name(names[0])).or_insert_with(new) {
+                group.divided.push((&names[1..], value));
+            }
+        }
         for (key, value) in entries {
             let split = match dialect {
                 Dialect::Plain => split_plain(key),
@@ -85,7 +100,6 @@ impl<'a> Group<'a> {
             }
         }
         for (key, step, rest, value) in deeper {
-            let new = || Nested::Group(Group { entries: Vec::new(), dialect, is_root: false, levels: levels - 1 });
             match members.entry(step).or_insert_with(new) {
                 Nested::Group(group) => group.entries.push((rest, value)),
                 Nested::Value(_) => _ = members.insert(Step::Name(key), Nested::Value(value)),

@@ -10,7 +10,9 @@
 //! | `entries.rs` | the output of `confman export` and `confman list -o json` |
 //! | `dialect.rs`, `json.rs`, `toml.rs` | YAML, JSON and TOML as trees of `syntax`, and what their scalars mean |
 //! | `document.rs` | the entries of a tree: a key is the path of names to a value; a list is one value |
-//! | `keys.rs`, `nested.rs` | how keys are flattened and nested again; nested YAML and JSON |
+//! | `keys.rs`, `nesting.rs`, `nested.rs` | how keys are flattened and nested again; nested YAML, JSON and TOML |
+//! | `layout.rs` | the file of a namespace for a program: flat, nested or indexed |
+//! | `consul_names.rs` | the entries that the names of Consul stand for |
 //! | `pulled/` | the file of a namespace that `confman pull` writes |
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
 //! | `spring.rs` | selects the documents of Spring profiles |
@@ -18,6 +20,7 @@
 //! | `export.rs` | writes the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
 
+pub(crate) mod consul_names;
 mod detect;
 mod dialect;
 mod document;
@@ -31,7 +34,9 @@ mod ini;
 pub(crate) mod json;
 pub(crate) mod keys;
 mod kubernetes;
+pub(crate) mod layout;
 pub(crate) mod nested;
+pub(crate) mod nesting;
 mod problems;
 mod properties;
 pub(crate) mod pulled;
@@ -196,16 +201,26 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     if matches!(source, Source::Env | Source::Properties | Source::Ini) {
         refuse_torn_pem(text, &leaves)?;
     }
-    let Some(namespace) = to.namespace else {
+    if to.namespace.is_none() && source != Source::Consul {
         return Err(Unreadable::new("the file does not name a namespace").remedy(Remedy::Namespace));
-    };
+    }
+    // A flat file says nothing about the nesting of its keys.
+    let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
     let mut items = Vec::new();
     for Leaf { line: number, key, value, labels, doubts, origin } in leaves {
         let key = format!("{}{key}", to.prefix);
         doubts.into_iter().for_each(|(line, why)| parsed.warnings.add(line, format!("{key:?}: {why}")));
-        let problem = value.as_ref().err().cloned();
+        let (mut problem, labels) = (value.as_ref().err().cloned(), labels.filter(|_| !is_flat));
+        let (namespace, key) = match to.namespace.ok_or_else(|| consul_names::entry_of(&key)) {
+            Ok(namespace) => (namespace.to_owned(), key),
+            Err(Ok((namespace, key))) => (namespace.to_string(), key.to_string()),
+            Err(Err(invalid)) => {
+                problem = Some(invalid.0);
+                (String::new(), key)
+            }
+        };
         let (value_type, value) = value.unwrap_or_default();
-        let line = Line { namespace: namespace.to_owned(), key, value_type, value, labels, secret: None };
+        let line = Line { namespace, key, value_type, value, labels, secret: None };
         items.push(Item { number, line, problem, origin });
     }
     // A pulled file has the values as they are stored, and an old one may have a member twice.
@@ -252,6 +267,11 @@ struct Item {
 }
 
 impl Parsed {
+    /// Whether the labels of its lines are those of [`nesting`].
+    pub fn tells_nesting(&self) -> bool {
+        self.settings.is_none() && (self.is_nested || self.source == Some(Source::Toml))
+    }
+
     /// Adds the valid items, and a problem for each of the others. No item of a duplicate key is valid.
     fn add_items(&mut self, items: Vec<Item>, check_value: CheckValue) {
         let (mut first, mut is_valid) = (BTreeMap::new(), Vec::new());
@@ -278,6 +298,12 @@ impl Parsed {
         self.problems.sort();
         self.warnings.sort();
     }
+}
+
+/// A text as one word of a command that a message suggests.
+pub(crate) fn shell_word(text: &str) -> String {
+    let is_plain = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "._:@/-+,%".contains(c));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 /// The start of a name that is repeated for many items. A name that was cut is too long for a key.

@@ -1,4 +1,4 @@
-//! Writes entries as a nested YAML or JSON document. Numbers are copied as text, so they keep their digits.
+//! Writes entries as a nested YAML, JSON or TOML document. Numbers are copied as text, so they keep their digits.
 
 use std::collections::BTreeMap;
 
@@ -68,22 +68,50 @@ pub(crate) fn yaml(
     Ok(())
 }
 
-/// Appends a group as compact JSON.
-pub(crate) fn json(text: &mut String, group: Group<'_>) {
-    let members = group.members();
-    let is_list = is_list(&members);
+/// Appends a group as JSON: indented from this level on, or compact. It stops like [`yaml`].
+pub(crate) fn json(text: &mut String, group: Group<'_>, level: Option<usize>, bytes_max: usize) {
+    let (level, members) = (level.filter(|_| !group.is_empty()), group.members());
+    let (is_list, inner) = (is_list(&members), level.map(|level| level + 1));
+    let line = |level: Option<usize>| level.map(|level| format!("\n{}", "  ".repeat(level)));
     text.push(if is_list { '[' } else { '{' });
     for (n, (name, _, nested)) in named(members).enumerate() {
+        if text.len() > bytes_max {
+            break;
+        }
         text.push_str(if n > 0 { "," } else { "" });
+        text.extend(line(inner));
         if !is_list {
-            text.extend([&quoted(&name), ":"]);
+            text.extend([quoted(&name).as_str(), level.map_or(":", |_| ": ")]);
         }
         match nested {
             Nested::Value((value_type, value)) => text.push_str(&value_type.as_json(value)),
-            Nested::Group(group) => json(text, group),
+            Nested::Group(group) => json(text, group, inner, bytes_max),
         }
     }
+    text.extend(line(level));
     text.push(if is_list { ']' } else { '}' });
+}
+
+/// Appends a group as the table with this header, and the tables below it.
+pub(super) fn toml(text: &mut String, group: Group<'_>, header: &str) -> Result<(), &'static str> {
+    let (mut tables, mut needs_header) = (Vec::new(), !header.is_empty());
+    for (name, _, nested) in named(group.members()) {
+        let name = super::toml::name(&name);
+        match nested {
+            Nested::Group(group) => {
+                tables.push((if header.is_empty() { name } else { format!("{header}.{name}") }, group))
+            }
+            Nested::Value(value) => {
+                if std::mem::take(&mut needs_header) {
+                    text.extend([if text.is_empty() { "[" } else { "\n[" }, header, "]\n"]);
+                }
+                text.extend([&name, " = "]);
+                super::toml::value(text, value)?;
+                text.push('\n');
+            }
+        }
+    }
+    tables.into_iter().try_for_each(|(header, group)| toml(text, group, &header))
 }
 
 /// Each member with its name, and whether that is a bare index. An index keeps its brackets if its digits are a name too.

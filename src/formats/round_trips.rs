@@ -78,7 +78,7 @@ fn root(entries: &[Entry], dialect: Dialect, levels: usize) -> Group<'_> {
 fn nested(entries: &[Entry], dialect: Dialect, levels: usize) -> (String, String) {
     let (mut yaml, mut json) = (String::new(), String::new());
     nested::yaml(&mut yaml, root(entries, dialect, levels), &Style::QUOTED, 0, usize::MAX).expect("new values");
-    nested::json(&mut json, root(entries, dialect, levels));
+    nested::json(&mut json, root(entries, dialect, levels), None, usize::MAX);
     (yaml, json)
 }
 

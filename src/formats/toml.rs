@@ -1,13 +1,16 @@
-//! TOML as a tree. Dates, times, `inf` and `nan` are strings with a tag.
+//! TOML as a tree, and how it spells names and values. Dates, times, `inf` and `nan` are strings with a tag.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::dialect::DEPTH_MAX;
+use super::keys::Value;
 use super::problems::refuse;
-use super::{Lines, Unreadable};
+use super::{Lines, Unreadable, json};
+use crate::syntax::json::quoted;
 use crate::syntax::tree::{Kind, Member, Node};
 
 pub(super) fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
@@ -52,4 +55,50 @@ fn node(value: &Spanned<DeValue<'_>>, lines: &Lines<'_>, depth: usize) -> Result
         DeValue::Table(table) => (None, mapping(table, lines, depth)?),
     };
     Ok(Rc::new(Node { line, tag, kind }))
+}
+
+pub(super) fn name(name: &str) -> String {
+    let is_bare = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
+    if is_bare { name.to_owned() } else { string(name) }
+}
+
+/// The escapes of JSON are those of TOML 1.0, which requires one more.
+fn string(text: &str) -> String {
+    quoted(text).replace('\x7f', r"\u007f")
+}
+
+/// Appends a value on one line. The error says what TOML cannot express.
+pub(super) fn value(text: &mut String, (value_type, value): Value<'_>) -> Result<(), &'static str> {
+    inline(text, &json::tree(&value_type.as_json(value)).map_err(|_| "is not JSON")?.root)
+}
+
+fn inline(text: &mut String, node: &Node) -> Result<(), &'static str> {
+    match &node.kind {
+        Kind::Scalar { text: value, is_plain: false } => text.push_str(&string(value)),
+        Kind::Scalar { text: word, .. } if word == "null" => return Err("has a null, which TOML lacks"),
+        Kind::Scalar { text: word, .. } if !word.contains(['.', 'e', 'E']) && word.parse::<i64>().is_err() => {
+            return Err("has an integer of more than 64 bits, which TOML lacks");
+        }
+        Kind::Scalar { text: word, .. } => text.push_str(word),
+        Kind::List(items) => {
+            text.push('[');
+            for (n, item) in items.iter().enumerate() {
+                text.push_str(if n > 0 { ", " } else { "" });
+                inline(text, item)?;
+            }
+            text.push(']');
+        }
+        Kind::Map(members) => {
+            if BTreeSet::from_iter(members.iter().map(|it| &it.name)).len() < members.len() {
+                return Err("has an object with two members of one name");
+            }
+            text.push('{');
+            for (n, member) in members.iter().enumerate() {
+                text.extend([if n > 0 { ", " } else { "" }, &name(&member.name), " = "]);
+                inline(text, &member.value)?;
+            }
+            text.push('}');
+        }
+    }
+    Ok(())
 }

@@ -148,7 +148,7 @@ fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: Wall
 fn slack_text(events: &[AuditEvent]) -> String {
     let line = |event: &AuditEvent| {
         let subject = [event.namespace.as_str(), event.key.as_deref().unwrap_or_default()].join(" ");
-        let mut line = format!("{}: {} {}", quoted(&event.actor), event.action, subject.trim());
+        let mut line = format!("{}: {} {}", quoted(&event.actor), event.action, escaped(subject.trim()));
         for (label, text) in
             [(" = ", &event.new_value), (": ", &event.detail), (", override: ", &event.override_reason)]
         {
@@ -173,7 +173,11 @@ fn slack_text(events: &[AuditEvent]) -> String {
 fn quoted(text: &str) -> String {
     let mut short: String = text.chars().take(QUOTED_CHARS_MAX.get()).collect();
     short.extend((short.len() < text.len()).then_some('…'));
-    short.replace(char::is_control, " ").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    escaped(&short)
+}
+
+fn escaped(text: &str) -> String {
+    text.replace(char::is_control, " ").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{HeaderMap, HeaderValue, Uri};
+use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use axum::response::Response;
 
 use super::request::auth::X_API_KEY;
@@ -27,6 +27,8 @@ pub(super) struct Protocol {
     pub routes: &'static [Route],
     /// Removes a credential of its own form from the headers, and returns the API key or token in it.
     pub take_secret: fn(&mut HeaderMap) -> Option<HeaderValue>,
+    /// The parameter that may have it instead. No log, trace or redirect has the query of such a protocol.
+    pub secret_parameter: Option<&'static str>,
     pub refuse: fn(Problem) -> Response,
 }
 
@@ -79,8 +81,19 @@ pub(super) async fn serve(
         if let Some(secret) = (protocol.take_secret)(&mut parts.headers) {
             parts.headers.append(X_API_KEY, secret);
         }
+        let has_header = parts.headers.contains_key(X_API_KEY) || parts.headers.contains_key(header::AUTHORIZATION);
+        let decoded = decode(&context.uri);
+        for (name, secret) in decoded.iter().flat_map(|(_, query)| query) {
+            if Some(name.as_str()) == protocol.secret_parameter && !secret.is_empty() {
+                parts
+                    .headers
+                    .extend(HeaderValue::from_str(secret).ok().filter(|_| !has_header).map(|it| (X_API_KEY, it)));
+                // A shared cache would store it as a part of the URL.
+                context.disclosed.mark();
+            }
+        }
         let caller = if route.is_open { None } else { Some(admit::caller(state, &parts).await?) };
-        let (path, query) = decode(&context.uri)?;
+        let (path, query) = decoded?;
         let (headers, visitor) = (parts.headers, parts.extensions.remove());
         // Freed now, and not when thousands of waits end.
         drop((parts.uri, parts.extensions));

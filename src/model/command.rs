@@ -330,6 +330,9 @@ impl Op {
             Op::SetQuota { .. } | Op::DeleteQuota { .. } => Level::QUOTAS,
             Op::Group(_) | Op::Inherit { .. } => Level::GROUPS,
             Op::Resource(op) => op.level(),
+            Op::Review(review) if let Step::Create(draft) | Step::Edit(draft) = &review.step => {
+                draft.txn.level().max(Level::REVIEWS)
+            }
             Op::Review(_) | Op::Delivered(_) => Level::REVIEWS,
             Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }

@@ -27,6 +27,7 @@ mod new_checks;
 mod once;
 mod policy;
 mod quota;
+pub(crate) mod references;
 mod registry;
 mod resource;
 mod routes;
@@ -48,6 +49,8 @@ pub(crate) use change_request::{ClosedBytes, FailedChange};
 pub use change_view::{ChangeView, Moved};
 pub use command::{Applied, Command, CursorKey, Op, Outcome, Write};
 pub use condition::{Condition, Revisions};
+#[cfg(feature = "node")]
+pub(crate) use content::LABEL_VALUE_CHARS_MAX;
 #[cfg(test)]
 pub(crate) use content::tests as content_tests;
 pub use content::{Content, ContentFilter, InvalidLabels, Kind, LABELS_MAX, LabelFilter, Labels};
@@ -67,6 +70,8 @@ pub(crate) use hook::{EndedHook, HookAnnex};
 pub(crate) use inheritance::depth_first;
 pub use inheritance::{HeirPolicies, Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage, lineage_in};
 pub use keyring::Keyring;
+#[cfg(feature = "node")]
+pub(crate) use name::UNPRINTABLE;
 pub use name::{InvalidName, Key, Namespace};
 pub use namespace::{NamespaceRecord, NamespaceState};
 pub(crate) use new_checks::NewChecks;

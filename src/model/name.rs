@@ -10,9 +10,8 @@ use crate::base::Level;
 #[serde(try_from = "String")]
 pub struct Namespace(Arc<str>);
 
-/// A key: 1 to 512 characters of `[A-Za-z0-9._~:@/-]`, and from [`Level::LABELS`] on also of `[]+,`. It has no empty,
-/// `.` or `..` segment between its slashes. From that level on it may begin with a slash. Decoding fails for any other
-/// text.
+/// A key: 1 to 512 bytes of printable characters, without a space at its ends. It has no empty, `.` or `..` segment
+/// between its slashes, but may begin with one. Decoding fails for any other text. See also [`Key::level`].
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Key(Arc<str>);
@@ -74,15 +73,15 @@ impl TryFrom<String> for Namespace {
 
 impl Key {
     pub fn parse(text: &str) -> Result<Key, InvalidName> {
-        let is_valid = |c: &char| {
-            c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '~' | ':' | '@' | '/' | '-' | '[' | ']' | '+' | ',')
-        };
-        let rule = "a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,";
-        if let Some(bad) = text.chars().find(|c| !is_valid(c)) {
-            return Err(InvalidName(format!("invalid character {bad:?} in a key: {rule}")));
+        if let Some(bad) = text.chars().find(|c| !is_printable(*c)) {
+            let rule = "a key has no control, invisible or direction characters";
+            return Err(InvalidName(format!("invalid character U+{:04X} in a key: {rule}", u32::from(bad))));
         }
         if !(1..=512).contains(&text.len()) {
-            return Err(InvalidName(rule.to_owned()));
+            return Err(InvalidName("a key has 1 to 512 bytes".to_owned()));
+        }
+        if text.starts_with(' ') || text.ends_with(' ') {
+            return Err(InvalidName("a key has no space at its ends".to_owned()));
         }
         if text.strip_prefix('/').unwrap_or(text).split('/').any(|segment| matches!(segment, "" | "." | "..")) {
             return Err(InvalidName("a key has no empty, '.' or '..' segment, and no '/' at its end".to_owned()));
@@ -96,8 +95,29 @@ impl Key {
 
     /// The lowest format level at which this is a valid key.
     pub fn level(&self) -> Level {
-        if self.0.starts_with('/') || self.0.contains(['[', ']', '+', ',']) { Level::LABELS } else { Level::FIRST }
+        let of_byte = |byte: u8| match byte {
+            b'.' | b'_' | b'~' | b':' | b'@' | b'/' | b'-' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => Level::FIRST,
+            b'[' | b']' | b'+' | b',' => Level::LABELS,
+            _ => Level::TEAMS,
+        };
+        self.0.bytes().map(of_byte).fold(if self.0.starts_with('/') { Level::LABELS } else { Level::FIRST }, Level::max)
     }
+}
+
+/// What no key has: controls, white space but U+0020, format characters, default ignorable code points, blanks and
+/// private use, as of Unicode 15. It is a part of the stored format, so it does not follow the tables of a library.
+#[rustfmt::skip]
+pub(crate) const UNPRINTABLE: &[(u32, u32)] = &[
+    (0, 0x1f), (0x7f, 0xa0), (0xad, 0xad), (0x34f, 0x34f), (0x600, 0x605), (0x61c, 0x61c), (0x6dd, 0x6dd), (0x70f, 0x70f),
+    (0x890, 0x891), (0x8e2, 0x8e2), (0x115f, 0x1160), (0x1680, 0x1680), (0x17b4, 0x17b5), (0x180b, 0x180f),
+    (0x2000, 0x200f), (0x2028, 0x202f), (0x205f, 0x206f), (0x2800, 0x2800), (0x3000, 0x3000), (0x3164, 0x3164),
+    (0xe000, 0xf8ff), (0xfdd0, 0xfdef), (0xfe00, 0xfe0f), (0xfeff, 0xfeff), (0xffa0, 0xffa0), (0xfff0, 0xffff),
+    (0x110bd, 0x110bd), (0x110cd, 0x110cd), (0x13430, 0x1343f), (0x1bca0, 0x1bca3), (0x1d173, 0x1d17a),
+    (0x1fffe, 0x1ffff), (0x2fffe, 0x2ffff), (0x3fffe, 0x10ffff),
+];
+
+fn is_printable(c: char) -> bool {
+    matches!(c, ' '..='~') || !UNPRINTABLE.iter().any(|(first, last)| (*first..=*last).contains(&c.into()))
 }
 
 impl TryFrom<String> for Key {
@@ -142,8 +162,26 @@ mod tests {
         for wider in ["routes[0].id", "/registry/a", "a+b,c"] {
             assert_eq!(Key::parse(wider).map(|key| key.level()), Ok(Level::LABELS), "{wider}");
         }
+        for widest in ["%prod.x", "a.\"b.c\"", "cors[/**]", "a b", "größe", "名前"] {
+            assert_eq!(Key::parse(widest).map(|key| key.level()), Ok(Level::TEAMS), "{widest}");
+        }
         let too_long = "k".repeat(513);
-        for bad in ["", "/", "//a", "a//b", "a/", "/../a", "../a", "a/./b", "a b", "a%2Fb", "ä", too_long.as_str()] {
+        for bad in [
+            "",
+            "/",
+            "//a",
+            "a//b",
+            "a/",
+            "/../a",
+            "../a",
+            "a/./b",
+            " a",
+            "a ",
+            "a\tb",
+            "a\u{202e}",
+            "a\u{200b}",
+            too_long.as_str(),
+        ] {
             assert!(Key::parse(bad).is_err(), "{bad}");
         }
     }
@@ -156,7 +194,7 @@ mod tests {
         assert_eq!(postcard::to_stdvec(&namespace), Ok(encoded("a/b")));
         assert_eq!(postcard::from_bytes(&encoded("a/b")), Ok(namespace));
         assert_eq!(postcard::from_bytes(&encoded("k")), Ok(key));
-        for bad in ["", "a\0b", "/", "a b"] {
+        for bad in ["", "a\0b", "/", "a "] {
             assert!(postcard::from_bytes::<Namespace>(&encoded(bad)).is_err(), "{bad:?}");
             assert!(postcard::from_bytes::<Key>(&encoded(bad)).is_err(), "{bad:?}");
         }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use super::state::State;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
-use crate::formats::{self, Destination, Parsed, Problems, Source, Unreadable, existing};
+use crate::formats::{self, Destination, Parsed, Problems, Source, Unreadable, existing, nesting, shell_word};
 use crate::model::key_matches;
 use crate::wire::{Entry, PlanNote};
 
@@ -180,6 +180,13 @@ impl File {
                 (_, Some(inherited)) => existing::fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
                 _ => {}
             }
+            if self.parsed.tells_nesting() {
+                line.labels = nesting::adopted(old.and_then(|old| old.labels.as_ref()), line.labels.as_ref());
+            } else if let (None, None, Some(inherited)) =
+                (old, &line.labels, state.effective(&line.namespace, &line.key))
+            {
+                line.labels = nesting::adopted(None, inherited.labels.as_ref());
+            }
             let (namespace, key, mut new) = line.into_parts();
             if self.options.makes_secret(&key) {
                 new.secret = Some(true);
@@ -226,7 +233,7 @@ impl File {
                 None => "does not exist",
             };
             let notes = if self.options.is_tracked { &mut wanted.notes.problems } else { &mut wanted.notes.skipped };
-            let why = format!("the secret {key} {why}. Run `confman set {namespace} {key} --secret`");
+            let why = format!("the secret {key} {why}. Run `confman set {namespace} {} --secret`", shell_word(&key));
             notes.push(note(kind::SECRET, namespace, None, why));
         }
         if self.options.is_tracked {

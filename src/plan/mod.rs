@@ -23,6 +23,7 @@ mod family;
 mod files;
 mod limits;
 mod make;
+mod references;
 mod route;
 mod state;
 #[cfg(all(test, feature = "node"))]
@@ -53,6 +54,7 @@ pub mod kind {
     pub const PROMOTE_NEVER: &str = "promote-never";
     pub const TYPE_CHANGE: &str = "type-change";
     pub const VARIABLE_CLASH: &str = "variable-clash";
+    pub const BROKEN_REFERENCE: &str = "broken-reference";
     pub const EMPTY_SECRET: &str = "empty-secret";
     pub const PLACEHOLDER: &str = "placeholder";
     pub const SOPS: &str = "sops";

@@ -35,6 +35,7 @@ impl Plan {
             }
         }
         found.extend(self.variable_clashes(&affected));
+        found.extend(self.broken_references(&affected));
         found.extend(self.unknown_parents());
         if !self.state.is_listed {
             let message =

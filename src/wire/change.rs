@@ -36,6 +36,10 @@ pub struct DraftRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[cfg_attr(
+    feature = "node",
+    schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "keep": { "maxItems": 0 } } }))
+)]
 #[non_exhaustive]
 pub struct EditRequest {
     /// Why it is needed.
@@ -292,6 +296,7 @@ pub struct DiffExtras {
 #[non_exhaustive]
 pub struct InheritedValue {
     /// The namespace that stores it.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = super::plan::NAMESPACE, "examples" = ["shop"])))]
     pub from: String,
     #[serde(flatten)]
     pub content: Proposed,

@@ -9,7 +9,7 @@ use super::{DiffChange, Entry, Labels, NewValue, TxnRequest, ValueType};
 #[cfg(feature = "node")]
 const ANY: &str = "^";
 #[cfg(feature = "node")]
-const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
+pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 
 /// What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -202,7 +202,8 @@ pub struct PlanValue {
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PlanNote {
-    /// Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
+    /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
+    /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
     /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]

@@ -6,6 +6,8 @@ mod erasure;
 mod folder;
 mod inheritance;
 mod plans;
+mod programs;
+mod replays;
 mod secrets;
 mod teams;
 

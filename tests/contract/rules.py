@@ -100,6 +100,7 @@ class Sent:
         self.path = url.path
         self.headers = response.request.headers
         self.body = case.body
+        self.answer = response.content
 
 
 def says_two_things(sent, kind):
@@ -123,9 +124,21 @@ def pages_a_file(sent, kind):
     return kind == "invalid-request" and "format" in sent.query and {"limit", "cursor", "fields"} & sent.query.keys()
 
 
+def shapes_no_such_file(sent, kind):
+    """`nested`, `indexed` and `separator` each go with some formats only."""
+    is_shaped = "true" in (sent.query.get("nested"), sent.query.get("indexed")) or "separator" in sent.query
+    return kind == "invalid-request" and is_shaped
+
+
+def has_no_such_key(sent, kind):
+    """A schema counts characters and not bytes, and its patterns cannot name the characters beyond U+FFFF."""
+    is_wide = not (urllib.parse.unquote(sent.path) + json.dumps([sent.query, sent.body], ensure_ascii=False, default=str)).isascii()
+    return kind == "invalid-request" and is_wide and re.search(rb"a key has 1 to 512 bytes|U\+[0-9A-F]{5,6} in a key", sent.answer)
+
+
 def is_no_such_value(sent, kind):
     """A value is text that must parse as the type beside it, and must be sayable in a file: no pattern is a grammar."""
-    if "format" in sent.query:
+    if "format" in sent.query or sent.query.get("resolve") == "true":
         return kind == "invalid-value"
     ops = sent.body.get("ops", [{"set": sent.body}]) if isinstance(sent.body, dict) else []
     return kind == "invalid-value" and any(op.get("set", {}).get("type", "string") != "string" for op in ops)
@@ -203,4 +216,4 @@ def names(part):
 
 RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
          is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces,
-         asks_for_no_plan]
+         asks_for_no_plan, shapes_no_such_file, has_no_such_key]

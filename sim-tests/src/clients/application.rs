@@ -217,7 +217,12 @@ impl Program {
 
     async fn feeds(self: &Arc<Self>, client: Client) -> Result<(), LiveError> {
         let Followed { namespace, prefix, is_effective, .. } = self.follows;
-        let selection = Selection { namespace: namespace.to_owned(), prefix: prefix.to_owned(), own: !is_effective };
+        let selection = Selection {
+            namespace: namespace.to_owned(),
+            prefix: prefix.to_owned(),
+            own: !is_effective,
+            resolve: false,
+        };
         let mut feed = Feed::new(&client, selection, Some(self.clone()), self.caches_secrets);
         let Start { entries, source } = feed.start().await?;
         let (mut next, mut is_cached) = (Ok(entries), matches!(source, Source::Cache { .. }));

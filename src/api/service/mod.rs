@@ -8,6 +8,7 @@ pub(super) mod feed;
 pub(in crate::api) mod hook_credentials;
 pub(super) mod hooks;
 pub(super) mod reader;
+pub(super) mod references;
 pub(super) mod search;
 pub(super) mod submit;
 pub(in crate::api) mod warnings;

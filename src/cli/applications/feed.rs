@@ -22,6 +22,9 @@ pub(super) struct FeedOptions {
     /// Leave out what the namespace inherits.
     #[arg(long)]
     own: bool,
+    /// Replace references like ${db.host} with those entries.
+    #[arg(long)]
+    resolve: bool,
     /// Keep the last good configuration in this file, and start from it if no current node responds.
     #[arg(long, value_name = "FILE", conflicts_with = "min_version")]
     pub cache: Option<PathBuf>,
@@ -32,7 +35,12 @@ pub(super) struct FeedOptions {
 
 impl FeedOptions {
     pub fn feed(&self, client: &Client) -> Feed {
-        let selection = Selection { namespace: self.namespace.clone(), prefix: self.prefix.clone(), own: self.own };
+        let selection = Selection {
+            namespace: self.namespace.clone(),
+            prefix: self.prefix.clone(),
+            own: self.own,
+            resolve: self.resolve,
+        };
         Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets)
     }
 }

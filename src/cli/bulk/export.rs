@@ -7,14 +7,16 @@ use std::io::IsTerminal;
 
 use clap::builder::PossibleValuesParser;
 
+use super::formats::LayoutOptions;
 use crate::cli::connection::ConnectionOptions;
-use crate::cli::entries::{completed, read_all};
+use crate::cli::entries::{completed, read_all, resolving};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::Client;
 use crate::formats::Line;
 use crate::formats::export::StoreFormat;
-use crate::wire::{Entry, FileFormat, FileWriter};
+use crate::formats::layout::Layout;
+use crate::wire::Entry;
 
 #[derive(clap::Args)]
 #[command(after_help = EXPORT_EXAMPLES)]
@@ -28,6 +30,11 @@ pub(in crate::cli) struct Export {
     /// Write one namespace as a file of this format [default: lines of JSON].
     #[arg(long, value_name = "FORMAT", value_parser = PossibleValuesParser::new(format_names()))]
     format: Option<String>,
+    #[command(flatten)]
+    layout: LayoutOptions,
+    /// Replace references like ${db.host} with those entries.
+    #[arg(long)]
+    resolve: bool,
     /// Include secrets, in plain text. Your key must be able to read all of them [default: leave them out].
     #[arg(long)]
     reveal: bool,
@@ -40,7 +47,7 @@ Prints one line of JSON for each entry at one revision: namespace, key, type, va
 namespace and key. `confman import` reads these lines. Inherited entries, the settings of namespaces, policies,
 quotas, versions and the history are not exported. A note names what there is of them.
 
-The formats env, dotenv, properties, yaml and json are for programs; ini, consul, etcd, azure and kubernetes are for
+The formats env, dotenv, properties, yaml, json and toml are for programs; ini, consul, etcd, azure and kubernetes for
 other configuration stores. `confman import` reads all of them. Notes on standard error name the keys, types and
 labels that an import would not restore.
 
@@ -48,24 +55,13 @@ Examples:
   confman export > all.ndjson
   confman export payments teams/orders --at 5:42 > some.ndjson
   confman export payments --format dotenv > .env
+  confman export payments --format json --nested > appsettings.json
 
 Exit codes: 0 success, 1 a namespace was not found (the others were printed), 2 usage, 3 refused, or a value that
 the format cannot represent, 4 unavailable, 6 the requested history is no longer kept.";
 
 fn format_names() -> Vec<&'static str> {
-    FileFormat::ALL.map(FileFormat::as_str).into_iter().chain(StoreFormat::ALL.map(|(name, _)| name)).collect()
-}
-
-/// Writes the entries in this format. The error names an entry that the format cannot represent.
-fn write(format: &str, namespace: &str, entries: &[Entry]) -> Result<String, String> {
-    if let Some((_, format)) = StoreFormat::ALL.iter().find(|(name, _)| *name == format) {
-        return format.write(namespace, entries);
-    }
-    let mut file = FileWriter::new(FileFormat::parse(format).expect("the command line takes no other format"));
-    for Entry { key, value_type, value, .. } in entries {
-        file.add(key, *value_type, value).map_err(|unsayable| unsayable.to_string())?;
-    }
-    Ok(file.finish())
+    Layout::format_names().into_iter().chain(StoreFormat::ALL.map(|(name, _)| name)).collect()
 }
 
 /// Takes the masked secrets out, and names them.
@@ -80,18 +76,25 @@ fn without_secrets(entries: Vec<Entry>) -> Vec<Entry> {
 
 impl Export {
     fn client(&self, client: Client) -> Client {
-        if self.reveal { client } else { client.masked() }
+        resolving(if self.reveal { client } else { client.masked() }, self.resolve)
     }
 }
 
 fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
+    let store =
+        StoreFormat::ALL.into_iter().find(|(name, _)| *name == format && arguments.layout == LayoutOptions::default());
+    let layout = if let Some((_, store)) = store { Err(store) } else { Ok(arguments.layout.of(format)?) };
     let text = arguments.connection.run(async |client| {
         let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
-        let text = write(format, namespace, &entries)
-            .map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
+        let text = match &layout {
+            Ok(layout) => layout.write(&entries, usize::MAX).map_err(|unsayable| unsayable.why),
+            Err(store) => store.write(namespace, &entries),
+        };
+        let text = text.map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
         losses::note_settings(&client, &[client.namespace(namespace).await?].into_iter().flatten().collect::<Vec<_>>())
             .await;
-        losses::notes(format, namespace, &text, &entries).iter().for_each(|note| output::note(note));
+        let separator = arguments.layout.separator.as_deref().unwrap_or(".");
+        losses::notes((format, separator), namespace, &text, &entries).iter().for_each(|note| output::note(note));
         Ok(text)
     })?;
     output::print(&text)

@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::cli::Failure;
+use crate::formats::layout::Layout;
 use crate::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
 use crate::wire::ValueType;
 
@@ -30,6 +31,27 @@ impl ValueEnum for Source {
             Source::Pulled => return None,
         };
         Some(PossibleValue::new(self.name()).aliases(self.alias()).help(help))
+    }
+}
+
+/// How `export` and `render` write the keys of `--format`.
+#[derive(clap::Args, Default, PartialEq)]
+pub(in crate::cli) struct LayoutOptions {
+    /// Write json or yaml as a nested document: the key db.url is url within db. toml is always nested.
+    #[arg(long, requires = "format")]
+    nested: bool,
+    /// The separator between the names in the keys of a nested document [default: .].
+    #[arg(long, value_name = "TEXT", requires = "format")]
+    pub separator: Option<String>,
+    /// Write lists in properties as Spring reads them, with one line for each item.
+    #[arg(long, requires = "format")]
+    indexed: bool,
+}
+
+impl LayoutOptions {
+    pub fn of(&self, format: &str) -> Result<Layout, Failure> {
+        Layout::new(format, self.nested, self.indexed, self.separator.as_deref())
+            .map_err(|why| Failure::invalid(format!("--{why}")))
     }
 }
 

@@ -11,9 +11,10 @@ use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::{Failure, input};
 use crate::client::plans::{Event, Review};
-use crate::formats::Source;
+use crate::formats::{Parsed, Source, consul_names, shell_word};
+use crate::model::{Key, Namespace};
 use crate::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
-use crate::wire::{PlanNote, PlanValue, TxnOutcome};
+use crate::wire::{PlanNote, PlanValue, TxnOutcome, Variables};
 
 #[derive(clap::Args)]
 #[command(after_help = IMPORT_EXAMPLES)]
@@ -80,7 +81,7 @@ Examples:
   confman import all.ndjson --dry-run
   confman import all.ndjson --prune
   confman import application.yaml --namespace payments --dry-run
-  consul kv export app/ | confman import --namespace payments
+  consul kv export app/ | confman import
   confman export payments | confman import --address http://staging:7400
 
 Exit codes: 0 success, 2 usage or an invalid entry, 3 refused, 4 unavailable, 5 outcome of the last transaction
@@ -97,7 +98,7 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
         checked => checked.err(),
     };
     let imported = connection.run_linearizable(async |client| {
-        let is_partial = file.parsed.is_partial;
+        let (is_partial, way_back) = (file.parsed.is_partial, way_back(&file.parsed, arguments));
         let plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
@@ -118,6 +119,7 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             let print = |event| report.print(&event_lines(format, event));
             let made = write::execute(&writer, &plan, plan.direct(false).writes, print).await?.done;
             output::note(&summary(made, &plan));
+            way_back.iter().for_each(|note| output::note(note));
         }
         report.finish()
     });
@@ -182,6 +184,45 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
         });
     }
     told
+}
+
+/// Tells how the program of the file gets its settings from now on.
+fn way_back(
+    parsed: &Parsed,
+    Import { namespace, prefix, separator, secret, secret_keys, .. }: &Import,
+) -> Option<String> {
+    let namespace = namespace.as_ref().filter(|_| parsed.settings.is_none() && !parsed.lines.is_empty())?;
+    let format = match parsed.source? {
+        Source::Consul => {
+            let first = &parsed.lines[0];
+            let name = consul_names::name_of(&Namespace::parse(namespace).ok()?, &Key::parse(&first.key).ok()?);
+            return Some(format!(
+                "for clients of Consul, {} is now {name}. Without --namespace, all names stay",
+                first.key
+            ));
+        }
+        _ if !prefix.is_empty() || (separator.is_empty() && parsed.is_nested) => return None,
+        // A file of variables has them in upper case.
+        Source::Env if parsed.lines.iter().any(|line| Variables::name(&line.key).ok().as_ref() != Some(&line.key)) => {
+            return Some(format!(
+                "to give a program these variables: confman run --namespace {namespace} --names keep -- PROGRAM"
+            ));
+        }
+        Source::Env => "dotenv",
+        Source::Json if parsed.is_nested => "json --nested",
+        Source::Yaml if parsed.is_nested => "yaml --nested",
+        source @ (Source::Json | Source::Yaml | Source::Toml | Source::Properties) => source.name(),
+        Source::Ini if separator == "." => "ini",
+        _ => return None,
+    };
+    let mut line = format!("confman export {namespace} --format {format}");
+    if parsed.tells_nesting() && separator != "." {
+        line += &format!(" --separator={}", shell_word(separator));
+    }
+    if *secret || !secret_keys.is_empty() {
+        line += " --reveal";
+    }
+    Some(format!("to get the file back: {line}"))
 }
 
 fn summary(changes: usize, plan: &Plan) -> String {

@@ -18,6 +18,7 @@ use crate::cli::progress::Progress;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::{Failure, input, namespaces};
 use crate::client::{Client, Deleted, Page};
+use crate::formats::nesting;
 use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
@@ -33,6 +34,9 @@ pub(super) struct Get {
     /// Leave out what the namespace inherits.
     #[arg(long)]
     own: bool,
+    /// Replace references like ${db.host} with those entries.
+    #[arg(long)]
+    resolve: bool,
     #[command(flatten)]
     options: ReadOptions,
 }
@@ -132,6 +136,9 @@ pub(super) struct List {
     /// Leave out what the namespace inherits.
     #[arg(long)]
     own: bool,
+    /// Replace references like ${db.host} with those entries.
+    #[arg(long)]
+    resolve: bool,
     #[command(flatten)]
     options: ReadOptions,
 }
@@ -177,6 +184,10 @@ pub(super) fn masked(entry: Entry) -> Entry {
 /// The client for a command that shows what a namespace inherits, unless it has `--own`.
 pub(super) fn inheriting(client: Client, own: bool) -> Client {
     if own { client } else { client.effective() }
+}
+
+pub(super) fn resolving(client: Client, resolve: bool) -> Client {
+    if resolve { client.resolved() } else { client }
 }
 
 /// The client for this output. A table shows no secret.
@@ -234,10 +245,10 @@ pub(super) fn warn_of_old_values(name: &str) {
 }
 
 pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
-    let Get { namespace, key, at, own, options } = arguments;
+    let Get { namespace, key, at, own, resolve, options } = arguments;
     let format = options.format()?;
     let entry = options.run(async |client| {
-        let client = inheriting(client, *own);
+        let client = resolving(inheriting(client, *own), *resolve);
         Ok(match at {
             None => client.get(namespace, key).await?,
             Some(at) => client.get_at(namespace, key, at).await?,
@@ -297,7 +308,10 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
     // The content to set, the type that the entry loses, and whether it was plain.
     let prepare = async |client: &Client| -> Result<(NewValue, Option<ValueType>, bool), Failure> {
-        let old = if value_type.is_none() || *secret { client.masked().get(namespace, key).await? } else { None };
+        let is_needed = value_type.is_none() || *secret || (labels.is_none() && key.contains('.'));
+        let mut old = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
+        // An override stays at its place in a nested file.
+        let inherited = old.take_if(|old| old.from.is_some()).and_then(|it| nesting::adopted(None, it.labels.as_ref()));
         let (value_type, lost_type) = match (value_type, old.as_ref().map(|old| old.value_type).unwrap_or_default()) {
             (Some(given), _) => (*given, None),
             (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
@@ -306,7 +320,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
         let new = NewValue {
             value: typed(value_type).to_owned(),
             value_type,
-            labels: labels.clone(),
+            labels: labels.clone().or(inherited),
             secret: secret.then_some(true),
         };
         let was_plain = match old {
@@ -381,7 +395,7 @@ pub(super) fn print_deleted(format: Format, namespace: &str, key: &str, deleted:
 }
 
 pub(super) fn list(arguments: &List) -> Result<(), Failure> {
-    let List { namespace, prefix, labels, show_labels, own, options } = arguments;
+    let List { namespace, prefix, labels, show_labels, own, resolve, options } = arguments;
     let columns = if *show_labels { LIST_COLUMNS.len() } else { LIST_COLUMNS.len() - 1 };
     let (format, is_terminal) = (options.format()?, Screen::stdout().is_terminal());
     let mut listing = Listing::new(format, &LIST_COLUMNS[..columns]);
@@ -394,7 +408,8 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
         cells.map(plain)[..columns].to_vec()
     };
     options.run(async |client| {
-        let pages = for_output(inheriting(client.clone(), *own), format).list_with_labels(namespace, prefix, labels)?;
+        let pages = for_output(resolving(inheriting(client.clone(), *own), *resolve), format)
+            .list_with_labels(namespace, prefix, labels)?;
         listing.print_pages(pages, None, row, Failure::from).await?;
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));

@@ -198,7 +198,12 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
 
   const secret = await cluster.api("POST changes", draft("Rotate", "prod/web", "token", "s", { secret: true }), alice);
   await page.evaluate((id) => (location.hash = `#/changes?id=${id}`), secret.id);
-  await refuses(page, "Schedule…", /never shows its secrets/);
+  await see(page, "Rotate");
+  await button(page, "Schedule…").click();
+  await page.getByLabel("Publish at").fill("2099-01-02T09:00");
+  await button(page, "Save schedule").click();
+  await button(page, "Publish on schedule").waitFor();
+  assert.equal((await changeOf(secret.id)).diff[0].proposed.secret, true);
 
   const filler = draft("Filler", "prod/web", "filler", "1");
   await Promise.all(Array.from({ length: 50 }, () => cluster.api("POST changes", filler)));

@@ -33,12 +33,19 @@ pub(super) static PROTOCOL: Protocol = Protocol {
         Route { method: "DELETE", path: ALL, is_open: false, handler: |s, v| Box::pin(write::delete(s, v)) },
         Route { method: "GET", path: "/v1/status/leader", is_open: true, handler: |s, _| Box::pin(leader(s)) },
         Route { method: "GET", path: "/v1/agent/self", is_open: false, handler: |s, _| Box::pin(agent(s)) },
+        Route {
+            method: "GET",
+            path: "/v1/catalog/services",
+            is_open: true,
+            handler: |s, v| Box::pin(read::services(s, v)),
+        },
         not_offered("GET"),
         not_offered("PUT"),
         not_offered("POST"),
         not_offered("DELETE"),
     ],
     take_secret: |headers| headers.remove(TOKEN).filter(|token| !token.is_empty()),
+    secret_parameter: Some("token"),
     refuse,
 };
 

@@ -1,48 +1,11 @@
-//! The names of Consul, and the entries that they stand for. Each entry has exactly one name.
-//!
-//! The last segment is the key, and what precedes it the namespace. The namespace ends earlier after eight segments,
-//! before a segment that it cannot have, and at `/-/`. A name without a namespace is in [`ROOT`].
+//! The entries below a prefix of the names of Consul.
 
 use std::sync::Arc;
 
 use crate::api::Scope;
-use crate::model::{Grants, InvalidName, Key, Namespace, Role};
-
-const ROOT: &str = "kv.root";
-
-fn root() -> Namespace {
-    Namespace::parse(ROOT).expect("it is a valid namespace")
-}
-
-/// Each namespace that a name begins with, and the text after it.
-fn beginnings(name: &str) -> impl Iterator<Item = (Namespace, &str)> {
-    name.match_indices('/').map_while(|(at, _)| Some((Namespace::parse(&name[..at]).ok()?, &name[at + 1..])))
-}
-
-fn split(name: &str) -> (Namespace, &str) {
-    match beginnings(name).last() {
-        Some((namespace, rest)) => (namespace, rest.strip_prefix("-/").unwrap_or(rest)),
-        None => (root(), name),
-    }
-}
-
-pub(super) fn name_of(namespace: &Namespace, key: &Key) -> String {
-    let plain = match namespace.as_str() {
-        ROOT => key.as_str().to_owned(),
-        namespace => [namespace, "/", key.as_str()].concat(),
-    };
-    let is_clear = !key.as_str().contains('/') || split(&plain) == (namespace.clone(), key.as_str());
-    if is_clear { plain } else { format!("{namespace}/-/{key}") }
-}
-
-pub(super) fn entry_of(name: &str) -> Result<(Namespace, Key), InvalidName> {
-    let (namespace, key) = split(name);
-    let key = Key::parse(key)?;
-    match name_of(&namespace, &key) {
-        own if own == name => Ok((namespace, key)),
-        own => Err(InvalidName(format!("the name of this entry is {own}"))),
-    }
-}
+use crate::formats::consul_names::{ROOT, beginnings, root};
+pub(super) use crate::formats::consul_names::{entry_of, name_of};
+use crate::model::{Grants, Namespace, Role};
 
 /// All readable entries whose names begin with `prefix`, and perhaps a few others. `None` if the grants allow none.
 pub(super) fn below(prefix: &str, grants: &Arc<Grants>) -> Option<Scope> {
@@ -63,11 +26,23 @@ pub(super) fn below(prefix: &str, grants: &Arc<Grants>) -> Option<Scope> {
     (has_namespaces || !keys.is_empty()).then_some(scope)
 }
 
+/// Whether Spring Cloud Consul tries this folder beside one that the grants cover: for `config/shop`, those are
+/// `config/shop,PROFILE/`, `config/application/` and `config/application,PROFILE/`.
+pub(super) fn is_tried_by_spring(folder: &str, grants: &Grants) -> bool {
+    let Some(folder) = folder.strip_suffix('/') else { return false };
+    let (context, profile) = folder.split_once(',').unwrap_or((folder, ""));
+    let (Ok(context), false) = (Namespace::parse(context), profile.contains('/')) else { return false };
+    let is_shared = context.as_str().rsplit('/').next() == Some("application");
+    let mut own = grants.iter().filter_map(|grant| grant.prefix.as_ref());
+    own.any(|own| *own == context || (is_shared && own.parent().is_some() && own.parent() == context.parent()))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::model::Key;
 
     #[test]
     fn the_last_segment_is_the_key() {
@@ -82,7 +57,7 @@ mod tests {
         ] {
             assert_eq!(entry_of(name).map(|(namespace, key)| format!("{namespace} {key}")).as_deref(), Ok(entry));
         }
-        for name in ["", "a/", "a/-/b", "kv.root/foo", "a b", "a/../b"] {
+        for name in ["", "a/", "a/-/b", "kv.root/foo", "a\tb", "a/../b"] {
             assert!(entry_of(name).is_err(), "{name}");
         }
     }

@@ -29,6 +29,8 @@ limits! {
     /// How long a blocking query waits by default, and at most, as in Consul.
     WAIT: Duration = Duration::from_secs(300);
     WAIT_MAX: Duration = Duration::from_secs(600);
+    /// It keeps a watcher of the catalog from spinning. Anybody may ask, so it is short.
+    CATALOG_WAIT_MAX: Duration = Duration::from_secs(1);
 }
 
 const INDEX: HeaderName = HeaderName::from_static("x-consul-index");
@@ -66,7 +68,10 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     let (context, visitor) = visit.into_rest();
     let form = Form { name: &name, separator: separator.as_deref(), is_list, is_raw: is_raw && !is_list };
     let eventual = state.reader(&caller, &context);
-    let scope = Arc::new(if is_list { below(&name, &eventual)? } else { one(&name, &eventual)? });
+    let scope = Arc::new(match if is_list { below(&name, &eventual) } else { one(&name, &eventual) } {
+        Err(_) if wants_tree && !wants_keys && names::is_tried_by_spring(&name, eventual.grants()) => Scope::Nothing,
+        scope => scope?,
+    });
 
     let (groups, deadline) = (state.groups(), after.map(|_| state.host().clock.now().after(wait)));
     let reader = if is_stale { eventual } else { eventual.linearizable().await? };
@@ -116,6 +121,18 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     headers.insert(KNOWN_LEADER, HeaderValue::from_static(if has_leader { "true" } else { "false" }));
     headers.insert(LAST_CONTACT, stale::milliseconds(age));
     stale::mark(Ok(response), age)
+}
+
+/// The health check of Spring asks for it without a token.
+pub(super) async fn services(state: HttpState, visit: Visit) -> Result<Response, Problem> {
+    if number(&visit, "index", false)?.is_some_and(|index| index > 0) {
+        let clock = &state.host().clock;
+        clock.sleep_until(clock.now().after(wait(visit.query("wait"))?.min(CATALOG_WAIT_MAX.get()))).await;
+    }
+    let mut response = shape::json(StatusCode::OK, None, &serde_json::json!({}));
+    let headers = [(INDEX, "1"), (KNOWN_LEADER, "true"), (LAST_CONTACT, "0")];
+    response.headers_mut().extend(headers.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    Ok(response)
 }
 
 /// Reads the entries of a tree, or newer ones. Returns their index, and their body if there are any.

@@ -6,6 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::model::UNPRINTABLE;
 use crate::wire::Entry;
 
 /// The `format` of a version token. There is no pattern, because tokens are opaque to clients and may look different
@@ -197,11 +198,16 @@ pub(in crate::http) fn idempotency_key() -> Value {
 /// The key of an entry.
 fn key() -> Value {
     // A segment begins with at most two dots and another character, or with three dots. This excludes `.` and `..`.
-    const SEGMENT: &str = r"(\.{0,2}[A-Za-z0-9_~:@\[\]+,-][A-Za-z0-9._~:@\[\]+,-]*|\.{3}[A-Za-z0-9._~:@\[\]+,-]*)";
+    let segment = r"(\.{0,2}[^./][^/]*|\.{3}[^/]*)";
+    // Dialects of patterns have no common notation for the higher code points.
+    let ranges = UNPRINTABLE.iter().filter(|(_, last)| *last <= 0xffff);
+    let refused = String::from_iter(ranges.map(|(first, last)| format!(r"\u{first:04x}-\u{last:04x}")));
     json!({
-        "type": "string", "minLength": 1, "maxLength": 512, "pattern": format!("^/?{SEGMENT}(/{SEGMENT})*$"),
+        "type": "string", "minLength": 1, "maxLength": 512, "pattern": format!("^/?{segment}(/{segment})*$"),
+        "not": { "type": "string", "pattern": format!("^ | $|[{refused}]") },
         "examples": ["db/url"],
-        "description": "No segment between its slashes is empty, `.` or `..`. A `/` is `%2F` in a URL."
+        "description": "Up to 512 bytes of printable characters. No segment between its slashes is empty, `.` or `..`. \
+                        A `/` is `%2F` in a URL."
     })
 }
 

@@ -103,8 +103,8 @@ impl Context {
     /// Proxies limit the size of headers, and some clients read only one line of a header.
     fn warning(&self) -> Option<HeaderValue> {
         let all = std::mem::take(&mut *self.warnings.lock().expect("no holder of this lock can panic"));
-        let printable = |c: char| if c.is_ascii_graphic() || c == ' ' { c } else { '?' };
-        let first = all.iter().take(3).map(|text| String::from_iter(text.chars().take(600).map(printable)));
+        let printable = |c: char| if matches!(c, ' '..='~') { c.to_string() } else { c.escape_unicode().to_string() };
+        let first = all.iter().take(3).map(|text| format!("{:.600}", String::from_iter(text.chars().map(printable))));
         let text =
             Vec::from_iter(first.chain((all.len() > 3).then(|| format!("and {} more", all.len() - 3)))).join("; ");
         HeaderValue::try_from(text).ok().filter(|_| !all.is_empty())

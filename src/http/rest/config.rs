@@ -4,6 +4,7 @@ use axum::body::Body;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 
+use super::references::{self, RESOLVE};
 use super::secrets::{self, REVEAL};
 use super::{file, past};
 use crate::api::{Moment, ReadOptions, Reader};
@@ -41,6 +42,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             past::AT,
             EFFECTIVE,
             REVEAL,
+            RESOLVE,
             in_query(
                 "format",
                 || one_of(&["json", "raw"]),
@@ -49,7 +51,14 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         ],
         has_etag: true,
         answers: &[answer(200, "The entry, or its value. Each has its own ETag.", &[json::<Entry>(), text(VALUE)])],
-        problems: &[Slug::NotFound, Slug::Compacted, Slug::DifferentGroups, Slug::SecretUnavailable],
+        problems: &[
+            Slug::NotFound,
+            Slug::Compacted,
+            Slug::DifferentGroups,
+            Slug::SecretUnavailable,
+            Slug::InvalidValue,
+            Slug::PayloadTooLarge,
+        ],
         ..reads(ENTRY, Access::Namespace(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -99,6 +108,14 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         let absent = if at.is_some() { past::absent(answer.applied) } else { absent(answer.applied) };
         return Err(if is_effective { absent } else { or_inherited(&reader, (&namespace, &key), at, absent).await });
     };
+    let (entry, sources) = if call.query.is_true(RESOLVE.name)? {
+        let of = (&namespace, at.or(answer.applied.map(Moment::Revision)));
+        let resolved = Box::pin(references::resolve_all(&reader, of, vec![entry])).await;
+        let mut resolved = resolved.map_err(|problem| problem.version(answer.applied))?;
+        (resolved.entries.remove(0), Some(resolved.sources))
+    } else {
+        (entry, None)
+    };
     let plain = reader.plain(&entry).await.map_err(|refusal| Problem::from(refusal).version(answer.applied))?;
     if is_raw && entry.content.is_sealed && plain.is_none() {
         let detail = "the entry is a secret, and its value alone cannot be shown with reveal=false";
@@ -106,6 +123,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     }
     let etag = if is_raw { shape::raw_etag(entry.revision) } else { shape::etag(entry.revision) };
     let etag = if entry.namespace == namespace { etag } else { shape::varied(etag, entry.namespace.as_str()) };
+    let etag = sources.iter().fold(etag, |etag, sources| shape::varied(etag, sources));
     conditional::read(&call.headers, etag, answer.applied, || {
         if !is_raw {
             return shape::entry(StatusCode::OK, answer.applied, &entry, (&namespace, plain.as_deref()));

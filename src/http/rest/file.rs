@@ -1,22 +1,24 @@
 //! Namespaces as files.
 
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use schemars::json_schema;
 
 use super::current::Asked;
-use super::secrets;
-use crate::api::{Disclosure, ListAnswer, Moment, ReadError, Reader, Selection};
+use super::{references, secrets};
+use crate::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
+use crate::formats::layout::Layout;
+use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{JSON, Media};
-use crate::http::request::admit::Call;
+use crate::http::request::query::Query;
 use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Content, Entry};
-use crate::wire::{EntryList, EntryView, FileFormat, FileWriter, Slug};
+use crate::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
 
 /// The JSON response of a list: a page, or a file if the request has `format=json`.
 pub(super) const LIST_OR_FILE: Media = Media {
@@ -33,18 +35,58 @@ pub(super) const LIST_OR_FILE: Media = Media {
 /// Parameters of paged lists, which cannot be combined with `format`.
 const OF_PAGES: &[&str] = &["limit", "cursor", "fields"];
 
-/// The requested file format, or `None` for a paged list.
-pub(crate) fn format(call: &Call) -> Result<Option<FileFormat>, Problem> {
-    let Some(text) = call.query.get("format") else { return Ok(None) };
-    let format = FileFormat::parse(text).ok_or_else(|| {
-        let all = FileFormat::ALL.map(FileFormat::as_str).join(", ");
-        Problem::invalid(format!("format is one of {all}; without it the answer is a list"))
-    })?;
-    if let Some(name) = OF_PAGES.iter().find(|name| call.query.get(name).is_some()) {
+/// The requested file, or `None` for a paged list.
+pub(crate) fn layout(query: &Query, headers: &HeaderMap) -> Result<Option<Layout>, Problem> {
+    let (is_nested, is_indexed, separator) =
+        (query.is_true("nested")?, query.is_true("indexed")?, query.get("separator"));
+    let format = match query.get("format") {
+        None if !is_nested && !is_indexed && separator.is_none() => return Ok(None),
+        format => format.unwrap_or_default(),
+    };
+    let layout = Layout::new(format, is_nested, is_indexed, separator).map_err(Problem::invalid)?;
+    if let Some(name) = OF_PAGES.iter().find(|name| query.get(name).is_some()) {
         return Err(Problem::invalid(format!("a file has no pages: omit either format or {name}")));
     }
-    accept::choose(&call.headers, &[format.media_type()])?;
-    Ok(Some(format))
+    accept::choose(headers, &[layout.media_type()])?;
+    Ok(Some(layout))
+}
+
+/// Like [`whole`], for a file that cannot be written entry by entry.
+pub(crate) async fn in_memory(
+    state: &HttpState,
+    headers: &HeaderMap,
+    (of, at): (Selection<'_>, Option<Moment>),
+    (layout, resolves): (Layout, bool),
+    (reader, disclosure): (&Reader<'_>, Disclosure),
+) -> Result<Response, Problem> {
+    let collect = |(all, bytes): &mut (Vec<Entry>, usize), part: &ListAnswer| {
+        *bytes += part.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum::<usize>();
+        all.extend_from_slice(&part.entries);
+        // Encryption makes values longer, and nesting makes keys shorter.
+        within_limit(*bytes / 2)
+    };
+    let ReadAnswer { applied, value: (changed, all) } = reader.fold(of, at, Default::default, collect).await?;
+    let dated = |problem: Problem| problem.version(applied);
+    let (mut entries, mut form) = (all.map_err(dated)?.0, format!("{layout:?}"));
+    if resolves {
+        let moment = at.or(applied.map(Moment::Revision));
+        let resolved = references::resolve_all(reader, (of.namespace, moment), entries).await.map_err(dated)?;
+        (entries, form) = (resolved.entries, format!("{form} {}", resolved.sources));
+    }
+    let etag = shape::varied(shape::for_rights(shape::file_etag(changed, "file"), disclosure.rights()), &form);
+    let media_type = content_type(layout.media_type());
+    let write = move || {
+        let show = |entry| plain(&entry, &disclosure).map(|plain| wire::Entry::from(entry).revealed(plain));
+        let entries = entries.into_iter().map(show).collect::<Result<Vec<_>, _>>()?;
+        let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unsayable("this file", why))?;
+        within_limit(text.len()).map(|()| text)
+    };
+    let text = state.host().offload(Work::Compute, write).await.map_err(dated)?;
+    conditional::read(headers, etag, applied, || {
+        let mut response = shape::empty(StatusCode::OK, applied).map(|_| text.into());
+        response.headers_mut().insert(header::CONTENT_TYPE, media_type);
+        response
+    })
 }
 
 /// Responds with a file of all entries at one revision.
@@ -122,19 +164,29 @@ fn later_part(answer: ListAnswer, format: FileFormat, disclosure: &Disclosure) -
 }
 
 fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat, disclosure: &Disclosure) -> Result<(), Problem> {
-    let Entry { key, content: Content { value, value_type, is_sealed, .. }, .. } = entry;
+    let Entry { key, content: Content { value, value_type, .. }, .. } = entry;
+    file.add(key.as_str(), (*value_type).into(), plain(entry, disclosure)?.as_ref().unwrap_or(value))
+        .map_err(|why| unsayable(format.as_str(), why))?;
+    within_limit(file.bytes())
+}
+
+/// The text of a secret.
+fn plain(entry @ Entry { key, .. }: &Entry, disclosure: &Disclosure) -> Result<Option<String>, Problem> {
     let plain = disclosure.plain(entry).map_err(|why| secrets::hidden(key.as_str(), why))?;
-    if *is_sealed && plain.is_none() {
+    if entry.content.is_sealed && plain.is_none() {
         return Err(Problem::invalid(format!("{key} is a secret, and a file cannot be written with reveal=false")));
     }
-    file.add(key.as_str(), (*value_type).into(), plain.as_ref().unwrap_or(value)).map_err(|unsayable| {
-        let detail = format!(
-            "cannot be written as {}: {unsayable}. Use another format, or leave it out with prefix or type",
-            format.as_str()
-        );
-        Problem::new(Slug::InvalidValue, detail).member("keys", unsayable.keys)
-    })?;
-    if file.bytes() > FILE_BYTES_MAX {
+    Ok(plain)
+}
+
+fn unsayable(format: &str, Unsayable { keys, why }: Unsayable) -> Problem {
+    let detail =
+        format!("cannot be written as {format}: {why}. Use another format, or leave it out with prefix or type");
+    Problem::new(Slug::InvalidValue, detail).member("keys", keys)
+}
+
+fn within_limit(bytes: usize) -> Result<(), Problem> {
+    if bytes > FILE_BYTES_MAX {
         let detail = format!(
             "the file has more than {FILE_BYTES_MAX} bytes: select fewer keys with prefix, or use the paged list"
         );

@@ -4,26 +4,31 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 
 use super::config::EFFECTIVE;
 use super::current::Asked;
+use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;
 use super::{file, past};
-use crate::api::{Disclosure, Hidden, ListAnswer, ListRequest, ReadError, Selection};
+use crate::api::{
+    Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
+};
 use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
+use crate::formats::layout::Layout;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, answer, in_query, reads, text};
 use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
-use crate::http::request::query::{CURSOR, LIMIT};
+use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
 use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
-use crate::wire::{Entry, EntryView, FileFormat, Slug};
+use crate::wire::{Entry, EntryView, Slug};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "listEntries",
@@ -51,11 +56,16 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         past::AT,
         EFFECTIVE,
         REVEAL,
+        RESOLVE,
+        in_query("required", forms::flag, "Respond with 404 if the namespace does not exist now."),
+        in_query("nested", forms::flag, "With `format` `json` or `yaml`: the key `db.url` is `url` within `db`."),
+        in_query("separator", forms::text, "What divides the keys of a nested file. By default a dot."),
+        in_query("indexed", forms::flag, "With `format=properties`: lists as Spring reads them, like `hosts[0]`."),
         LIMIT,
         CURSOR,
         in_query(
             "format",
-            || one_of(&FileFormat::ALL.map(FileFormat::as_str)),
+            || one_of(&Layout::format_names()),
             "Return all entries as a file of this format, not as a list. Can be combined with `prefix`, `type` and `label`.",
         ),
     ],
@@ -63,10 +73,17 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     answers: &[answer(
         200,
         "A page, or a file.",
-        &[file::LIST_OR_FILE, text("application/yaml"), text("text/plain"), text("text/x-java-properties")],
+        &[
+            file::LIST_OR_FILE,
+            text("application/yaml"),
+            text("application/toml"),
+            text("text/plain"),
+            text("text/x-java-properties"),
+        ],
     )
     .with(&[gzip::CONTENT_ENCODING])],
     problems: &[
+        Slug::NotFound,
         Slug::InvalidCursor,
         Slug::CursorExpired,
         Slug::Compacted,
@@ -79,37 +96,66 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 }];
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (namespace, prefix) = (call.namespace()?, call.query.get("prefix").unwrap_or_default());
-    let labels = call.query.all("label").map(LabelFilter::parse).collect();
-    let content = ContentFilter { value_type: value_type(&call)?, labels };
-    let of = Selection {
-        namespace: &namespace,
-        prefix,
-        content: &content,
-        is_effective: call.query.is_true(EFFECTIVE.name)?,
-    };
-    let at = past::moment(&call.query, "at", state.api().identity().group)?;
-    let reader = &call.reader(&state);
-    let disclosure = reader.disclosure().await?;
-    if let Some(format) = file::format(&call)? {
-        return file::whole(&state, &call.headers, (of, at), format, (reader, disclosure)).await;
+    let (namespace, reader) = (call.namespace()?, call.reader(&state));
+    // The namespace may be created or deleted during the read.
+    let is_required = call.query.is_true("required")? && call.query.get("cursor").is_none();
+    if is_required {
+        Box::pin(must_exist(&reader, &namespace)).await?;
     }
-    accept::choose(&call.headers, &[JSON])?;
-    let (page, fields) = (call.query.page()?, call.query.get("fields"));
+    let response = page_or_file(&state, (&call.query, &call.headers), &namespace, &reader).await?;
+    if is_required {
+        Box::pin(must_exist(&reader, &namespace)).await?;
+    }
+    Ok(response)
+}
+
+async fn must_exist(reader: &Reader<'_>, namespace: &Namespace) -> Result<(), Problem> {
+    let found = reader.namespace(namespace).await?;
+    let absent = || Problem::new(Slug::NotFound, format!("the namespace {namespace} does not exist"));
+    found.value.map(drop).ok_or_else(|| absent().version(found.applied))
+}
+
+async fn page_or_file(
+    state: &HttpState,
+    (query, headers): (&Query, &HeaderMap),
+    namespace: &Namespace,
+    reader: &Reader<'_>,
+) -> Result<Response, Problem> {
+    let (prefix, resolves) = (query.get("prefix").unwrap_or_default(), query.is_true(RESOLVE.name)?);
+    let labels = query.all("label").map(LabelFilter::parse).collect();
+    let content = ContentFilter { value_type: value_type(query)?, labels };
+    let of = Selection { namespace, prefix, content: &content, is_effective: query.is_true(EFFECTIVE.name)? };
+    let at = past::moment(query, "at", state.api().identity().group)?;
+    let disclosure = reader.disclosure().await?;
+    match file::layout(query, headers)? {
+        Some(Layout::Flat(format)) if !resolves => {
+            return file::whole(state, headers, (of, at), format, (reader, disclosure)).await;
+        }
+        Some(layout) => {
+            return Box::pin(file::in_memory(state, headers, (of, at), (layout, resolves), (reader, disclosure))).await;
+        }
+        None => {}
+    }
+    accept::choose(headers, &[JSON])?;
+    let (page, fields) = (query.page()?, query.get("fields"));
     let (shown, limit) = (fields.map(members).transpose()?, page.limit);
     let etag = |changed| shape::for_rights(shape::list_etag(changed), disclosure.rights());
     let end = &|revision| end_of_page(revision, limit, None, &BTreeSet::new());
-    let asked = Asked { state: &state, headers: &call.headers, of, reader, media_type: JSON, etag: &etag, end };
-    let place = match at.is_none() && page.cursor.is_none() {
+    let asked = Asked { state, headers, of, reader, media_type: JSON, etag: &etag, end };
+    let place = match at.is_none() && page.cursor.is_none() && !resolves {
         false => None,
         true => match asked.known(("list", &shown, limit)).await? {
             Ok(response) => return Ok(response),
             Err(place) => Some(place),
         },
     };
+    let request = ListRequest { of, fields: fields.unwrap_or_default(), at, page };
     let (namespace, disclosure, withheld) = (namespace.clone(), disclosure.clone(), Mutex::default());
     let encoder =
         Arc::new(PageEncoder { namespace, shown, limit, disclosure, withheld, has_items: AtomicBool::new(false) });
+    if resolves {
+        return Box::pin(resolved_page(state, headers, reader, request, encoder)).await;
+    }
     let first = {
         let encoder = encoder.clone();
         move |answer: ListAnswer| {
@@ -117,14 +163,38 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
             (answer.changed, can_be_kept, encoder.encode(answer, true))
         }
     };
-    let answer = reader.list(ListRequest { of, fields: fields.unwrap_or_default(), at, page }, first).await?;
+    let answer = reader.list(request, first).await?;
     let (changed, can_be_kept, first) = (answer.value.0, answer.value.1, answer.value.2?);
     if let Some(place) = place.filter(|place| can_be_kept && place.is_for(changed)) {
         return asked.keep(place, first.bytes, answer.applied).await;
     }
-    conditional::read(&call.headers, etag(changed), answer.applied, || {
+    conditional::read(headers, etag(changed), answer.applied, || {
         parts::response(reader, answer.applied, JSON, first, move |answer| encoder.encode(answer, false))
     })
+}
+
+/// Any entry can fail the page, so all its parts are read first.
+async fn resolved_page(
+    state: &HttpState,
+    headers: &HeaderMap,
+    reader: &Reader<'_>,
+    request: ListRequest<'_>,
+    encoder: Arc<PageEncoder>,
+) -> Result<Response, Problem> {
+    let ReadAnswer { applied, value: mut page } = reader.list(request, |part| part).await?;
+    while let Some(unread) = page.unread.take() {
+        let part = reader.parts().next(unread, |part| part).await?;
+        page.entries.extend(part.entries);
+        (page.unread, page.next_cursor) = (part.unread, part.next_cursor);
+    }
+    let of = (request.of.namespace, page.revision.map(Moment::Revision));
+    let Resolved { entries, withheld, sources } =
+        references::resolve(reader, of, page.entries).await.map_err(|problem| problem.version(applied))?;
+    encoder.withheld.lock().expect("no holder of this lock can panic").extend(withheld.keys().map(ToString::to_string));
+    let etag = shape::varied(shape::for_rights(shape::list_etag(page.changed), encoder.disclosure.rights()), &sources);
+    let (bytes, page) = (entries.iter().map(|entry| entry.content.value.len()).sum(), ListAnswer { entries, ..page });
+    let body = state.host().compute(bytes, move || encoder.encode(page, true)).await?.bytes;
+    conditional::read(headers, etag, applied, || shape::json_bytes(StatusCode::OK, applied, body))
 }
 
 /// Writes an [`EntryList`](crate::wire::EntryList) in parts.
@@ -182,8 +252,8 @@ fn end_of_page(revision: Option<LogId>, limit: usize, cursor: Option<String>, wi
 }
 
 /// Parses the `type` parameter.
-fn value_type(call: &Call) -> Result<Option<ValueType>, Problem> {
-    let Some(text) = call.query.get("type") else { return Ok(None) };
+fn value_type(query: &Query) -> Result<Option<ValueType>, Problem> {
+    let Some(text) = query.get("type") else { return Ok(None) };
     let found = ValueType::ALL.into_iter().find(|value_type| value_type.as_str() == text);
     let all = || ValueType::ALL.map(ValueType::as_str).join(", ");
     found.map(Some).ok_or_else(|| Problem::invalid(format!("type is one of {}", all())))

@@ -23,6 +23,7 @@ mod patch;
 pub(super) mod plans;
 pub(super) mod policies;
 pub(super) mod quotas;
+mod references;
 mod resources;
 pub(super) mod search;
 pub(super) mod secrets;

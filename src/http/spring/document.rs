@@ -38,13 +38,16 @@ pub(super) fn file(format: Format, properties: Merged) -> Result<String, Problem
         // Spring escapes nothing. A line break would let one value define other properties.
         Format::Properties => {
             for (key, value) in &properties {
+                // With these, it would be another key or a comment.
+                let key =
+                    ["\\", " ", "=", "#", "!"].iter().fold(key.clone(), |key, c| key.replace(c, &format!("\\{c}")));
                 text.push_str(&format!("{key}: {}", value.text).replace('\n', "\\n").replace('\r', "\\r"));
                 // So would a last backslash, which continues the line.
                 let backslashes = text.len() - text.trim_end_matches('\\').len();
                 text.push_str(if backslashes % 2 == 1 { "\\\n" } else { "\n" });
             }
         }
-        Format::Json => nested::json(&mut text, root()),
+        Format::Json => nested::json(&mut text, root(), None, BYTES_MAX.get()),
         // The caller refuses a text beyond the limit.
         Format::Yaml => {
             nested::yaml(&mut text, root(), &Style::QUOTED, 0, BYTES_MAX.get()).map_err(Problem::internal)?

@@ -40,6 +40,7 @@ pub(super) static PROTOCOL: Protocol = Protocol {
     is_on: |interfaces| interfaces.spring,
     routes: &[Route { method: "GET", path: "/spring/{*path}", is_open: false, handler: |s, v| Box::pin(get(s, v)) }],
     take_secret: take_password,
+    secret_parameter: None,
     refuse,
 };
 

@@ -5,13 +5,17 @@ use std::fmt::Write;
 
 /// Appends a line. Everything can be said.
 pub(super) fn write(text: &mut String, key: &str, value: &str) {
-    // A key has no other character that ends one.
-    text.push_str(&key.replace(':', r"\:"));
+    escape(text, key, |_, c| " :=#!".contains(c));
     text.push('=');
-    for (at, c) in value.chars().enumerate() {
+    // Spaces at the beginning are skipped.
+    escape(text, value, |at, c| at == 0 && c == ' ');
+    text.push('\n');
+}
+
+fn escape(text: &mut String, part: &str, is_special: fn(usize, char) -> bool) {
+    for (at, c) in part.chars().enumerate() {
         match c {
-            // Those at the beginning are skipped.
-            ' ' if at == 0 => text.push_str(r"\ "),
+            c if is_special(at, c) => text.extend(['\\', c]),
             '\\' => text.push_str(r"\\"),
             '\n' => text.push_str(r"\n"),
             '\r' => text.push_str(r"\r"),
@@ -25,7 +29,6 @@ pub(super) fn write(text: &mut String, key: &str, value: &str) {
             }
         }
     }
-    text.push('\n');
 }
 
 #[cfg(test)]

@@ -8,6 +8,10 @@ use crate::syntax::write;
 pub(super) fn write(text: &mut String, key: &str, value_type: ValueType, value: &str) -> Result<(), &'static str> {
     let line_start = text.len();
     write::name(text, key);
+    if text.len() - line_start > write::NAME_BYTES_MAX {
+        text.insert_str(line_start, "? ");
+        text.push('\n');
+    }
     text.push_str(": ");
     write::value(text, value, value_type.is_json()).inspect_err(|_| text.truncate(line_start))?;
     text.push('\n');

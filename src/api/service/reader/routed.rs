@@ -3,11 +3,11 @@
 
 use super::{ReadOptions, Reader, Refusal};
 use crate::api::{
-    ApiHandle, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer, ReadError,
-    Selection, UnreadEntries,
+    ApiHandle, BrokenReference, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer,
+    ReadError, Resolved, Selection, UnreadEntries,
 };
 use crate::base::LogId;
-use crate::model::{Key, Namespace, NamespaceState, QuotaState};
+use crate::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
 
 /// Reads the rest of a list or a file. All parts are of the revision for which the reader has confirmed the credential.
 pub(crate) struct Parts(ApiHandle);
@@ -68,6 +68,17 @@ impl Reader<'_> {
     ) -> Result<ReadAnswer<(Option<LogId>, Result<T, E>)>, Refusal> {
         self.require(of.namespace)?;
         self.confirmed(self.replica().fold(of, at, begin, take).await)
+    }
+
+    /// Resolves the references of entries that were read at this moment.
+    pub async fn resolve(
+        &self,
+        namespace: &Namespace,
+        at: Option<Moment>,
+        entries: Vec<Entry>,
+    ) -> Result<Result<Resolved, BrokenReference>, Refusal> {
+        self.require(namespace)?;
+        self.confirmed(self.replica().resolve((namespace.clone(), at), entries, self.disclosure().await?).await)
     }
 
     pub fn parts(&self) -> Parts {

@@ -43,17 +43,17 @@ pub(super) async fn note_settings(client: &Client, namespaces: &[Namespace]) {
 }
 
 /// The notes for a file of this format, which has these entries. It is read as `confman import` reads it.
-pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]) -> Vec<String> {
+pub(super) fn notes((format, separator): (&str, &str), namespace: &str, text: &str, entries: &[Entry]) -> Vec<String> {
     let source = Source::named(format).expect("an import reads every format of an export");
     let objects = existing::objects(entries.iter());
-    let to = Destination { objects: &objects, ..Destination::namespace(namespace) };
+    let to = Destination { objects: &objects, separator, ..Destination::namespace(namespace) };
     let parsed = match formats::read(None, text, Some(source), &to) {
         Ok(parsed) => parsed,
         Err(failure) => return vec![format!("an import cannot read this file: {}", failure.what)],
     };
     let mut lines: BTreeMap<String, Line> = parsed.lines.into_iter().map(|line| (line.key.clone(), line)).collect();
     let (mut missing, mut changed, mut retyped, mut unlabelled) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let splits_objects = matches!(source, Source::Yaml | Source::Json);
+    let splits_objects = matches!(source, Source::Yaml | Source::Json | Source::Toml);
     for entry in entries {
         let key = entry.key.as_str();
         let Some(mut line) = lines.remove(key) else {
@@ -65,6 +65,7 @@ pub(super) fn notes(format: &str, namespace: &str, text: &str, entries: &[Entry]
         retyped.extend((is_split || line.value_type != entry.value_type).then_some(key));
         let has_labels = entry.labels.as_ref().is_some_and(|labels| !labels.is_empty());
         unlabelled.extend((has_labels && line.labels != entry.labels).then_some(key));
+        line.labels.take_if(|_| splits_objects);
         existing::fit(&mut line, entry, source);
         changed.extend((!is_unchanged(entry, &line.into_parts().2)).then_some(key));
     }

@@ -3,7 +3,9 @@
 import type { Content } from "../../save/edit";
 
 export function keyProblem(key: string): string | undefined {
-  if (!/^[\w.~:@/[\]+,-]{1,512}$/.test(key)) return "A key has 1 to 512 letters, digits and . _ ~ : @ / - [ ] + ,";
+  if (!key || new TextEncoder().encode(key).length > 512) return "A key has 1 to 512 bytes.";
+  if (/[\p{Cc}\p{Cf}\p{Co}\p{DI}]|[^\S ]/u.test(key)) return "A key has no control or invisible characters.";
+  if (key.trim() !== key) return "A key has no space at its ends.";
   const segments = key.replace(/^\//, "").split("/");
   return segments.some((it) => /^\.{0,2}$/.test(it)) ? "A part between slashes cannot be empty, . or .." : undefined;
 }

@@ -1,0 +1,90 @@
+//! Resolves the references of entries that were read, at their revision and with the rights of their reader.
+
+use std::collections::BTreeMap;
+
+use super::disclosure::{Disclosure, Hidden};
+use crate::api::replica::read::effective::lineage;
+use crate::api::{ApiHandle, Moment, ReadError};
+use crate::base::LogId;
+use crate::host::Work;
+use crate::keys::{Lineage, StateView};
+use crate::model::references::{Referent, Resolver, Unresolved, has_references};
+use crate::model::{Entry, Key, Namespace, ValueType};
+use crate::wire;
+
+/// Entries with their references replaced. A secret still needs a [`Disclosure`] to be shown.
+#[derive(Default)]
+pub(crate) struct Resolved {
+    pub entries: Vec<Entry>,
+    /// The secrets that are left out, each with the source that the reader does not get.
+    pub withheld: BTreeMap<Key, (Key, Hidden)>,
+    /// Identifies the versions of all sources.
+    pub sources: String,
+}
+
+/// An entry that cannot be resolved, and why. Without a cause, all of them together are too large.
+pub(crate) struct BrokenReference(pub Key, pub Option<String>);
+
+impl ApiHandle {
+    pub(in crate::api) async fn resolve(
+        &self,
+        (namespace, at): (Namespace, Option<Moment>),
+        entries: Vec<Entry>,
+        disclosure: Disclosure,
+    ) -> Result<Result<Resolved, BrokenReference>, ReadError> {
+        if !entries.iter().any(may_refer) {
+            return Ok(Ok(Resolved { entries, ..Resolved::default() }));
+        }
+        let (view, at) = self.view_at(at, self.read_deadline()).await?;
+        let work =
+            move || resolve(&view, &lineage(&view, &namespace, at.map(|at: LogId| at.index))?, entries, &disclosure);
+        self.groups().host().offload(Work::Read, work).await
+    }
+}
+
+fn may_refer(Entry { content, .. }: &Entry) -> bool {
+    content.value_type == ValueType::String && (content.is_sealed || has_references(&content.value))
+}
+
+fn referent(Entry { content, .. }: &Entry, plain: Option<String>) -> Referent {
+    let text = wire::ValueType::from(content.value_type).as_text(plain.as_ref().unwrap_or(&content.value)).to_owned();
+    Referent { text, is_string: content.value_type == ValueType::String, is_secret: content.is_sealed }
+}
+
+fn resolve(
+    view: &StateView,
+    lineage: &Lineage,
+    all: Vec<Entry>,
+    disclosure: &Disclosure,
+) -> Result<Result<Resolved, BrokenReference>, ReadError> {
+    let Resolved { mut entries, mut withheld, mut sources } = Resolved::default();
+    let mut resolver = Resolver::new(|name: &str, opens_secret| {
+        let Ok(key) = Key::parse(name) else { return Ok(None) };
+        let found = view.effective_entry(lineage, &key).map_err(|error| (key.clone(), Hidden::Failed(error.into())))?;
+        let Some(source) = found else { return Ok(None) };
+        sources += &format!("{} {},", source.namespace, source.revision);
+        let plain = if opens_secret || source.content.is_erased() { disclosure.plain(&source) } else { Ok(None) };
+        plain.map(|plain| Some(referent(&source, plain))).map_err(|hidden| (key, hidden))
+    });
+    for mut entry in all {
+        // A secret that the reader does not get, or does not want, stays as it is.
+        let plain = if may_refer(&entry) { Hidden::withheld(disclosure.plain(&entry))? } else { None };
+        if let Some(plain) = plain.filter(|plain| plain.is_some() == entry.content.is_sealed) {
+            entry.content.value = match resolver.resolve(entry.key.as_str(), referent(&entry, plain)) {
+                Ok(text) => text.to_owned(),
+                Err(Unresolved::Broken(why)) => return Ok(Err(BrokenReference(entry.key, Some(why)))),
+                Err(Unresolved::TooLarge) => return Ok(Err(BrokenReference(entry.key, None))),
+                Err(Unresolved::Unreadable((_, Hidden::Failed(error)))) => return Err(error),
+                Err(Unresolved::Unreadable(source)) => {
+                    withheld.insert(entry.key, source);
+                    continue;
+                }
+            };
+            if std::mem::take(&mut entry.content.is_sealed) {
+                entry.content.veil();
+            }
+        }
+        entries.push(entry);
+    }
+    Ok(Ok(Resolved { entries, withheld, sources }))
+}

@@ -1,0 +1,42 @@
+//! The parameter `resolve` of entries, lists and files.
+
+use super::secrets;
+use crate::api::{BrokenReference, Moment, Reader, Resolved};
+use crate::http::endpoint::{Parameter, in_query};
+use crate::http::openapi::forms;
+use crate::http::response::problem::Problem;
+use crate::model::{Entry, Namespace};
+use crate::wire::Slug;
+
+pub(super) const RESOLVE: Parameter = in_query(
+    "resolve",
+    forms::flag,
+    "Replace `${key}` in strings with that entry of the effective namespace, and `$${` with `${`. A reference that \
+     cannot be resolved is 422.",
+);
+
+pub(super) async fn resolve(
+    reader: &Reader<'_>,
+    (namespace, at): (&Namespace, Option<Moment>),
+    entries: Vec<Entry>,
+) -> Result<Resolved, Problem> {
+    reader.resolve(namespace, at, entries).await?.map_err(|BrokenReference(key, why)| {
+        let slug = if why.is_some() { Slug::InvalidValue } else { Slug::PayloadTooLarge };
+        let why =
+            why.unwrap_or_else(|| "the references of this read make more than 32 MiB. Select fewer keys".to_owned());
+        Problem::new(slug, format!("cannot resolve {key}: {why}")).member("keys", vec![key.as_str()])
+    })
+}
+
+/// Like [`resolve`], for a response that cannot leave an entry out.
+pub(super) async fn resolve_all(
+    reader: &Reader<'_>,
+    of: (&Namespace, Option<Moment>),
+    entries: Vec<Entry>,
+) -> Result<Resolved, Problem> {
+    let mut resolved = resolve(reader, of, entries).await?;
+    let Some((key, (source, why))) = resolved.withheld.pop_first() else { return Ok(resolved) };
+    let mut problem = secrets::hidden(source.as_str(), why);
+    problem.detail = format!("cannot resolve {key}: {}", problem.detail);
+    Err(problem)
+}
