@@ -24,7 +24,7 @@ pub fn certificate_digest(subject: &str) -> [u8; 32] {
 pub(super) fn read(auth: &Section<'_, '_>) -> Vec<ApiKey> {
     let sections = auth.sections("apiKeys");
     let certificates = read_certificates(auth);
-    if sections.is_empty() && !auth.has("clientCertificates") && !auth.has("oidc") {
+    if sections.is_empty() && !auth.has("clientCertificates") && !auth.has("oidc") && !auth.has("issuers") {
         auth.reject("apiKeys", NO_KEYS);
     }
     let mut keys = Vec::new();
@@ -87,9 +87,15 @@ fn read_role(section: &Section<'_, '_>) -> Option<Role> {
 }
 
 /// Reads `secrets`: the namespaces whose secrets a client may read.
-pub(super) fn read_rights(section: &Section<'_, '_>) -> Vec<Grant> {
-    let rights: Result<Vec<Grant>, _> = section.strings("secrets").iter().map(|it| Grant::of_secrets(it)).collect();
-    rights.ok().filter(|rights| rights.len() < GRANTS_MAX).unwrap_or_else(|| {
+fn read_rights(section: &Section<'_, '_>) -> Vec<Grant> {
+    let prefixes = read_prefixes_of_secrets(section, |text| Namespace::parse(text).is_ok());
+    prefixes.iter().filter_map(|prefix| Grant::of_secrets(prefix).ok()).collect()
+}
+
+/// Reads `secrets` as texts, each of which is `*` or passes `check`.
+pub(super) fn read_prefixes_of_secrets(section: &Section<'_, '_>, check: fn(&str) -> bool) -> Vec<String> {
+    let are_valid = |all: &Vec<String>| all.len() < GRANTS_MAX && all.iter().all(|it| it == "*" || check(it));
+    Some(section.strings("secrets")).filter(are_valid).unwrap_or_else(|| {
         let max = GRANTS_MAX - 1;
         section.reject(
             "secrets",
@@ -100,7 +106,7 @@ pub(super) fn read_rights(section: &Section<'_, '_>) -> Vec<Grant> {
 }
 
 /// The member of a table that shows these rights, with a comma before it.
-pub(super) fn shown_rights(rights: &[Grant]) -> String {
+fn shown_rights(rights: &[Grant]) -> String {
     let prefixes = Vec::from_iter(rights.iter().map(|right| right.prefix.as_ref().map_or("*", Namespace::as_str)));
     if prefixes.is_empty() { String::new() } else { format!(", secrets = {prefixes:?}") }
 }

@@ -12,12 +12,14 @@
 //! | `units.rs` | durations, sizes, addresses and URLs as text |
 //! | `auth.rs` | API keys, and client certificates that stand for one |
 //! | `hooks.rs` | the receivers that hooks may call |
-//! | `oidc.rs` | the identity provider |
+//! | `oidc.rs` | the identity providers |
+//! | `grant_template.rs` | grants that take a namespace from a claim |
 //! | `tls.rs` | TLS |
 //!
 //! Nothing here opens a file: the caller reads `node.toml`, and passes a function that reads a `secretFile`.
 
 mod auth;
+mod grant_template;
 mod hooks;
 mod interfaces;
 mod oidc;
@@ -39,8 +41,10 @@ use serde::{Deserialize, Serialize};
 use crate::base::{Level, NodeId};
 
 pub use auth::certificate_digest;
+pub(crate) use grant_template::GrantTemplate;
 pub use hooks::HookTargets;
 pub use interfaces::{Interfaces, SignInConfig};
+pub(crate) use oidc::IssuerConfig;
 pub use oidc::{ClaimGrant, OidcConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
 pub use reference::reference;

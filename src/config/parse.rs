@@ -17,8 +17,8 @@ use super::sources::{Effective, Origin, Overrides, Sources};
 use super::tls;
 use super::units::{HostPort, format_duration};
 use super::{
-    FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig, RaftConfig,
-    RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig,
+    FollowerWrites, HistoryConfig, HttpConfig, IssuerConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
+    RaftConfig, RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
 use crate::base::{Level, NodeId};
 
@@ -48,7 +48,7 @@ impl Loaded {
         let needs_restart = |one: &&Effective| match settings::SETTINGS.iter().find(|setting| setting.name == one.name)
         {
             Some(setting) => !setting.reloads,
-            None => one.name == "members",
+            None => one.name == "members" || one.name == "auth.issuers",
         };
         let of = |loaded: &Loaded| -> BTreeSet<(String, String)> {
             loaded.effective.iter().filter(needs_restart).map(|one| (one.name.clone(), one.value.clone())).collect()
@@ -76,7 +76,7 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         }
     };
     let top = Section::top(&context, document.get_ref());
-    let node = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read);
+    let (node, issuers) = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read).unzip();
     let log = top.checked_string("log", LOG_RULE, is_log_filter);
     let log = log.or_else(|| {
         let fallback = top.fallback("log")?;
@@ -84,7 +84,7 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         Some(fallback.to_owned())
     });
     let hooks = super::hooks::read(&top);
-    let interfaces = super::interfaces::read(&top);
+    let interfaces = super::interfaces::read(&top, issuers.unwrap_or_default());
     let master_key_file = read_key_file(&top, file.parent().unwrap_or(Path::new("")), node.as_ref());
     let errors = context.errors();
     match (node, log) {
@@ -133,7 +133,11 @@ fn read_key_file(top: &Section<'_, '_>, folder: &Path, node: Option<&NodeConfig>
     Some(file)
 }
 
-fn read_node(top: &Section<'_, '_>, folder: &Path, read: &dyn Fn(&Path) -> io::Result<String>) -> Option<NodeConfig> {
+fn read_node(
+    top: &Section<'_, '_>,
+    folder: &Path,
+    read: &dyn Fn(&Path) -> io::Result<String>,
+) -> Option<(NodeConfig, Vec<IssuerConfig>)> {
     let cluster_rule = "it must be 1 to 64 characters of A-Z, a-z, 0-9, `.`, `_` and `-`, the same on all nodes";
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
     let is_valid = |text: &str| (1..=64).contains(&text.len()) && text.chars().all(plain);
@@ -158,8 +162,8 @@ fn read_node(top: &Section<'_, '_>, folder: &Path, read: &dyn Fn(&Path) -> io::R
     let requests = read_requests(top);
     let monitoring = read_monitoring(top);
     let access = top.section("auth");
-    let (api_keys, oidc) = (auth::read(&access), oidc::read(&access, folder));
-    Some(NodeConfig {
+    let (api_keys, issuers) = (auth::read(&access), oidc::read(&access, folder));
+    let node = NodeConfig {
         cluster: cluster?,
         node,
         data_dir: resolve_path(folder, top, "dataDir", &data_dir?),
@@ -173,8 +177,9 @@ fn read_node(top: &Section<'_, '_>, folder: &Path, read: &dyn Fn(&Path) -> io::R
         requests,
         monitoring,
         api_keys,
-        oidc,
-    })
+        oidc: issuers.iter().find(|issuer| issuer.is_main()).map(|issuer| issuer.oidc.clone()),
+    };
+    Some((node, issuers))
 }
 
 fn read_members(top: &Section<'_, '_>) -> Vec<MemberConfig> {

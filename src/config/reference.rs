@@ -46,6 +46,8 @@ const TABLES: &[(&str, &str)] = &[
     ("auth.clientCertificates", "`[[auth.clientCertificates]]`: access without an API key"),
     ("auth.oidc", "`[auth.oidc]`: an identity provider"),
     ("auth.oidc.grants", "`[[auth.oidc.grants]]`: what its tokens may do"),
+    ("auth.issuers", "`[[auth.issuers]]`: more identity providers"),
+    ("auth.issuers.grants", "`[[auth.issuers.grants]]`: what their tokens may do"),
 ];
 
 /// The text between a heading and its table.
@@ -74,7 +76,8 @@ fn introduction(table: &str) -> &'static str {
              signed them.\n\n"
         }
         "auth.oidc" => "[How to set it up](access.md#tokens-of-an-identity-provider).\n\n",
-        "auth.oidc.grants" => {
+        "auth.issuers" => "Only in the file. [How to set them up](issuers.md).\n\n",
+        "auth.oidc.grants" | "auth.issuers.grants" => {
             "Only in the file. A token has the grants of all sections that apply to it. Set the same on all nodes.\n\n"
         }
         _ => "",

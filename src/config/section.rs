@@ -225,6 +225,11 @@ impl<'p, 't> Section<'p, 't> {
         self.get(key).is_some()
     }
 
+    /// A string, without any check or error.
+    pub fn peek(&self, key: &str) -> Option<String> {
+        self.get(key)?.text().map(str::to_owned)
+    }
+
     /// A table within this one. Empty if it is missing.
     pub fn section(&self, key: &str) -> Section<'p, 't> {
         let found = self.in_file(key);

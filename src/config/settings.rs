@@ -64,7 +64,7 @@ impl Setting {
     /// Whether the setting belongs to a list of tables. Such settings have no variable, because it could not say which
     /// element it is for.
     pub fn is_in_list(&self) -> bool {
-        ["members.", "auth.apiKeys.", "auth.clientCertificates.", "auth.oidc.grants."]
+        ["members.", "auth.apiKeys.", "auth.clientCertificates.", "auth.oidc.grants.", "auth.issuers."]
             .iter()
             .any(|list| self.name.starts_with(list))
     }
@@ -165,7 +165,7 @@ mod tests {
 
     #[test]
     fn keys_of_a_table_are_found() {
-        assert_eq!(keys_of("auth"), ["apiKeys", "clientCertificates", "oidc"]);
+        assert_eq!(keys_of("auth"), ["apiKeys", "clientCertificates", "oidc", "issuers"]);
         assert_eq!(keys_of("members"), ["id", "peer", "url"]);
         assert!(keys_of("").starts_with(&["cluster", "node", "dataDir", "log", "http", "peer", "members"]));
     }

@@ -47,7 +47,7 @@ use self::response::cache::Cache;
 use self::rest::metrics;
 use crate::api::{ApiHandle, Caller, Client, Groups, Reader};
 use crate::base::RequestId;
-use crate::config::{ApiKey, FollowerWrites, Interfaces, MonitoringConfig, OidcConfig};
+use crate::config::{ApiKey, FollowerWrites, Interfaces, IssuerConfig, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
@@ -91,6 +91,8 @@ struct Inner {
     keys: KeyRing,
     options: Options,
     interfaces: OnceLock<Interfaces>,
+    /// The identity providers besides that of `options`.
+    issuers: OnceLock<Vec<IdentityProvider>>,
     rates: Rates,
     cache: Cache,
     metrics: Metrics,
@@ -132,6 +134,7 @@ impl HttpState {
                 cache: Cache::new(host),
                 options,
                 interfaces: OnceLock::new(),
+                issuers: OnceLock::new(),
                 metrics,
                 requests,
                 request_ids,
@@ -168,13 +171,30 @@ impl HttpState {
         }
     }
 
+    /// Has an effect only once.
+    pub(crate) fn set_issuers(&self, issuers: Vec<IdentityProvider>) {
+        self.0.issuers.get_or_init(|| issuers);
+        self.publish_key_set();
+    }
+
+    /// Replaces the grants of the tokens of all issuers.
+    pub(crate) fn reload_issuers(&self, issuers: &[IssuerConfig]) {
+        self.issuers().for_each(|provider| provider.reload_from(issuers));
+        self.publish_key_set();
+    }
+
     fn publish_key_set(&self) {
-        let of_tokens = self.identity_provider().map_or(0, IdentityProvider::digest);
+        let of_tokens = self.issuers().fold(0, |all, provider| all ^ provider.digest());
         self.0.api.publish_key_set(self.0.keys.digest() ^ of_tokens);
     }
 
+    fn issuers(&self) -> impl Iterator<Item = &IdentityProvider> {
+        self.0.options.identity_provider.iter().chain(self.0.issuers.get().into_iter().flatten())
+    }
+
+    /// The provider of `[auth.oidc]`.
     fn identity_provider(&self) -> Option<&IdentityProvider> {
-        self.0.options.identity_provider.as_ref()
+        self.issuers().find(|provider| provider.is_main())
     }
 
     fn api(&self) -> &ApiHandle {

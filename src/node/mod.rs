@@ -66,7 +66,7 @@ use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, StorageId};
-use crate::config::{ApiKey, NodeConfig, OidcConfig};
+use crate::config::{ApiKey, IssuerConfig, NodeConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
 use crate::log::LogError;
@@ -245,6 +245,10 @@ impl Node {
         };
         let http = HttpState::with_options(&host, api.clone(), config.api_keys, options, metrics.clone());
         http.set_interfaces(startup.interfaces.clone());
+        if !startup.issuers.is_empty() {
+            let issuers = startup.issuers.iter().cloned();
+            http.set_issuers(issuers.map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer)).collect());
+        }
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());
         let stopped = Arc::default();
@@ -272,6 +276,11 @@ impl Node {
     /// Replaces the grants of tokens.
     pub fn reload_token_grants(&self, config: &OidcConfig) {
         self.http.reload_token_grants(config);
+    }
+
+    /// Replaces the grants of the tokens of all issuers.
+    pub(crate) fn reload_issuers(&self, issuers: &[IssuerConfig]) {
+        self.http.reload_issuers(issuers);
     }
 
     /// Ends all watches. They would never end by themselves.

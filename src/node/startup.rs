@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use crate::apply::ApplyHandle;
 use crate::base::LogIndex;
 use crate::config::Interfaces;
-use crate::config::NodeConfig;
+use crate::config::{IssuerConfig, NodeConfig};
 use crate::host::{Host, Receivers, Traces, Transport};
 use crate::http::{Entrance, RestApi};
 use crate::metrics::Metrics;
@@ -20,6 +20,7 @@ pub struct Startup {
     is_done: Arc<AtomicBool>,
     traces: Option<Arc<dyn Traces>>,
     to_identity_provider: Option<Arc<dyn Transport>>,
+    pub(super) issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
     pub(super) receivers: Option<Arc<dyn Receivers>>,
     pub(super) master_keys: MasterKeys,
     pub(super) interfaces: Interfaces,
@@ -77,6 +78,7 @@ impl Startup {
             is_done,
             traces: None,
             to_identity_provider: None,
+            issuers: Vec::new(),
             receivers: None,
             master_keys: MasterKeys::default(),
             interfaces: Interfaces::default(),
@@ -100,6 +102,11 @@ impl Startup {
     /// The node connects to its identity provider with this, if its configuration names one.
     pub fn with_identity_provider(self, transport: Arc<dyn Transport>) -> Startup {
         Startup { to_identity_provider: Some(transport), ..self }
+    }
+
+    /// All identity providers, each with its connection. Use it instead of [`Startup::with_identity_provider`].
+    pub(crate) fn with_issuers(self, issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>) -> Startup {
+        Startup { issuers, ..self }
     }
 
     pub fn with_interfaces(self, interfaces: Interfaces) -> Startup {

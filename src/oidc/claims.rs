@@ -8,16 +8,11 @@ use serde_json::{Map, Value};
 use super::TokenError;
 use crate::base::WallTime;
 use crate::base::limits::OWNER_BYTES_MAX;
-use crate::config::ClaimGrant;
+use crate::config::{ClaimGrant, GrantTemplate};
 use crate::model::{Grant, Grants};
 
 pub(super) type Claims = Map<String, Value>;
 
-/// What the principals of tokens begin with. So a client whose provider lets it choose its name cannot pretend to be
-/// the principal of an API key.
-const PRINCIPAL_PREFIX: &str = "oidc:";
-/// The maximum length of the name of a client, which owns the namespaces that it creates.
-const NAME_BYTES_MAX: usize = OWNER_BYTES_MAX - PRINCIPAL_PREFIX.len();
 /// Claims whose text is a list of words (RFC 8693, section 4.2). In another claim, a user may have written the text.
 const CLAIMS_OF_WORDS: &[&str] = &["scope", "scp"];
 
@@ -40,26 +35,39 @@ pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result
     }
 }
 
-/// The author of what the client changes.
-pub(super) fn principal(claims: &Claims, claim: &str) -> Result<String, TokenError> {
+/// The author of what the client changes. It begins with the name of the issuer, so a client that can choose its own
+/// name cannot pretend to be the principal of an API key or of another issuer.
+pub(super) fn principal(claims: &Claims, claim: &str, issuer: &str) -> Result<String, TokenError> {
+    // A principal owns the namespaces that it creates.
+    let bytes_max = OWNER_BYTES_MAX - issuer.len() - 1;
     let found = find(claims, claim).ok_or_else(|| {
         let of_email = if claim == "email" { " that the provider has verified" } else { "" };
         TokenError::Invalid(format!("it has no claim {claim}{of_email}"))
     })?;
-    let is_name = |name: &&str| (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control);
-    let name = found.as_str().filter(is_name).ok_or_else(|| {
-        TokenError::Invalid(format!("its claim {claim} is not a text of 1 to {NAME_BYTES_MAX} bytes"))
-    })?;
-    Ok(format!("{PRINCIPAL_PREFIX}{name}"))
+    let is_name = |name: &&str| (1..=bytes_max).contains(&name.len()) && !name.contains(char::is_control);
+    let name = found
+        .as_str()
+        .filter(is_name)
+        .ok_or_else(|| TokenError::Invalid(format!("its claim {claim} is not a text of 1 to {bytes_max} bytes")))?;
+    Ok(format!("{issuer}:{name}"))
 }
 
 /// All grants that the claims have.
-pub(super) fn grants(claims: &Claims, rules: &[ClaimGrant], principal: &str) -> Result<Grants, TokenError> {
-    let applies = |rule: &&ClaimGrant| {
-        let is_of_words = CLAIMS_OF_WORDS.contains(&rule.claim.as_str());
-        find(claims, &rule.claim).is_some_and(|claim| has_value(claim, &rule.value, is_of_words))
+pub(super) fn grants(
+    claims: &Claims,
+    rules: &[ClaimGrant],
+    templates: &[GrantTemplate],
+    principal: &str,
+) -> Result<Grants, TokenError> {
+    let has = |name: &str, value: &str| {
+        find(claims, name).is_some_and(|claim| has_value(claim, value, CLAIMS_OF_WORDS.contains(&name)))
     };
-    let found: BTreeSet<Grant> = rules.iter().filter(applies).map(|rule| rule.grant.clone()).collect();
+    let fixed = rules.iter().filter(|rule| has(&rule.claim, &rule.value)).map(|rule| rule.grant.clone());
+    let expanded = templates
+        .iter()
+        .filter(|template| template.condition.as_ref().is_none_or(|(name, value)| has(name, value)))
+        .filter_map(|template| template.grants(&|name| find(claims, name)?.as_str()));
+    let found: BTreeSet<Grant> = fixed.chain(expanded.flatten()).collect();
     if found.is_empty() {
         return Err(TokenError::NoGrants(principal.to_owned()));
     }
@@ -126,19 +134,20 @@ mod tests {
         ] {
             let grant = Grant { prefix: Namespace::parse("a").ok(), role: Role::Writer };
             let rule = ClaimGrant { claim: claim.to_owned(), value: value.to_owned(), grant };
-            assert_eq!(grants(&claims, &[rule], "oidc:x").is_ok(), want, "{claim} {value}");
+            assert_eq!(grants(&claims, &[rule], &[], "oidc:x").is_ok(), want, "{claim} {value}");
         }
     }
 
     #[test]
     fn only_a_name_becomes_a_principal() {
-        let of = |value: Value| principal(&claims(json!({"sub": value})), "sub").ok();
+        let of = |value: Value| principal(&claims(json!({"sub": value})), "sub", "oidc").ok();
         assert_eq!(of(json!("ann")).as_deref(), Some("oidc:ann"));
         assert_eq!(of(json!("repo:a/b:ref:My branch")).as_deref(), Some("oidc:repo:a/b:ref:My branch"));
-        for bad in [json!(""), json!("a\nb"), json!(7), json!(null), json!("x".repeat(NAME_BYTES_MAX + 1))] {
+        for bad in [json!(""), json!("a\nb"), json!(7), json!(null), json!("x".repeat(OWNER_BYTES_MAX - 4))] {
             assert_eq!(of(bad.clone()), None, "{bad}");
         }
-        let email = |verified| principal(&claims(json!({"email": "a@b.example", "email_verified": verified})), "email");
+        let email =
+            |verified| principal(&claims(json!({"email": "a@b.example", "email_verified": verified})), "email", "oidc");
         assert_eq!((email(true).is_ok(), email(false).is_ok()), (true, false));
         let rule = ClaimGrant {
             claim: "email".to_owned(),
@@ -149,6 +158,7 @@ mod tests {
             grants(
                 &claims(json!({"email": "a@b.example", "email_verified": verified})),
                 std::slice::from_ref(&rule),
+                &[],
                 "oidc:x",
             )
             .is_ok()
@@ -167,10 +177,10 @@ mod tests {
             (0..40).map(|n| rule(format!("g{n}"), Role::Writer, Some(format!("team-{n}")))).collect();
         let groups: Vec<String> = (0..40).map(|n| format!("g{n}")).collect();
         let claims = claims(json!({ "groups": groups }));
-        let refused = grants(&claims, &rules, "oidc:x").expect_err("too many").to_string();
+        let refused = grants(&claims, &rules, &[], "oidc:x").expect_err("too many").to_string();
         assert_eq!(refused, "it has too many grants: a key has 1 to 32 grants, not 40");
         rules.push(rule("g0".to_owned(), Role::Admin, None));
-        assert_eq!(grants(&claims, &rules, "oidc:x").expect("one is enough").to_string(), "admin on everything");
+        assert_eq!(grants(&claims, &rules, &[], "oidc:x").expect("one is enough").to_string(), "admin on everything");
     }
 
     #[test]

@@ -6,10 +6,8 @@ use std::io;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::config::IssuerConfig;
 use crate::host::Files;
-
-const FILE: &str = "oidc-keys.json";
-const FILE_BEFORE_RENAME: &str = "oidc-keys.tmp";
 
 /// Hundreds of keys with their certificates.
 const BYTES_MAX: usize = 1 << 20;
@@ -20,24 +18,30 @@ struct Content {
     keys: Vec<Value>,
 }
 
+/// Each issuer has a file of its own.
+fn name(issuer: &IssuerConfig, extension: &str) -> String {
+    if issuer.is_main() { format!("oidc-keys.{extension}") } else { format!("oidc-keys-{}.{extension}", issuer.name) }
+}
+
 /// `None` if there are no keys of this issuer.
-pub(super) async fn read(files: &dyn Files, issuer: &str) -> Option<Vec<Value>> {
-    let bytes = files.open(FILE).await.ok()?.read_at(0, BYTES_MAX).await.ok()?;
+pub(super) async fn read(files: &dyn Files, issuer: &IssuerConfig) -> Option<Vec<Value>> {
+    let bytes = files.open(&name(issuer, "json")).await.ok()?.read_at(0, BYTES_MAX).await.ok()?;
     let content: Content = serde_json::from_slice(&bytes).ok()?;
-    (content.issuer == issuer).then_some(content.keys)
+    (content.issuer == issuer.oidc.issuer).then_some(content.keys)
 }
 
 /// Replaces the file durably, so that a withdrawn key does not return.
-pub(super) async fn write(files: &dyn Files, issuer: &str, keys: Vec<Value>) -> io::Result<()> {
+pub(super) async fn write(files: &dyn Files, issuer: &IssuerConfig, keys: Vec<Value>) -> io::Result<()> {
     if read(files, issuer).await.as_ref() == Some(&keys) {
         return Ok(());
     }
-    let bytes = serde_json::to_vec(&Content { issuer: issuer.to_owned(), keys })?;
-    match files.remove(FILE_BEFORE_RENAME).await {
+    let bytes = serde_json::to_vec(&Content { issuer: issuer.oidc.issuer.clone(), keys })?;
+    let temporary = name(issuer, "tmp");
+    match files.remove(&temporary).await {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    files.create(FILE_BEFORE_RENAME).await?.write_and_sync(0, bytes.into()).await?;
-    files.rename(FILE_BEFORE_RENAME, FILE).await?;
+    files.create(&temporary).await?.write_and_sync(0, bytes.into()).await?;
+    files.rename(&temporary, &name(issuer, "json")).await?;
     files.sync_dir("").await
 }

@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
 use super::{TokenError, key_file};
 use crate::base::{Monotonic, sha256};
-use crate::config::is_safe_url;
+use crate::config::{IssuerConfig, is_safe_url};
 use crate::host::{Host, Transport};
 
 /// How often the keys are fetched, because the provider may withdraw one.
@@ -35,7 +35,7 @@ pub(super) struct SigningKeys(Arc<Inner>);
 struct Inner {
     host: Host,
     transport: Arc<dyn Transport>,
-    issuer: String,
+    issuer: IssuerConfig,
     /// `None` if they were never fetched.
     known: RwLock<Option<Arc<[SigningKey]>>>,
     token_endpoint: RwLock<Option<String>>,
@@ -75,11 +75,11 @@ struct KeySet {
 }
 
 impl SigningKeys {
-    pub fn new(host: &Host, transport: Arc<dyn Transport>, issuer: &str) -> SigningKeys {
+    pub fn new(host: &Host, transport: Arc<dyn Transport>, issuer: &IssuerConfig) -> SigningKeys {
         let keys = Arc::new(Inner {
             host: host.clone(),
             transport,
-            issuer: issuer.to_owned(),
+            issuer: issuer.clone(),
             known: RwLock::default(),
             token_endpoint: RwLock::default(),
             attempts: Mutex::default(),
@@ -151,10 +151,12 @@ impl SigningKeys {
                 self.learn(&keys);
                 attempts.fetched_at = Some(now);
                 if let Err(error) = key_file::write(&*host.files, issuer, keys).await {
-                    tracing::warn!(%error, "cannot save the keys of the identity provider");
+                    tracing::warn!(issuer = issuer.name, %error, "cannot save the keys of the identity provider");
                 }
             }
-            Err(error) => tracing::warn!(%error, "cannot fetch the keys of the identity provider"),
+            Err(error) => {
+                tracing::warn!(issuer = issuer.name, %error, "cannot fetch the keys of the identity provider")
+            }
         }
         attempts
     }
@@ -164,17 +166,26 @@ impl SigningKeys {
         *self.0.known.write().expect("no holder of this lock can panic") = Some(keys);
     }
 
-    async fn fetch(&self) -> Result<Vec<serde_json::Value>, String> {
-        let issuer = &self.0.issuer;
+    /// Asks the provider for the URL of its keys.
+    async fn discover(&self) -> Result<String, String> {
+        let issuer = &self.0.issuer.oidc.issuer;
         let url = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
         let Discovery { issuer: named, jwks_uri, token_endpoint } = self.get(&url).await?;
         if named != *issuer {
-            return Err(format!("{url} says that its issuer is {named}, and auth.oidc.issuer is {issuer}"));
+            return Err(format!("{url} says that its issuer is {named}, and the configuration has {issuer}"));
         }
         if !is_safe_url(&jwks_uri) || (issuer.starts_with("https:") && !jwks_uri.starts_with("https:")) {
             return Err(format!("{url} says that its keys are at {jwks_uri}, which is not HTTPS"));
         }
         *self.0.token_endpoint.write().expect("no holder of this lock can panic") = token_endpoint;
+        Ok(jwks_uri)
+    }
+
+    async fn fetch(&self) -> Result<Vec<serde_json::Value>, String> {
+        let jwks_uri = match &self.0.issuer.keys_url {
+            Some(url) => url.clone(),
+            None => self.discover().await?,
+        };
         let KeySet { mut keys } = self.get(&jwks_uri).await?;
         keys.retain(|key| SigningKey::read(key.clone()).is_some());
         if keys.is_empty() { Err(format!("{jwks_uri} has no key that can be used")) } else { Ok(keys) }

@@ -24,6 +24,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
 use std::time::Duration;
 
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{DecodingKey, Validation, decode, decode_header};
 use serde::{Deserialize, Serialize};
@@ -32,7 +34,7 @@ use serde_json::Value;
 use self::claims::Claims;
 use self::keys::SigningKeys;
 use crate::base::{WallTime, sha256};
-use crate::config::{ClaimGrant, OidcConfig};
+use crate::config::{ClaimGrant, GrantTemplate, IssuerConfig, OidcConfig};
 use crate::host::{Host, Transport};
 use crate::model::Grants;
 
@@ -42,9 +44,9 @@ const LEEWAY: Duration = Duration::from_secs(30);
 const VERIFIED_FOR: Duration = Duration::from_secs(300);
 const SESSIONS_MAX: usize = 10_000;
 
-/// The identity provider that this node trusts.
+/// An identity provider that this node trusts.
 pub struct IdentityProvider {
-    config: OidcConfig,
+    issuer: IssuerConfig,
     host: Host,
     keys: SigningKeys,
     rules: RwLock<Rules>,
@@ -53,9 +55,10 @@ pub struct IdentityProvider {
 }
 
 /// What tokens may do.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 struct Rules {
     grants: Arc<[ClaimGrant]>,
+    templates: Arc<[GrantTemplate]>,
     /// Equal for equal rules of the same provider, on all nodes.
     digest: u64,
 }
@@ -76,10 +79,32 @@ pub enum TokenError {
     #[error("{0}")]
     Invalid(String),
     /// It is valid, and its principal has no grants.
-    #[error("no grant of [[auth.oidc.grants]] is for {0}")]
+    #[error("no grant of [[auth.{table}.grants]] is for {0}", table = table_of(.0))]
     NoGrants(String),
     #[error("the keys of the identity provider are not available")]
     NoKeys,
+}
+
+/// The table of the configuration with the issuer of this principal.
+fn table_of(principal: &str) -> &'static str {
+    if principal.starts_with("oidc:") { "oidc" } else { "issuers" }
+}
+
+/// The provider that a token names in its claim `iss`. Only that provider's keys may verify it.
+pub(crate) fn provider_of<'a>(token: &str, all: &[&'a IdentityProvider]) -> Result<&'a IdentityProvider, TokenError> {
+    #[derive(Deserialize)]
+    struct Unverified {
+        iss: String,
+    }
+    // The verification checks the issuer too.
+    if let [only] = all {
+        return Ok(only);
+    }
+    let payload = token.split('.').nth(1).and_then(|part| URL_SAFE_NO_PAD.decode(part).ok());
+    let claims = payload.and_then(|json| serde_json::from_slice(&json).ok());
+    let Unverified { iss } = claims.ok_or_else(|| TokenError::Invalid("it has no valid claim iss".to_owned()))?;
+    let found = all.iter().copied().find(|provider| provider.config().issuer == iss);
+    found.ok_or_else(|| TokenError::Invalid("its issuer is in neither [auth.oidc] nor [[auth.issuers]]".to_owned()))
 }
 
 /// Whether this has the form of a signed token (RFC 7515, section 3.1).
@@ -94,43 +119,67 @@ fn is_for_access(typ: &str) -> bool {
 }
 
 impl Rules {
-    fn new(config: &OidcConfig) -> Rules {
-        let OidcConfig { issuer, audience, principal_claim, grants, .. } = config;
+    fn new(config: &IssuerConfig) -> Rules {
+        let OidcConfig { issuer, audience, principal_claim, grants, .. } = &config.oidc;
         let mut parts: Vec<String> =
             grants.iter().map(|ClaimGrant { claim, value, grant }| format!("{claim}\n{value}\n{grant}")).collect();
+        parts.extend(config.templates.iter().map(GrantTemplate::to_string));
         parts.sort();
+        // `[auth.oidc]` keeps the digest that older versions give it.
+        parts.extend((!config.is_main()).then(|| config.name.clone()));
         parts.push(format!("{issuer}\n{audience}\n{principal_claim}"));
         let hash = sha256(&[parts.join("\n\n").as_bytes()]);
         let digest = u64::from_be_bytes(*hash.first_chunk().expect("a SHA-256 digest has 32 bytes"));
-        Rules { grants: grants.as_slice().into(), digest }
+        Rules { grants: grants.as_slice().into(), templates: config.templates.as_slice().into(), digest }
     }
 }
 
 impl IdentityProvider {
     /// `transport` connects to the provider. Its keys are fetched from now on.
     pub fn new(host: &Host, transport: Arc<dyn Transport>, config: OidcConfig) -> IdentityProvider {
+        IdentityProvider::of_issuer(host, transport, IssuerConfig::main(config))
+    }
+
+    pub(crate) fn of_issuer(host: &Host, transport: Arc<dyn Transport>, issuer: IssuerConfig) -> IdentityProvider {
         signature::install();
-        let (keys, rules) = (SigningKeys::new(host, transport, &config.issuer), Rules::new(&config));
-        IdentityProvider { config, host: host.clone(), keys, rules: RwLock::new(rules), sessions: Mutex::default() }
+        let (keys, rules) = (SigningKeys::new(host, transport, &issuer), RwLock::new(Rules::new(&issuer)));
+        IdentityProvider { issuer, host: host.clone(), keys, rules, sessions: Mutex::default() }
     }
 
     /// From now on, tokens have these grants. Sessions with other ones end. Nothing changes if the grants are for
     /// another provider, which needs a restart.
     pub fn reload(&self, config: &OidcConfig) {
-        let OidcConfig { issuer, audience, principal_claim, .. } = &self.config;
-        if (issuer, audience, principal_claim) == (&config.issuer, &config.audience, &config.principal_claim) {
-            *self.rules.write().expect("no holder of this lock can panic") = Rules::new(config);
-            self.sessions().clear();
-        }
+        self.reload_from(&[IssuerConfig::main(config.clone())]);
+    }
+
+    /// Like [`IdentityProvider::reload`], with its own section among these. One of `[[auth.issuers]]` whose name is
+    /// gone loses all grants.
+    pub(crate) fn reload_from(&self, issuers: &[IssuerConfig]) {
+        let OidcConfig { issuer, audience, principal_claim, .. } = self.config();
+        let is_same = |new: &OidcConfig| {
+            (issuer, audience, principal_claim) == (&new.issuer, &new.audience, &new.principal_claim)
+        };
+        let rules = match issuers.iter().find(|new| new.name == self.issuer.name) {
+            Some(new) if is_same(&new.oidc) => Rules::new(new),
+            None if !self.is_main() => Rules::default(),
+            _ => return,
+        };
+        *self.rules.write().expect("no holder of this lock can panic") = rules;
+        self.sessions().clear();
+    }
+
+    /// Whether this is the provider of `[auth.oidc]`.
+    pub(crate) fn is_main(&self) -> bool {
+        self.issuer.is_main()
     }
 
     pub fn config(&self) -> &OidcConfig {
-        &self.config
+        &self.issuer.oidc
     }
 
     /// The issuer, and its token endpoint once that is known.
     pub fn urls_for_browsers(&self) -> Vec<String> {
-        [self.config.issuer.clone()].into_iter().chain(self.keys.token_endpoint()).collect()
+        [self.config().issuer.clone()].into_iter().chain(self.keys.token_endpoint()).collect()
     }
 
     /// Equal on nodes that give equal tokens equal rights.
@@ -162,8 +211,8 @@ impl IdentityProvider {
         let claims = self.verify(token).await?;
         let (rules, now) = (self.rules(), self.host.clock.wall());
         let expires_at = claims::expiry(&claims, now, LEEWAY)?;
-        let principal = claims::principal(&claims, &self.config.principal_claim)?;
-        let grants = Arc::new(claims::grants(&claims, &rules.grants, &principal)?);
+        let principal = claims::principal(&claims, &self.config().principal_claim, &self.issuer.name)?;
+        let grants = Arc::new(claims::grants(&claims, &rules.grants, &rules.templates, &principal)?);
         let session = Session { principal, grants, expires_at, rules: rules.digest };
         let mut sessions = self.sessions();
         if sessions.len() >= SESSIONS_MAX {
@@ -185,8 +234,8 @@ impl IdentityProvider {
         let mut validation = Validation::new(header.alg);
         validation.validate_exp = false;
         validation.set_required_spec_claims(&["exp", "iss", "aud"]);
-        validation.set_issuer(&[&self.config.issuer]);
-        validation.set_audience(&[&self.config.audience]);
+        validation.set_issuer(&[&self.config().issuer]);
+        validation.set_audience(&[&self.config().audience]);
         let decode_with = |keys: Vec<DecodingKey>| {
             let mut results = keys.into_iter().map(|key| decode::<Claims>(token, &key, &validation));
             results
@@ -204,8 +253,8 @@ impl IdentityProvider {
             }
             Some(Ok(data)) => Ok(data.claims),
             Some(Err(error)) => Err(TokenError::Invalid(match error.kind() {
-                ErrorKind::InvalidIssuer => format!("its issuer is not {}", self.config.issuer),
-                ErrorKind::InvalidAudience => format!("its audience is not {}", self.config.audience),
+                ErrorKind::InvalidIssuer => format!("its issuer is not {}", self.config().issuer),
+                ErrorKind::InvalidAudience => format!("its audience is not {}", self.config().audience),
                 ErrorKind::MissingRequiredClaim(claim) => format!("it has no valid claim {claim}"),
                 _ => "it is damaged, or has an extension that is not supported".to_owned(),
             })),

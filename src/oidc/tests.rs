@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use super::fake::{FakeProvider, ISSUER, claims, config};
 use super::{IdentityProvider, Session, TokenError, is_token};
 use crate::base::sha256;
-use crate::config::OidcConfig;
+use crate::config::{GrantTemplate, IssuerConfig, OidcConfig};
 use crate::host::fake::{FakeHost, host};
+use crate::model::Role;
 
 /// The wall clock of a fake host begins at this second.
 const NOW: u64 = 1_700_000_000;
@@ -195,4 +196,39 @@ async fn the_keys_outlast_a_restart_but_not_a_change_of_the_issuer() {
     assert!(verify(&restarted(config()), &token).await.is_ok());
     let other = OidcConfig { issuer: "https://login.test/other".to_owned(), ..config() };
     assert_eq!(verify(&restarted(other), &token).await, Err(TokenError::NoKeys));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_claim_gives_a_namespace_only_if_it_is_one_segment() {
+    let (fake, provider) = (host(), FakeProvider::default());
+    let condition = Some(("groups".to_owned(), "pods".to_owned()));
+    let templates = vec![GrantTemplate { condition, roles: vec![(Role::Reader, Some("prod/{team}".to_owned()))] }];
+    let issuer = IssuerConfig { name: "pods".to_owned(), templates, ..IssuerConfig::main(config()) };
+    let node = IdentityProvider::of_issuer(&fake.host, Arc::new(provider.clone()), issuer);
+    let token = |group, team| provider.token(&with(claims("a", &[group], NOW + 600), "team", team));
+    let session = verify(&node, &token("pods", json!("shop"))).await.expect("a valid token");
+    assert_eq!(session.grants.to_string(), "reader on prod/shop");
+
+    let refused = Err(TokenError::NoGrants("pods:a".to_owned()));
+    assert_eq!(verify(&node, &token("other", json!("shop"))).await, refused);
+    for bad in json!(["", "a/b", "..", "*", "{sub}", "a b", "x".repeat(65), ["shop"], 7, null]).as_array().unwrap() {
+        assert_eq!(verify(&node, &token("pods", bad.clone())).await, refused, "{bad}");
+    }
+    node.reload_from(&[]);
+    assert!(!node.is_valid(&session), "its issuer was removed");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_issuer_saves_its_own_keys() {
+    let fake = host();
+    let providers = ["oidc", "a", "b"].map(|name| (name, FakeProvider::default()));
+    providers[1].1.change_key();
+    for is_down in [false, true] {
+        for (name, provider) in &providers {
+            provider.set_down(is_down);
+            let issuer = IssuerConfig { name: (*name).to_owned(), ..IssuerConfig::main(config()) };
+            let node = IdentityProvider::of_issuer(&fake.host, Arc::new(provider.clone()), issuer);
+            assert!(verify(&node, &provider.token(&claims("a", &["ops"], NOW + 600))).await.is_ok(), "{name}");
+        }
+    }
 }

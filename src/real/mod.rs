@@ -4,6 +4,8 @@
 //! and `workers.rs` has the threads for the store and for long computations. Sockets and timers belong to tokio.
 
 #[cfg(feature = "node")]
+mod bearer;
+#[cfg(feature = "node")]
 mod blocked;
 mod cache;
 mod client;
@@ -56,6 +58,8 @@ mod workers;
 pub(crate) mod write_back;
 
 #[cfg(feature = "node")]
+pub(crate) use bearer::{read_token_file, with_token_file};
+#[cfg(feature = "node")]
 pub use blocked::watch_runtime;
 pub use cache::cache_file;
 pub use client::{HttpTransport, client_host};
@@ -89,6 +93,8 @@ pub use replace::{Readers, replace_file};
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]
 pub use temporary::{TemporaryFolder, copy_folder};
+#[cfg(feature = "node")]
+pub(crate) use tls::first_to_expire;
 #[cfg(feature = "tls")]
 pub use tls::{ClientTls, TlsError, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]

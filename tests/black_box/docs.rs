@@ -144,7 +144,7 @@ fn environments_as_the_page_says() {
     tried.says("deleted namespace staging/shop");
 }
 
-/// With the `[auth.oidc]` of the page, and a stand-in for the service that gives a job its token.
+/// With the `[[auth.issuers]]` of the page, and a stand-in for the service that gives a job its token.
 #[test]
 fn configuration_in_git_as_the_page_says() {
     let (provider, page) = (Provider::start(), include_str!("../../src/docs/git.md"));
@@ -157,7 +157,8 @@ fn configuration_in_git_as_the_page_says() {
     let tokens = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}/token?version=2", tokens.local_addr().expect("an address"));
     let jobs = ["pull_request", "ref:refs/heads/main"].map(|job| {
-        json!({ "value": provider.sign(json!({ "sub": format!("repo:example/config:{job}") }), 3600) }).to_string()
+        json!({ "value": provider.sign(json!({ "sub": format!("repo:example@123/config@456:{job}") }), 3600) })
+            .to_string()
     });
     std::thread::spawn(move || {
         for (n, mut stream) in tokens.incoming().map_while(Result::ok).enumerate() {
@@ -177,7 +178,7 @@ fn configuration_in_git_as_the_page_says() {
     tried.says("could not check what only a write to shop/prod/web would show");
     tried.says("```diff\n- timeout [from shop/base/web]: 30\n+ timeout: 60\n```");
     tried.says("created change");
-    tried.says("oidc:repo:example/config:ref:refs/heads/main");
+    tried.says("github:repo:example@123/config@456:ref:refs/heads/main");
     tried.says("the timeout is 60");
     tried.says("nothing to change");
 }

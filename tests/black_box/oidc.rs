@@ -11,6 +11,7 @@ use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
 
 use crate::support::browser::read_request;
+use crate::support::node::signal;
 use crate::support::{Cluster, confman, entry_url, printed};
 
 pub struct Provider {
@@ -20,9 +21,14 @@ pub struct Provider {
 
 impl Provider {
     pub fn start() -> Provider {
+        Provider::with(7, "")
+    }
+
+    /// `seed` gives its key. It responds only to requests that contain `required`.
+    fn with(seed: u8, required: &'static str) -> Provider {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let issuer = format!("http://{}", listener.local_addr().expect("an address"));
-        let key = Ed25519KeyPair::from_seed_unchecked(&[7; 32]).expect("a key");
+        let key = Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).expect("a key");
         let public = URL_SAFE_NO_PAD.encode(key.public_key());
         let discovery = json!({ "issuer": issuer, "jwks_uri": format!("{issuer}/keys") });
         let keys = json!({ "keys": [{ "kty": "OKP", "crv": "Ed25519", "x": public, "kid": "1" }] });
@@ -31,6 +37,9 @@ impl Provider {
                 let mut stream = stream.expect("a connection");
                 let Ok((head, _)) = read_request(&mut stream) else { continue };
                 assert!(head.contains("user-agent: confman/"), "firewalls want one: {head}");
+                if !head.contains(required) {
+                    continue;
+                }
                 let body = if head.starts_with("GET /keys ") { &keys } else { &discovery }.to_string();
                 let head = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n", body.len());
                 let _ = stream.write_all((head + &body).as_bytes());
@@ -106,4 +115,56 @@ fn the_provider_is_reached_through_the_proxy_of_the_environment() {
     let mut first = [0];
     std::io::Read::read_exact(&mut stream, &mut first).expect("more bytes");
     assert_eq!(first, [0x16], "a TLS handshake follows");
+}
+
+#[test]
+fn issuers_have_their_own_keys_principals_and_grants() {
+    let (people, pods) = (Provider::start(), Provider::with(8, "Bearer of-the-node"));
+    let of_pods = format!(
+        r#"[[auth.issuers]]
+name = "pods"
+issuer = "{0}/unused"
+audience = "confman"
+keysUrl = "{0}/keys"
+tokenFile = "token"
+
+[[auth.issuers.grants]]
+role = "reader"
+namespace = "prod/{{kubernetes.io.namespace}}"
+secrets = ["prod/{{kubernetes.io.namespace}}"]
+"#,
+        pods.issuer
+    );
+    let pods = Provider { issuer: format!("{}/unused", pods.issuer), ..pods };
+    let console = "audience = \"confman\"\nclientId = \"console\"\nsendAudience = \"on\"";
+    let mut cluster =
+        Cluster::prepare(1, &format!("{of_pods}[auth.oidc]\nissuer = {:?}\n{console}\n{SETTINGS}", people.issuer));
+    let config = cluster.node(1).config.clone();
+    std::fs::write(config.with_file_name("token"), "of-the-node\n").expect("a file");
+    let mut cluster = cluster.run_all();
+    let claims = json!({ "sub": "ann", "groups": ["payments"], "kubernetes.io": { "namespace": "shop" } });
+    let get = |cluster: &Cluster, path: &str, by: &Provider| {
+        let token = by.sign(claims.clone(), 600);
+        cluster.http.get(&format!("{}/api/v1/{path}", cluster.url(1)), Some(&token)).expect("a response")
+    };
+    assert_eq!(
+        get(&cluster, "me", &people).json(),
+        json!({ "principal": "oidc:ann", "grants": [{ "role": "writer", "prefix": "teams/payments" }], "secrets": [] })
+    );
+    assert_eq!(
+        get(&cluster, "me", &pods).json(),
+        json!({ "principal": "pods:ann", "grants": [{ "role": "reader", "prefix": "prod/shop" }], "secrets": ["prod/shop"] })
+    );
+    assert_eq!(["config/prod/shop", "config/prod/bank"].map(|path| get(&cluster, path, &pods).status), [200, 403]);
+    let sign_in = get(&cluster, "sign-in", &people).json();
+    assert!(sign_in["sendAudience"] == true && sign_in["identityProvider"]["issuer"] == people.issuer, "{sign_in}");
+    for issuer in [people.issuer.clone(), format!("{}/", pods.issuer)] {
+        let key = Ed25519KeyPair::from_seed_unchecked(&[8; 32]).expect("the key of the pods");
+        assert_eq!(get(&cluster, "me", &Provider { issuer, key }).status, 401);
+    }
+
+    std::fs::write(&config, std::fs::read_to_string(&config).expect("a file").replace(&of_pods, "")).expect("a file");
+    signal(cluster.node(1).pid(), libc::SIGHUP);
+    cluster.node(1).wait_log("SIGHUP: reloaded");
+    assert_eq!([&people, &pods].map(|by| get(&cluster, "me", by).status), [200, 403]);
 }

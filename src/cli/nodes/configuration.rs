@@ -137,9 +137,10 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 /// Finds what would make the node, or connections to it, fail later.
-fn check(Loaded { node: config, log, .. }: &Loaded) -> Result<(), Failure> {
+fn check(loaded: &Loaded) -> Result<(), Failure> {
+    let Loaded { node: config, log, .. } = loaded;
     logging::filter(log)?;
-    let (errors, doubts): (Vec<_>, Vec<_>) = Tls::open(config)?.check(config).into_iter().partition(|it| it.is_certain);
+    let (errors, doubts): (Vec<_>, Vec<_>) = Tls::open(loaded)?.check(config).into_iter().partition(|it| it.is_certain);
     let mut warnings = Vec::from_iter(doubts.into_iter().map(|finding| finding.what));
     // Only warnings: the file may be meant for another machine.
     let folder = config.data_dir.display();

@@ -12,7 +12,7 @@ use super::logging::{self, Logging};
 use crate::cli::Failure;
 use crate::cli::access::keyring;
 use crate::cli::signals::{self, Request, Signals};
-use crate::config::{Loaded, NodeConfig, TlsConfig, Unencrypted};
+use crate::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
 use crate::host::{Host, Transport};
 use crate::node::{Node, StartError, Startup};
 use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
@@ -51,7 +51,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let actors = start(Builder::new_multi_thread().thread_name("actors").worker_threads(actor_threads))?;
     let outcome = clients.block_on(async {
         let signals = Signals::catch().map_err(signals::unhandled)?;
-        let tls = Tls::open(&loaded.node)?;
+        let tls = Tls::open(&loaded)?;
         run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals, actors.handle()).await
     });
     // The remaining tasks have been told to stop, or are no longer needed.
@@ -60,16 +60,16 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     outcome
 }
 
-/// TLS of both ports, and to the identity provider. `None` where it is not used.
+/// TLS of both ports, and to the identity providers. `None` where it is not used.
 pub(in crate::cli) struct Tls {
     http: Option<PortTls>,
     peer: Option<PeerTls>,
-    to_identity_provider: Option<Arc<dyn Transport>>,
+    issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
 }
 
 impl Tls {
     /// Reads the certificates that the configuration names.
-    pub fn open(config: &NodeConfig) -> Result<Tls, Failure> {
+    pub fn open(Loaded { node: config, interfaces, .. }: &Loaded) -> Result<Tls, Failure> {
         let open = |port: Port, config: &Option<TlsConfig>| {
             config.as_ref().map(|config| PortTls::open(port, config)).transpose()
         };
@@ -77,13 +77,17 @@ impl Tls {
         let http = open(Port::Clients, &config.http.tls).map_err(invalid)?;
         let peer = open(Port::Peers, &config.peer.tls).map_err(invalid)?;
         let peer = peer.map(|port| PeerTls { port, connects: config.peer.connects_with_tls });
-        let to_identity_provider = config.oidc.as_ref().map(|oidc| {
-            let options = TlsOptions { authority: oidc.authority.clone(), ..TlsOptions::default() };
-            real::transport_by_proxy(&options)
-        });
-        let to_identity_provider =
-            to_identity_provider.transpose().map_err(|error| Failure::invalid(error.to_string()))?;
-        Ok(Tls { http, peer, to_identity_provider })
+        let mut issuers = Vec::new();
+        for issuer in &interfaces.issuers {
+            let options = TlsOptions { authority: issuer.oidc.authority.clone(), ..TlsOptions::default() };
+            let mut transport =
+                real::transport_by_proxy(&options).map_err(|error| Failure::invalid(error.to_string()))?;
+            if let Some(file) = &issuer.token_file {
+                transport = real::with_token_file(transport, issuer.url(), file);
+            }
+            issuers.push((issuer.clone(), transport));
+        }
+        Ok(Tls { http, peer, issuers })
     }
 
     /// What would make handshakes fail.
@@ -92,8 +96,14 @@ impl Tls {
         let for_clients = host(&config.http.url).filter(|_| config.http.url.starts_with("https://"));
         let mut findings = Vec::from_iter(self.http.iter().flat_map(|port| port.check(for_clients.as_deref())));
         findings.extend(self.peer.iter().flat_map(|peer| peer.port.check(host(&config.peer.address).as_deref())));
-        if config.oidc.as_ref().is_some_and(|oidc| oidc.authority.is_none() && oidc.issuer.starts_with("https://")) {
-            findings.extend(real::check_system_authorities());
+        for (issuer, _) in &self.issuers {
+            if issuer.oidc.authority.is_none() && issuer.url().starts_with("https://") {
+                let table = if issuer.is_main() { "auth.oidc" } else { "auth.issuers" };
+                let found = real::check_system_authorities();
+                findings.extend(found.map(|it| Finding { what: it.what.replace("auth.oidc", table), ..it }));
+            }
+            let unreadable = issuer.token_file.as_ref().and_then(|file| real::read_token_file(file).err());
+            findings.extend(unreadable.map(|what| Finding { what, is_certain: false }));
         }
         findings
     }
@@ -129,9 +139,7 @@ impl Reloader<'_> {
             Ok(keys) => node.reload_master_keys(keys),
             Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
         }
-        if let Some(oidc) = &loaded.node.oidc {
-            node.reload_token_grants(oidc);
-        }
+        node.reload_issuers(&loaded.interfaces.issuers);
         let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
         let keys = loaded.node.api_keys.len();
         tracing::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
@@ -187,7 +195,8 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     let among_actors = actors.enter();
     real::watch_runtime(startup.metrics());
     drop(among_actors);
-    let provider_authority = config.oidc.as_ref().and_then(|oidc| oidc.authority.as_deref());
+    let authorities = reloader.tls.issuers.iter().filter_map(|(issuer, _)| issuer.oidc.authority.as_deref());
+    let provider_authority = real::first_to_expire(authorities);
     real::register_expiry_metrics(startup.metrics(), reloader.tls.ports().cloned().collect(), provider_authority);
     let startup = match &config.monitoring.traces {
         Some(traces) => {
@@ -200,10 +209,7 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
         }
         None => startup,
     };
-    let startup = match &reloader.tls.to_identity_provider {
-        Some(transport) => startup.with_identity_provider(transport.clone()),
-        None => startup,
-    };
+    let startup = startup.with_issuers(reloader.tls.issuers.clone());
     let targets = reloader.loaded.hooks.clone();
     let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
     let master_keys = keyring::read_file(&reloader.loaded);

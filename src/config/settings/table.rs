@@ -420,16 +420,22 @@ pub static SETTINGS: &[Setting] = &[
     ),
     setting("auth.oidc.scope", Form::Text, Value("openid profile email"), "The scopes that the console asks for."),
     setting(
+        "auth.oidc.sendAudience",
+        Form::OneOf(&["on", "off"]),
+        Value("off"),
+        "Whether the console sends `audience` as a parameter of the sign-in. Auth0 needs it; some providers refuse it.",
+    ),
+    setting(
         "auth.oidc.grants.claim",
         Form::Text,
-        Required,
+        CLAIM_REQUIRED,
         "A claim, like `groups`. A dot leads to a claim within another one: `realm_access.roles`.",
     )
     .reloads(),
     setting(
         "auth.oidc.grants.value",
         Form::Text,
-        Required,
+        VALUE_REQUIRED,
         "The value of the claim, or one of its elements if it is a list. For `scope` and `scp`, one of the words.",
     )
     .reloads(),
@@ -444,9 +450,43 @@ pub static SETTINGS: &[Setting] = &[
         "auth.oidc.grants.namespace",
         Form::Text,
         Other("everything"),
-        "Where they have the role: in this namespace and all below it.",
+        "Where they have the role: in this namespace and all below it. A segment can be \
+         [`{claim}`](issuers.md#a-namespace-from-a-claim), also in `secrets`.",
     )
     .reloads(),
     setting("auth.oidc.grants.secrets", Form::Text, Other("none"), "Whose secrets they may read, as for an API key.")
     .reloads(),
+    setting(
+        "auth.issuers.name",
+        Form::Text,
+        Required,
+        "What its principals begin with, before a colon: 1 to 32 characters of `a-z`, `0-9` and `-`, and not `oidc`.",
+    ),
+    setting("auth.issuers.issuer", Form::Text, Required, "The claim `iss` of its tokens, as `auth.oidc.issuer`."),
+    setting("auth.issuers.audience", Form::Text, Required, "As `auth.oidc.audience`."),
+    setting("auth.issuers.authority", Form::Path, Other("the authorities of the system"), "As `auth.oidc.authority`."),
+    setting("auth.issuers.principalClaim", Form::Text, Value("sub"), "The claim that names the client, after `name`."),
+    setting(
+        "auth.issuers.keysUrl",
+        Form::Text,
+        Other("from the discovery document"),
+        "The URL of its keys (JWKS). It needs `https://`, except on a loopback address.",
+    ),
+    setting(
+        "auth.issuers.tokenFile",
+        Form::Path,
+        Other("none"),
+        "A file with a bearer token, which is read for each fetch of the keys. The token is sent only to the origin of \
+         `keysUrl`, or without that to the origin of `issuer`.",
+    ),
+    setting("auth.issuers.grants.claim", Form::Text, CLAIM_REQUIRED, AS_FOR_OIDC).reloads(),
+    setting("auth.issuers.grants.value", Form::Text, VALUE_REQUIRED, AS_FOR_OIDC).reloads(),
+    setting("auth.issuers.grants.role", Form::OneOf(&["reader", "writer", "publisher", "admin"]), Required, AS_FOR_OIDC)
+    .reloads(),
+    setting("auth.issuers.grants.namespace", Form::Text, Other("everything"), AS_FOR_OIDC).reloads(),
+    setting("auth.issuers.grants.secrets", Form::Text, Other("none"), AS_FOR_OIDC).reloads(),
 ];
+
+const CLAIM_REQUIRED: Fallback = Other("required, unless `namespace` names a claim");
+const VALUE_REQUIRED: Fallback = Other("required with `claim`");
+const AS_FOR_OIDC: &str = "As in `[[auth.oidc.grants]]`.";

@@ -74,3 +74,42 @@ fn what_is_wrong_with_a_provider_is_reported() {
         node.toml:28: `auth.oidc.grants.role` is "boss": it must be one of reader, writer, publisher, admin"#]],
     );
 }
+
+const ISSUER: &str = r#"
+[[auth.issuers]]
+name = "pods"
+issuer = "https://pods.example.com"
+audience = "confman"
+keysUrl = "https://keys.example.com/all"
+tokenFile = "token"
+
+[[auth.issuers.grants]]
+role = "reader"
+namespace = "prod/{team}"
+"#;
+
+#[test]
+fn what_is_wrong_with_an_issuer_is_reported() {
+    for (issuers, want) in [
+        (ISSUER.repeat(2), "`auth.issuers.name` is \"pods\", which is used twice"),
+        (ISSUER.replace("pods.example.com", "login.example.com/realms/main/"), "used twice: merge"),
+        (ISSUER.replace("\"pods\"", "\"oidc\""), "`auth.issuers.name` is"),
+        (ISSUER.replace("\"pods\"", "\"oidc:a\""), "`auth.issuers.name` is"),
+        (ISSUER.replace("https://keys", "http://keys"), "`auth.issuers.keysUrl` is"),
+        (ISSUER.replace("/{team}", "-{team}"), "a claim is a whole segment"),
+        (ISSUER.replace("{team}", "shop"), "`auth.issuers.grants.claim` is missing"),
+        (ISSUER.replace("namespace", "secrets"), "`auth.issuers.grants.claim` is missing"),
+        (format!("{ISSUER}claim = \"a\""), "`auth.issuers.grants.value` is missing"),
+    ] {
+        let Err(errors) = load_with(&format!("{GOOD}{PROVIDER}{issuers}"), &[], &[]) else { panic!("{issuers}") };
+        assert!(errors.to_string().contains(want), "{errors}");
+    }
+}
+
+#[test]
+fn only_the_grants_of_an_issuer_change_without_a_restart() {
+    let load = |issuer: &str| load_with(&format!("{GOOD}{issuer}"), &[], &[]).expect("a good configuration");
+    let after = |old: &str, new: &str| load(&ISSUER.replace(old, new)).settings_that_need_a_restart(&load(ISSUER));
+    assert!(after("reader", "writer").is_empty());
+    assert_eq!(after("/all", "/new"), ["auth.issuers"]);
+}

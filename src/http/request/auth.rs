@@ -157,8 +157,9 @@ impl HttpState {
             return self.find_cluster_key(&sha256).await;
         }
         let found = self.find_key(&sha256);
-        match (self.identity_provider(), std::str::from_utf8(secret)) {
-            (Some(provider), Ok(token)) if found.is_none() && oidc::is_token(secret) => {
+        match std::str::from_utf8(secret) {
+            Ok(token) if found.is_none() && oidc::is_token(secret) && self.issuers().next().is_some() => {
+                let provider = oidc::provider_of(token, &Vec::from_iter(self.issuers())).map_err(refused_token)?;
                 Box::pin(provider.session(token, sha256))
                     .await
                     .map(|session| Some(Arc::new(Caller::of_token(session))))
@@ -205,7 +206,7 @@ impl Credentials for HttpState {
             Proof::KeyInCluster { name, sha256 } => self.0.api.api_key(sha256).is_some_and(|now| {
                 (&now.principal, &now.grants, &now.name) == (&caller.principal, &*caller.rights, name)
             }),
-            Proof::Token(session) => self.identity_provider().is_some_and(|provider| provider.is_valid(session)),
+            Proof::Token(session) => self.issuers().any(|provider| provider.is_valid(session)),
         };
         match caller.proof {
             _ if is_valid => Ok(()),

@@ -25,10 +25,22 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "getSignIn",
         summary: "Show how to sign in",
         description: "The identity provider for browsers, if `auth.oidc.clientId` is set. API keys are always accepted.",
-        answers: &[answer(200, "The ways to sign in.", &[json::<wire::SignIn>()])],
+        answers: &[answer(200, "The ways to sign in.", &[json::<SignIn>()])],
         ..local("GET", "/api/v1/sign-in", Access::Open, |s, _| Box::pin(sign_in(s)))
     },
 ];
+
+/// How a browser can sign in, besides with an API key.
+// `wire::SignIn` is released, and cannot get a field.
+#[derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct SignIn {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    identity_provider: Option<wire::IdentityProvider>,
+    /// True if the authorization request needs the parameter `audience`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    send_audience: Option<bool>,
+}
 
 async fn me(call: Call) -> Result<Response, Problem> {
     let caller = call.caller();
@@ -52,5 +64,6 @@ async fn sign_in(state: HttpState) -> Result<Response, Problem> {
             scope: sign_in.scope.clone(),
         })
     });
-    Ok(shape::json(StatusCode::OK, None, &wire::SignIn { identity_provider }))
+    let send_audience = state.interfaces().sign_in.as_ref().and_then(|it| it.sends_audience.then_some(true));
+    Ok(shape::json(StatusCode::OK, None, &SignIn { identity_provider, send_audience }))
 }

@@ -48,6 +48,11 @@ impl ClientExpiries {
     }
 }
 
+/// The file with the certificate that expires first.
+pub(crate) fn first_to_expire<'a>(files: impl Iterator<Item = &'a Path>) -> Option<&'a Path> {
+    files.filter_map(|file| Some((first_expiry(&read(file).ok()?)?, file))).min().map(|(_, file)| file)
+}
+
 /// Adds the expiry of all certificates of these ports, and of the authority of the identity provider.
 pub fn register_expiry_metrics(metrics: &Metrics, ports: Vec<PortTls>, provider_authority: Option<&Path>) {
     let of_provider = provider_authority.and_then(|file| first_expiry(&read(file).ok()?));
