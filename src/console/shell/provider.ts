@@ -3,7 +3,7 @@
 import { base, get, randomId, type Schemas } from "../api/client";
 import { credential, setCredential } from "../api/credential";
 
-type Provider = Schemas["IdentityProvider"];
+type Provider = Schemas["IdentityProvider"] & { sendAudience?: boolean };
 
 /** What the page needs when the provider sends the user back. */
 interface Attempt {
@@ -28,7 +28,8 @@ function stored<T>(name: string): T | null {
 }
 
 export async function identityProvider(signal: AbortSignal): Promise<Provider | null> {
-  return (await get<Schemas["SignIn"]>("sign-in", {}, signal)).identityProvider ?? null;
+  const { identityProvider: provider, sendAudience } = await get<Schemas["SignIn"]>("sign-in", {}, signal);
+  return provider ? { ...provider, sendAudience: sendAudience ?? false } : null;
 }
 
 async function ask(url: string, form?: Record<string, string>): Promise<Record<string, string | undefined>> {
@@ -74,6 +75,7 @@ export async function beginSignIn(provider: Provider): Promise<void> {
     code_challenge_method: "S256",
   };
   for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
+  if (provider.sendAudience) url.searchParams.set("audience", provider.audience);
   location.assign(url);
 }
 

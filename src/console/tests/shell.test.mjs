@@ -56,6 +56,7 @@ const provider = await startProvider();
 const cluster = await clusterForTests({
   settings: `
 [auth.oidc]
+sendAudience = "on"
 issuer = "${provider.url}"
 audience = "confman"
 clientId = "console"
@@ -141,6 +142,7 @@ test("the identity provider signs in with PKCE, and the token is renewed", async
   await page.getByText("oidc:alice").waitFor();
   assert.equal(page.url(), `${cluster.url}/ui#/entries?ns=shop/staging`);
   assert.deepEqual([provider.asked.client_id, provider.asked.scope], ["console", "openid profile email"]);
+  assert.equal(provider.asked.audience, "confman");
   await page.clock.setFixedTime(Date.now() + 40 * 60_000);
   await eventually(() => assert.equal(provider.renewals, 1));
 
