@@ -5,6 +5,7 @@
 - The files for containers and Kubernetes only use settings that exist. hadolint and kubernetes-validate accept them.
 - Three nodes form a cluster with these settings. They run on this machine, with addresses instead of names.
 - The health checks of the containers notice whether a node runs.
+- The manifests are those of the Helm chart, and the job for backups works.
 """
 
 import concurrent.futures
@@ -21,6 +22,8 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
+
+import chart
 
 PACKAGED = [
     "usr/bin/confman",
@@ -56,7 +59,7 @@ def check_files(root, out, version):
         check_bill(bill)
     check_settings(root, out, version)
     lint("hadolint", [f"{out}/container/Dockerfile"])
-    lint("kubernetes-validate", ["--strict", "--quiet", f"{out}/kubernetes/confman.yaml"])
+    lint("kubernetes-validate", ["--strict", "--quiet", *(f"{out}/kubernetes/{name}" for name in chart.MANIFESTS)])
     check_containers(out)
     check_kubernetes(out)
 
@@ -139,11 +142,31 @@ def check_containers(out):
 def check_kubernetes(out):
     folder = f"{out}/kubernetes"
     manifest = read(f"{folder}/confman.yaml")
+    expect(not chart.stale(), f"{chart.stale()} differ from the chart: run scripts/package/chart.py")
     expect("podAntiAffinity" in manifest, "a majority of the nodes can run on one machine")
     expect("type: OnDelete" in manifest, "a rolling update can stop a second node")
     settings = dict(re.findall(r'name: (CONFMAN_\w+), value: "?([^"}]+)', manifest))
     with Cluster(folder, settings, "confman-{}.confman-nodes") as cluster:
         cluster.wait_until_ready("https")
+        check_backup_job(cluster)
+
+
+def check_backup_job(cluster):
+    backups = f"{cluster.folder}/backups"
+    job = read(f"{cluster.folder}/backup.yaml").replace("/backups", backups).replace("/access", cluster.folder)
+    job = job.replace("//confman:", f"//{cluster.addresses[0]}:")
+    settings = [f"{name}={value}" for name, value in re.findall(r'name: (\w+), value: "?([^"}]+)', job)]
+    script = re.search(r"- \|\n(.*?) env:", job, re.S)[1]
+    command = ["env", "-i", f"PATH={cluster.folder}/..:{os.defpath}", *settings, "sh", "-ec", script]
+    os.mkdir(backups)
+    old = f"{backups}/confman-old.backup"
+    write(old, "")
+    os.utime(old, (0, 0))
+    expect(not succeeds(command) and os.path.exists(old), "a job without its key must fail, and delete nothing")
+    write(f"{cluster.folder}/key", cluster.key)
+    run(*command)
+    [new] = os.listdir(backups)
+    run(cluster.binary, "inspect", f"{backups}/{new}")
 
 
 class Cluster:
@@ -161,6 +184,7 @@ class Cluster:
         self.key = re.search(r"^cm_\w+$", key, re.M)[0]
         write(f"{folder}/node.toml", text + key[key.index("[[auth") :])
         write(f"{folder}/secret", "a secret of all nodes")
+        run(self.binary, "secrets", "new-key", f"{folder}/master.key")
         run(self.binary, "tls", "new", "--authority", folder, "--host", "+".join(["confman", *self.addresses]))
 
     def __enter__(self):
@@ -200,10 +224,10 @@ class Cluster:
                     expect(self.nodes[id].poll() is None, f"node {id} ended:\n{log}")
                     expect(time.monotonic() < deadline, f"node {id} is not ready: {error}\n{log}")
                 time.sleep(0.05)
-        # Each node accepts writes.
+        # Each node accepts writes, also of secrets.
         for url in urls:
             options = ["--address", url, "--key", self.key, "--ca", f"{self.folder}/authority.pem"]
-            run(self.binary, "set", "demo", "greeting", "hello", *options)
+            run(self.binary, "set", "demo", "password", "--secret", "--file", f"{self.folder}/secret", *options)
 
 
 def lint(tool, arguments):

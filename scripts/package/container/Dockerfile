@@ -17,6 +17,8 @@ RUN confman --version \
     && useradd --system --uid 7400 --user-group --home-dir /var/lib/confman --shell /usr/sbin/nologin confman \
     && install -d -m 0700 -o confman -g confman /var/lib/confman
 
+# Mount node.toml, and the master key that its `secrets.keyFile` names, in /etc/confman. The user 7400 must be able to
+# read both. Never copy the key into the image or the volume.
 ENV CONFMAN_CONFIG=/etc/confman/node.toml \
     CONFMAN_DATA_DIR=/var/lib/confman \
     CONFMAN_HTTP_LISTEN=0.0.0.0:7400 \

@@ -6,6 +6,8 @@ x-node: &node
   build: .
   restart: on-failure
   stop_grace_period: 30s
+  secrets:
+    - {source: master-key, target: /etc/confman/master.key}
   healthcheck:
     test:
       - CMD
@@ -46,3 +48,7 @@ volumes:
   node-1:
   node-2:
   node-3:
+
+secrets:
+  master-key:
+    file: ./master.key

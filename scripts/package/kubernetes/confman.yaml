@@ -1,5 +1,19 @@
-# Three nodes on Kubernetes 1.28 or newer. The Secret `confman` has their configuration, the secret and the certificates.
+# Three nodes. The Secret `confman` has node.toml, the secret, the master key and the certificates.
+# Generated from the Helm chart by scripts/package/chart.py.
 
+# A cluster of three cannot lose a second node.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: confman
+  labels: {app: confman}
+spec:
+  maxUnavailable: 1
+  # A node that is down can always be restarted, for example with a corrected configuration.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: {app: confman}
+---
 # For clients: the nodes that are ready.
 apiVersion: v1
 kind: Service
@@ -25,19 +39,6 @@ spec:
     - {name: https, port: 7400, targetPort: https}
     - {name: peer, port: 7500, targetPort: peer}
 ---
-# A cluster of three cannot lose a second node.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: confman
-  labels: {app: confman}
-spec:
-  maxUnavailable: 1
-  # A node that is down can always be restarted, for example with a corrected configuration.
-  unhealthyPodEvictionPolicy: AlwaysAllow
-  selector:
-    matchLabels: {app: confman}
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -60,9 +61,9 @@ spec:
       labels: {app: confman}
     spec:
       automountServiceAccountToken: false
+      terminationGracePeriodSeconds: 30
       # They would be variables that begin with CONFMAN_.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
         runAsUser: 7400
@@ -79,8 +80,11 @@ spec:
                 matchLabels: {app: confman}
       containers:
         - name: confman
-          # Write the name that the image has in your registry.
           image: confman:0.4.0
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args: [serve]
           env:
             - name: CONFMAN_NODE
@@ -105,12 +109,11 @@ spec:
             timeoutSeconds: 3
             failureThreshold: 6
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 2Gi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           volumeMounts:
             - {name: data, mountPath: /var/lib/confman}
             - {name: configuration, mountPath: /etc/confman, readOnly: true}
@@ -124,3 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
+# Digest: 1c9ec3fb100a7b6f

@@ -1,0 +1,6 @@
+apiVersion: v2
+name: confman
+description: A replicated configuration service
+version: 0.4.0
+appVersion: "0.4.0"
+kubeVersion: ">=1.28.0-0"
