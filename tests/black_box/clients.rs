@@ -145,6 +145,17 @@ fn the_recipes_with_commands_follow_changes_through_a_failover() {
     change_through_a_failover(&mut cluster, leader, |value| watchers.iter().for_each(|watcher| watcher.wait(value)));
 }
 
+/// `scripts/kubernetes` asks a real API server.
+#[test]
+fn the_pods_of_the_recipes_are_restricted() {
+    for text in [blocks("yaml")[0], include_str!("../../src/docs/issuers.md")] {
+        for setting in ["runAsNonRoot: true", "RuntimeDefault", "allowPrivilegeEscalation: false", "drop: [ALL]"] {
+            assert!(text.contains(setting), "{setting} is missing in {text}");
+        }
+        assert_eq!(text.matches("securityContext:").count(), 1 + text.matches("image:").count(), "{text}");
+    }
+}
+
 #[test]
 fn the_pod_fits_the_schema_of_kubernetes() {
     let folder = tempfile::tempdir().expect("a temporary folder");
