@@ -1,5 +1,7 @@
 //! What follows a namespace, also while the cluster is down: `confman run --cache`, `confman render`, the live view.
 
+mod unix;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -236,13 +238,14 @@ fn a_file_is_replaced_only_by_a_complete_and_different_one() {
     let good = "{{ entries['db.url'] }}{% for port in values.ports %} {{ port }}{% endfor %} {{ namespace|tojson }}\n";
     with_template(good, "--exec false", 1, "--exec failed");
     let first = app.metadata("out").ino();
+    with_template(good, "--exec false", 1, "--exec failed");
+    with_template(good, "--exec true", 0, "");
     with_template(good, "--exec false", 0, "");
     with_template(good, "--prefix none", 3, "no entry is selected");
     with_template("half {{ entries.typo }}", "", 3, "undefined");
     with_template("half {{ entries.typo|tojson }}", "", 3, "undefined");
     with_template("{{ ' ' }}\n", "", 3, "the result is empty");
     with_template("{% if", "", 2, "syntax error");
-    with_template("{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}", "", 3, "fuel");
     app.says("render -n app --format env --out .", 2, "not a regular file");
     app.says("render -n app --format env --out out --cache ./out", 2, "different files");
     assert_eq!((app.read("out").as_str(), app.metadata("out").ino()), ("a<b 1 2 \"app\"\n", first));

@@ -18,6 +18,7 @@ use tokio::process::{Child, Command};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::init::reap_orphans;
 use crate::cli::signals;
 
 /// Enough time for the system to stop this process.
@@ -84,9 +85,17 @@ impl Job {
         }
     }
 
+    /// Sends a signal to the command alone. Its workers may not handle the signal, and would die of it.
+    pub fn send_to_command(&self, signal: i32) {
+        if let Some(pid) = self.child.id() {
+            kill(pid as libc::pid_t, signal);
+        }
+    }
+
     /// Waits until the command exits. Processes that it started may still be running.
     pub async fn wait(&mut self) -> ExitStatus {
         loop {
+            reap_orphans(self.group);
             let event = {
                 let exited = pin!(self.child.wait());
                 let changed = pin!(self.child_changed.recv());
@@ -115,9 +124,7 @@ impl Job {
         // A stopped process handles SIGTERM only after it is continued.
         self.send(libc::SIGCONT);
         while let Some(group) = self.group {
-            // As the first process of a container, confman is the parent of orphaned processes, and has to reap them.
-            // SAFETY: waitpid(2) without a place for the status accesses no memory of this process.
-            while unsafe { libc::waitpid(-group, std::ptr::null_mut(), libc::WNOHANG) } > 0 {}
+            reap_orphans(None);
             if !kill(-group, 0) {
                 self.group = None;
             } else if Instant::now() >= deadline {

@@ -3,15 +3,22 @@
 //! | file | contents |
 //! |---|---|
 //! | `run.rs`, `restart.rs` | `confman run`: a command with entries as environment variables, restarted when they change |
+//! | `names.rs` | the names of the variables |
+//! | `init.rs` | forwards signals and reaps orphans |
 //! | `job.rs` | the process group of that command, and its terminal |
-//! | `render.rs`, `template.rs` | `confman render`: a file with entries, updated when they change |
+//! | `render.rs`, `template/` | `confman render`: a file with entries, updated when they change |
+//! | `staging.rs`, `access.rs` | how that file is replaced; its owner and permissions |
 //! | `feed.rs` | what `run` and `render` share: the selection and the cache |
 //! | `watch.rs` | `confman watch` |
 
+mod access;
 mod feed;
+mod init;
 mod job;
+mod names;
 pub(super) mod render;
 mod restart;
 pub(super) mod run;
+mod staging;
 mod template;
 pub(super) mod watch;

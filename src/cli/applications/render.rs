@@ -1,25 +1,27 @@
 //! `confman render`: keeps a file up to date with the entries of a namespace.
 
-use std::os::unix::fs::PermissionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::Stdio;
 use std::time::{Duration, UNIX_EPOCH};
-use std::{fs, io};
 
 use clap::builder::PossibleValuesParser;
 use futures_util::future::{Either, select};
 use tokio::process::Command;
 use tokio::time::timeout;
 
+use super::access::Access;
 use super::feed::{self, FeedOptions, keep};
+use super::init::reap_orphans;
+use super::staging::{self, Staged};
 use super::template::Template;
 use crate::base::WallTime;
 use crate::cli::connection::ReadOptions;
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
-use crate::client::{Client, Source, Start};
-use crate::real::{Readers, replace_file};
+use crate::client::{Client, Feed, Source, Start};
+use crate::real::Readers;
 use crate::wire::{Entry, FileFormat, FileWriter};
 
 /// A command that hangs must not stop the updates.
@@ -38,16 +40,21 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "FORMAT", required_unless_present = "template", conflicts_with = "template")]
     #[arg(value_parser = PossibleValuesParser::new(FileFormat::ALL.map(FileFormat::as_str)))]
     format: Option<String>,
-    /// A MiniJinja template for the file, with the names `entries`, `values` and `namespace`.
+    /// A MiniJinja template for the file, with the names `entries`, `values` and `namespace`. - is standard input.
     #[arg(long, value_name = "FILE")]
     template: Option<PathBuf>,
-    /// The file to write.
+    /// The file to write, or - for standard output.
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    #[command(flatten)]
+    access: Access,
     /// Keep running, and update the file when the entries change.
     #[arg(long)]
     watch: bool,
-    /// Run this shell command each time the file has changed.
+    /// Test the new file with this shell command, which gets its path as "$1". If it fails, the old file stays.
+    #[arg(long, value_name = "COMMAND")]
+    check: Option<String>,
+    /// Run this shell command each time the file has changed. If it fails, the next render repeats it.
     #[arg(long, value_name = "COMMAND")]
     exec: Option<String>,
     #[command(flatten)]
@@ -55,23 +62,30 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-Replaces the file atomically, and only if its content differs. The file is never empty or incomplete. If an entry is a
-secret, only the owner can read the file. Entries of a stale node or of the cache do not replace a file that may be newer.
+Replaces the file atomically, and only if its content differs. The file is never empty or incomplete. It keeps its owner
+and group. If an entry is a secret, other users cannot read the file, unless --mode allows it. Entries of a stale node or
+of the cache do not replace a file that may be newer.
 
 Examples:
   confman render --namespace payments --format properties --out application.properties
   confman render --namespace proxy --template nginx.conf.j2 --out nginx.conf --watch --exec 'nginx -s reload'
+  confman render --namespace proxy --template nginx.conf.j2 --out nginx.conf --check 'nginx -t -c \"$1\"'
 
-Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the write or the command failed, 2 usage,
+Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the write or a command failed, 2 usage,
 3 refused, or the entries yield no file, 4 unavailable.";
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { source, template, out, watch, options, .. } = arguments;
-    if fs::symlink_metadata(out).is_ok_and(|found| !found.is_file()) {
-        return Err(Failure::invalid(format!("--out {} is not a regular file", out.display())));
+    if !is_stdout(out) {
+        staging::check_regular(out)?;
+    } else if *watch || arguments.check.is_some() || arguments.exec.is_some() || arguments.access.is_given() {
+        return Err(Failure::invalid("--watch, --check, --exec, --mode and --owner require a file for --out"));
+    }
+    if arguments.check.as_ref().is_some_and(|script| !script.contains('$')) {
+        output::note("the command of --check does not use \"$1\", the path of the new file");
     }
     let files = Vec::from_iter(
-        [Some(out), template.as_ref(), source.cache.as_ref()]
+        [(!is_stdout(out)).then_some(out), template.as_ref(), source.cache.as_ref()]
             .into_iter()
             .flatten()
             .map(|it| fs::canonicalize(it).or_else(|_| std::path::absolute(it)).unwrap_or_else(|_| it.clone())),
@@ -82,19 +96,26 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let template = template.as_deref().map(Template::read).transpose()?;
     options.run_indefinitely(async |client| {
         let signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
-        let mut renderer = Renderer { arguments, template, signals, unwritten: None, needs_exec: false };
+        let needs_exec = staging::has_mark(out);
+        let mut renderer = Renderer { arguments, template, signals, unwritten: None, needs_exec };
         match renderer.run(&client).await {
             Ok(()) => Ok(()),
             Err(Stop::Signal(_)) if *watch => Ok(()),
             Err(Stop::Signal(name)) => Err(signals::interrupted(name)),
-            Err(Stop::Failed(failure)) => Err(failure),
+            Err(Stop::Failed(failure) | Stop::Rejected(failure)) => Err(failure),
         }
     })
+}
+
+fn is_stdout(out: &Path) -> bool {
+    matches!(out.to_str(), Some("-" | "/dev/stdout" | "/dev/fd/1"))
 }
 
 /// Why a step was not completed.
 enum Stop {
     Signal(&'static str),
+    /// The command of `--check` has failed.
+    Rejected(Failure),
     Failed(Failure),
 }
 
@@ -119,17 +140,18 @@ impl Renderer<'_> {
         let mut feed = self.arguments.source.feed(client);
         let Start { entries, source } = self.unless_stopped(feed::start(&mut feed)).await??;
         let (out, content) = (&self.arguments.out, self.render(&entries)?);
-        if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) {
+        if is_stdout(out) {
+            output::print(&content.0)?;
+        } else if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) {
             self.unwritten = Some(content);
         } else {
             output::note(&format!("the file is unchanged: {} may be newer than these entries", out.display()));
         }
-        // The file comes first, so that it does not look newer than the cache.
-        let written = self.write();
-        if !matches!(source, Source::Cache { .. }) {
-            keep(&feed, &entries).await;
+        let uncached = (!matches!(source, Source::Cache { .. })).then_some(&entries[..]);
+        match self.write_and_cache(&feed, uncached).await {
+            rejected @ Err(Stop::Rejected(_)) if self.arguments.watch => report(rejected)?,
+            written => written?,
         }
-        written?;
         if !self.arguments.watch {
             return self.exec().await;
         }
@@ -137,33 +159,31 @@ impl Renderer<'_> {
             let next = {
                 let mut next = pin!(feed::next(&mut feed));
                 loop {
-                    self.catch_up().await?;
+                    report(self.exec().await)?;
+                    reap_orphans(None);
                     if let Ok(next) = self.unless_stopped(timeout(RETRY_PAUSE, next.as_mut())).await? {
                         break next;
                     }
+                    report(self.write().await)?;
                 }
             };
             match next.map_err(Failure::from).and_then(|entries| Ok((self.render(&entries)?, entries))) {
                 Ok((content, entries)) => {
                     self.unwritten = Some(content);
-                    // `catch_up` repeats a failed write, and reports it.
-                    let _ = self.write();
-                    keep(&feed, &entries).await;
+                    report(self.write_and_cache(&feed, Some(&entries)).await)?;
                 }
                 Err(failure) => output::note(&format!("the file is unchanged: {}", failure.what)),
             }
         }
     }
 
-    /// Writes the file and runs the command, if that is still to be done. Only a signal is an error.
-    async fn catch_up(&mut self) -> Result<(), Stop> {
-        let outcome = match self.write() {
-            Ok(()) => self.exec().await,
-            Err(failure) => Err(failure.into()),
-        };
-        let Err(Stop::Failed(failure)) = outcome else { return outcome };
-        output::note(&format!("{}. Retrying in {} s", failure.what, RETRY_PAUSE.as_secs()));
-        Ok(())
+    /// The file comes first, so that it does not look newer than the cache. Rejected entries are not cached.
+    async fn write_and_cache(&mut self, feed: &Feed, entries: Option<&[Entry]>) -> Result<(), Stop> {
+        let written = self.write().await;
+        if let (Some(entries), Ok(()) | Err(Stop::Failed(_))) = (entries, &written) {
+            keep(feed, entries).await;
+        }
+        written
     }
 
     fn render(&self, entries: &[Entry]) -> Result<(String, Readers), Failure> {
@@ -186,10 +206,24 @@ impl Renderer<'_> {
         Ok((text, if entries.iter().any(|entry| entry.secret) { Readers::Owner } else { Readers::AsBefore }))
     }
 
-    fn write(&mut self) -> Result<(), Failure> {
-        let (out, Some((text, readers))) = (&self.arguments.out, &self.unwritten) else { return Ok(()) };
-        let is_changed = update_file(out, text.as_bytes(), *readers)
-            .map_err(|error| Failure::failed(format!("cannot write {}: {error}", out.display())))?;
+    /// A file with the same content is replaced only to change its owner or its permissions.
+    async fn write(&mut self) -> Result<(), Stop> {
+        let Arguments { out, access, check, exec, .. } = self.arguments;
+        let Some((text, readers)) = &self.unwritten else { return Ok(()) };
+        let is_changed = !fs::read(out).is_ok_and(|old| old == text.as_bytes());
+        if is_changed || !fs::metadata(out).is_ok_and(|old| access.matches(&old, *readers)) {
+            let unwritable = |error| staging::unwritable(out, &error);
+            let staged = Staged::write(out, text, access, *readers, check.is_some()).map_err(unwritable)?;
+            if let Some(script) = check.as_ref().filter(|_| is_changed) {
+                let rejected = |why| {
+                    Stop::Rejected(Failure::failed(format!(
+                        "the file is unchanged: the command of --check failed: {why}"
+                    )))
+                };
+                self.shell(script, Some(&staged.path), rejected).await?;
+            }
+            staged.commit(out, is_changed && exec.is_some()).map_err(unwritable)?;
+        }
         if is_changed {
             output::note(&format!("wrote {}", out.display()));
         }
@@ -200,14 +234,20 @@ impl Renderer<'_> {
 
     async fn exec(&mut self) -> Result<(), Stop> {
         let Some(script) = self.arguments.exec.as_ref().filter(|_| self.needs_exec) else { return Ok(()) };
-        let failed = |why: String| Stop::Failed(Failure::failed(format!("the command of --exec failed: {why}")));
+        self.shell(script, None, |why| Failure::failed(format!("the command of --exec failed: {why}")).into()).await?;
+        self.needs_exec = false;
+        staging::remove_mark(&self.arguments.out);
+        Ok(())
+    }
+
+    /// Runs a shell command with `file` as `$1`.
+    async fn shell(&mut self, script: &str, file: Option<&Path>, failed: fn(String) -> Stop) -> Result<(), Stop> {
         let mut command = Command::new("sh");
-        command.args(["-c", script]).stdin(Stdio::null()).process_group(0);
+        command.args(["-c", script, "sh"]).args(file).stdin(Stdio::null()).process_group(0);
         let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
         let stop = match self.unless_stopped(timeout(EXEC_TIMEOUT, child.wait())).await {
             Ok(Ok(status)) => {
                 let status = status.map_err(|error| failed(error.to_string()))?;
-                self.needs_exec = !status.success();
                 return if status.success() { Ok(()) } else { Err(failed(status.to_string())) };
             }
             Ok(Err(_)) => failed(format!("it did not end within {} s", EXEC_TIMEOUT.as_secs())),
@@ -240,11 +280,10 @@ fn other_content_since(path: &Path, text: &str) -> Option<WallTime> {
     Some(WallTime(modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64))
 }
 
-/// Returns whether the content has changed. A file with the same content is replaced only to hide its secrets.
-fn update_file(path: &Path, content: &[u8], readers: Readers) -> io::Result<bool> {
-    let is_changed = !fs::read(path).is_ok_and(|old| old == content);
-    if is_changed || (readers == Readers::Owner && fs::metadata(path)?.permissions().mode() & 0o077 != 0) {
-        replace_file(path, content, readers)?;
-    }
-    Ok(is_changed)
+/// Reports the failure of a step that `--watch` repeats. Only a signal is an error.
+fn report(outcome: Result<(), Stop>) -> Result<(), Stop> {
+    let Err(Stop::Failed(failure) | Stop::Rejected(failure)) = outcome else { return outcome };
+    let advice = failure.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
+    output::note(&format!("{}{advice}. Retrying in {} s", failure.what, RETRY_PAUSE.as_secs()));
+    Ok(())
 }

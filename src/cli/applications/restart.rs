@@ -9,10 +9,11 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
-use tokio::process::Command;
-use tokio::time::timeout;
+use futures_util::stream::{self, LocalBoxStream, StreamExt};
+use tokio::time::{sleep, timeout};
 
 use super::feed::{self, keep};
+use super::init::Forwarded;
 use super::job::Job;
 use super::run::{Arguments, Variables};
 use crate::cli::signals::{self, Request, Signals};
@@ -28,28 +29,34 @@ const SIGNAL_CHECK: Duration = Duration::from_millis(1);
 /// Runs the command until it exits or a signal stops it. Returns its exit code, in the convention of shells.
 pub(super) async fn run(client: &Client, arguments: &Arguments) -> Result<i32, Failure> {
     let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
+    let mut forwarded = Forwarded::catch().map_err(signals::unhandled)?;
     let mut feed = arguments.source.feed(client);
-    let mut variables = match select(pin!(arguments.start(&mut feed)), pin!(signals.next_stop())).await {
-        Either::Left((started, _)) => started?,
-        Either::Right((name, _)) => return Ok(signals::exit_code(name).into()),
-    };
+    let mut variables =
+        match select(pin!(arguments.start(&mut feed)), pin!(next_stop(&mut signals, &mut forwarded))).await {
+            Either::Left((started, _)) => started?,
+            Either::Right((code, _)) => return Ok(code),
+        };
+    // As a stream, a read that a restart interrupts is not lost.
+    let read = |mut feed| async move { Some((valid_variables(arguments, &mut feed).await, feed)) };
+    let mut updates = stream::unfold(feed, read).boxed_local();
     let mut previous = None;
     loop {
         // A signal that arrived while no command was running cannot be forwarded, and is not repeated.
-        if let Ok(name) = timeout(SIGNAL_CHECK, signals.next_stop()).await {
-            return Ok(signals::exit_code(name).into());
+        if let Ok(code) = timeout(SIGNAL_CHECK, next_stop(&mut signals, &mut forwarded)).await {
+            return Ok(code);
         }
-        let mut running = match (Running::start(arguments, &variables), previous.take()) {
+        let mut running = match (Running::start(arguments, &variables, &forwarded), previous.take()) {
             (Err(failure), Some(old)) => {
                 output::note(&format!("the command continues with the previous configuration: {}", failure.what));
                 variables = old;
-                Running::start(arguments, &variables)?
+                Running::start(arguments, &variables, &forwarded)?
             }
             (running, _) => running?,
         };
         let changed = {
-            let exited = pin!(running.wait(&mut signals));
-            let changed = pin!(changed_variables(arguments, &mut feed, &variables));
+            let exited = pin!(running.wait(&mut signals, &mut forwarded));
+            let changed =
+                pin!(changed_variables(&mut updates, &variables, random_delay(arguments.splay.unwrap_or_default())));
             match select(exited, changed).await {
                 Either::Left((status, _)) => Err(status),
                 Either::Right((changed, _)) => Ok(changed),
@@ -66,17 +73,28 @@ pub(super) async fn run(client: &Client, arguments: &Arguments) -> Result<i32, F
             output::note("configuration changed: restarting the command");
             running.is_restarting = true;
             running.job.send(libc::SIGTERM);
-            let in_time = timeout(STOP_TIMEOUT, running.wait(&mut signals)).await.is_ok();
+            let in_time = timeout(STOP_TIMEOUT, running.wait(&mut signals, &mut forwarded)).await.is_ok();
             if !in_time && !running.is_stopping {
                 running.job.send(libc::SIGKILL);
             }
         }
-        let status = running.wait(&mut signals).await;
+        let status = running.wait(&mut signals, &mut forwarded).await;
         running.job.stop_remaining(STOP_TIMEOUT).await;
         if running.is_stopping {
             return Ok(exit_code(status));
         }
         previous = Some(std::mem::replace(&mut variables, changed));
+    }
+}
+
+/// Waits for a signal that ends confman while no command is running, and returns the exit code. Drops other signals.
+async fn next_stop(signals: &mut Signals, forwarded: &mut Forwarded) -> i32 {
+    loop {
+        match select(pin!(signals.next_stop()), pin!(forwarded.next())).await {
+            Either::Left((name, _)) => return signals::exit_code(name).into(),
+            Either::Right((libc::SIGQUIT, _)) => return 128 + libc::SIGQUIT,
+            Either::Right(_) => {}
+        }
     }
 }
 
@@ -89,17 +107,30 @@ struct Running {
 }
 
 impl Running {
-    fn start(arguments: &Arguments, variables: &Variables) -> Result<Running, Failure> {
-        let job = Job::start(arguments.command(variables)).map_err(|error| arguments.not_started(&error))?;
+    fn start(arguments: &Arguments, variables: &Variables, forwarded: &Forwarded) -> Result<Running, Failure> {
+        let mut command = arguments.command(variables);
+        forwarded.prepare(&mut command);
+        let job = Job::start(command).map_err(|error| arguments.not_started(&error))?;
         Ok(Running { job, is_stopping: false, is_restarting: false })
     }
 
     /// Waits until the command exits, and forwards signals to it.
-    async fn wait(&mut self, signals: &mut Signals) -> ExitStatus {
+    async fn wait(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) -> ExitStatus {
         loop {
-            let request = match select(pin!(self.job.wait()), pin!(signals.next())).await {
+            let signal = match select(pin!(self.job.wait()), select(pin!(signals.next()), pin!(forwarded.next()))).await
+            {
                 Either::Left((status, _)) => return status,
-                Either::Right((request, _)) => request,
+                Either::Right((Either::Left((request, _)), _)) => Either::Left(request),
+                Either::Right((Either::Right((number, _)), _)) => Either::Right(number),
+            };
+            let request = match signal {
+                Either::Left(request) => request,
+                Either::Right(number) => {
+                    // SIGQUIT stops nginx, but Java only prints its threads.
+                    self.is_stopping |= number == libc::SIGQUIT && self.is_restarting;
+                    self.job.send_to_command(number);
+                    continue;
+                }
             };
             self.is_stopping |= match request {
                 // A command that survives the loss of its terminal is a service, and is still restarted on changes.
@@ -121,11 +152,32 @@ fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or_default())
 }
 
-/// Waits until the variables differ from `current`, and returns them. Reports on stderr why they cannot be read.
-async fn changed_variables(arguments: &Arguments, feed: &mut Feed, current: &Variables) -> Variables {
+fn random_delay(splay: Duration) -> Duration {
+    splay.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / 2f64.powi(32))
+}
+
+/// Waits until the variables differ from `current`, and then for `delay`. Returns the newest ones, if they still differ.
+async fn changed_variables(
+    updates: &mut LocalBoxStream<'_, Variables>,
+    current: &Variables,
+    delay: Duration,
+) -> Variables {
+    loop {
+        let mut newest = updates.next().await.expect("the updates never end");
+        if newest != *current && !delay.is_zero() {
+            output::note(&format!("configuration changed: waiting {:.1} s (--splay)", delay.as_secs_f64()));
+            newest = updates.take_until(sleep(delay)).fold(newest, async |_, next| next).await;
+        }
+        if newest != *current {
+            return newest;
+        }
+    }
+}
+
+/// Waits for the next valid variables. Reports on stderr why they cannot be read.
+async fn valid_variables(arguments: &Arguments, feed: &mut Feed) -> Variables {
     loop {
         match next_variables(arguments, feed).await {
-            Ok(variables) if variables == *current => {}
             Ok(variables) => return variables,
             Err(failure) => {
                 output::note(&format!("the command continues with the current configuration: {}", failure.what));
@@ -145,17 +197,42 @@ async fn next_variables(arguments: &Arguments, feed: &mut Feed) -> Result<Variab
         }
     };
     let variables = arguments.variables(&entries)?;
-    check_size(arguments, &variables).await?;
+    check_size(arguments, &variables)?;
     keep(feed, &entries).await;
     Ok(variables)
 }
 
 /// Checks that the system accepts these variables, before the running command is stopped.
-pub(super) async fn check_size(arguments: &Arguments, variables: &Variables) -> Result<(), Failure> {
-    let Ok(trial) = arguments.trial(variables) else { return Ok(()) };
-    match Command::from(trial).kill_on_drop(true).status().await {
+pub(super) fn check_size(arguments: &Arguments, variables: &Variables) -> Result<(), Failure> {
+    let Ok(mut trial) = arguments.trial(variables) else { return Ok(()) };
+    // Without an `await`, during which the process could be reaped as an orphan.
+    match trial.spawn().and_then(|mut child| child.kill().and_then(|()| child.wait())) {
         Err(error) if error.kind() == io::ErrorKind::ArgumentListTooLong => Err(arguments.not_started(&error)),
         // Other errors concern only the trial command.
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn delays_spread_over_the_splay() {
+        let seconds = (0..1000).map(|_| random_delay(Duration::from_secs(4)).as_secs());
+        assert_eq!(std::collections::BTreeSet::from_iter(seconds), [0, 1, 2, 3].into());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_delayed_restart_has_the_newest_variables_and_skips_a_reverted_change() {
+        let variables = |value: &str| Variables::from([("A".to_owned(), value.to_owned())]);
+        let updates =
+            stream::iter([(0, "typo"), (1, "old"), (20, "new"), (5, "newest")]).then(|(pause, value)| async move {
+                sleep(Duration::from_secs(pause)).await;
+                variables(value)
+            });
+        let (mut updates, start) = (updates.chain(stream::pending()).boxed_local(), tokio::time::Instant::now());
+        let changed = changed_variables(&mut updates, &variables("old"), Duration::from_secs(10)).await;
+        assert_eq!((changed, start.elapsed().as_secs()), (variables("newest"), 31));
     }
 }

@@ -5,25 +5,35 @@ use std::ffi::OsString;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use super::feed::{self, FeedOptions, keep};
+use super::names::Names;
 use super::restart;
 use crate::cli::Failure;
 use crate::cli::connection::ReadOptions;
 use crate::client::{Feed, Source, Start};
-use crate::wire::{self, Entry};
+use crate::config::parse_duration;
+use crate::wire::Entry;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     pub(super) source: FeedOptions,
+    /// How keys become the names of variables.
+    #[arg(long, value_name = "STYLE", default_value = "upper")]
+    names: Names,
     /// Keep variables that are already set [default: the entries override them].
     #[arg(long)]
     keep: bool,
     /// Restart the command when the entries change. It gets SIGTERM, and SIGKILL after 10 s.
     #[arg(long)]
     watch: bool,
+    /// Wait a random time up to this long before a restart, so that instances do not restart together.
+    #[arg(long, value_name = "DURATION", requires = "watch")]
+    #[arg(value_parser = |text: &str| parse_duration(text).ok_or("expected a duration like 500ms, 10s or 5m"))]
+    pub(super) splay: Option<Duration>,
     /// The command and its arguments.
     #[arg(trailing_var_arg = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
@@ -32,10 +42,10 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-Sets an environment variable for each entry. Its name is the key in upper case, with _ for every character that is not
-a letter or digit: db.url becomes DB_URL. The command is not started if a key has no valid variable name, or if two
-keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With --watch, confman keeps running, and forwards
-SIGTERM, SIGINT and SIGHUP to the command and the processes that it started.
+Sets an environment variable for each entry. The key db.pool-size becomes DB_POOL_SIZE (upper), db.pool-size (keep),
+db__pool-size (dotnet) or DB_POOLSIZE (spring). The command is not started if a key has no valid variable name, if two
+keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With
+--watch, confman keeps running, forwards signals and reaps orphaned processes.
 
 Examples:
   confman run --namespace payments -- ./payments --port 8080
@@ -68,7 +78,7 @@ impl Arguments {
         let Start { entries, source } = feed::start(feed).await?;
         let variables = self.variables(&entries)?;
         if self.source.cache.is_some() && !matches!(source, Source::Cache { .. }) {
-            restart::check_size(self, &variables).await?;
+            restart::check_size(self, &variables)?;
             keep(feed, &entries).await;
         }
         Ok(variables)
@@ -76,7 +86,10 @@ impl Arguments {
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
     pub fn variables(&self, entries: &[Entry]) -> Result<Variables, Failure> {
-        let mut variables = variables(entries)?;
+        let entries = entries.iter().map(|entry| (entry.key.as_str(), entry.value_type, entry.value.as_str()));
+        let refused =
+            |why| Failure::refused(why).advise("Select other keys with --prefix, or other names with --names");
+        let mut variables = self.names.variables(entries).map_err(refused)?;
         variables.retain(|name, _| !self.keep || std::env::var_os(name).is_none());
         Ok(variables)
     }
@@ -109,20 +122,4 @@ impl Arguments {
             _ => failure,
         }
     }
-}
-
-/// The variables for entries, or an error that lists all keys that cannot be one.
-fn variables(entries: &[Entry]) -> Result<Variables, Failure> {
-    let (mut names, mut variables, mut wrong) = (wire::Variables::default(), Variables::new(), Vec::new());
-    for Entry { key, value_type, value, .. } in entries {
-        let value = value_type.as_text(value).to_owned();
-        match names.add(key, &value) {
-            Ok(name) => _ = variables.insert(name, value),
-            Err(unsayable) => wrong.push(unsayable.why),
-        }
-    }
-    if wrong.is_empty() {
-        return Ok(variables);
-    }
-    Err(Failure::refused(wrong.join("\n")).advise("Select other keys with --prefix"))
 }

@@ -99,11 +99,11 @@ pub(in crate::cli) fn exit_code(name: &str) -> u8 {
     128 + number as u8
 }
 
-fn has_terminal() -> bool {
+pub(in crate::cli) fn has_terminal() -> bool {
     File::open("/dev/tty").is_ok()
 }
 
-fn is_ignored(signal: i32) -> bool {
+pub(in crate::cli) fn is_ignored(signal: i32) -> bool {
     // SAFETY: without a new action, sigaction(2) only fills `current`, which is plain data and valid as zeros.
     let (status, current) = unsafe {
         let mut current: libc::sigaction = std::mem::zeroed();

@@ -1,0 +1,85 @@
+//! The duties of the first process of a container: it forwards signals, and reaps orphaned processes.
+
+use std::future::poll_fn;
+use std::io;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::task::Poll;
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+use crate::cli::signals::{has_terminal, is_ignored};
+
+/// Handlers for the signals that are meant for the command, other than SIGTERM, SIGINT and SIGHUP.
+pub(super) struct Forwarded {
+    handlers: Vec<(i32, Signal)>,
+    /// Those that were ignored when confman started.
+    ignored: Vec<i32>,
+}
+
+impl Forwarded {
+    /// Must be called inside a tokio runtime.
+    pub fn catch() -> io::Result<Forwarded> {
+        let mut numbers =
+            vec![libc::SIGQUIT, libc::SIGUSR1, libc::SIGUSR2, libc::SIGWINCH, libc::SIGALRM, libc::SIGABRT];
+        numbers.extend([libc::SIGURG, libc::SIGIO, libc::SIGVTALRM, libc::SIGPROF, libc::SIGXCPU, libc::SIGXFSZ]);
+        // With a terminal, these have to stop confman itself: see `job.rs`.
+        if !has_terminal() {
+            numbers.extend([libc::SIGTSTP, libc::SIGTTIN, libc::SIGTTOU]);
+        }
+        #[cfg(target_os = "linux")]
+        numbers.extend((libc::SIGRTMIN()..=libc::SIGRTMAX()).chain([libc::SIGPWR, libc::SIGSTKFLT]));
+        let ignored = numbers.iter().copied().filter(|number| is_ignored(*number)).collect();
+        let mut handlers = Vec::new();
+        for number in numbers {
+            match signal(SignalKind::from_raw(number)) {
+                Ok(handler) => handlers.push((number, handler)),
+                // Emulators reserve some real-time signals.
+                Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(Forwarded { handlers, ignored })
+    }
+
+    /// Waits for the next signal, and returns its number.
+    pub async fn next(&mut self) -> i32 {
+        poll_fn(|cx| {
+            let ready =
+                self.handlers.iter_mut().find_map(|(number, it)| it.poll_recv(cx).is_ready().then_some(*number));
+            ready.map_or(Poll::Pending, Poll::Ready)
+        })
+        .await
+    }
+
+    /// Lets a command inherit the ignored signals, which the handlers would prevent.
+    pub fn prepare(&self, command: &mut Command) {
+        let ignored = self.ignored.clone();
+        // SAFETY: this runs between fork and exec. It allocates nothing, and signal(2) is async-signal-safe.
+        unsafe {
+            command.pre_exec(move || {
+                ignored.iter().for_each(|number| _ = libc::signal(*number, libc::SIG_IGN));
+                Ok(())
+            });
+        }
+    }
+}
+
+/// Reaps the children that have exited. Stops at `awaited`, whose status the caller needs.
+pub(super) fn reap_orphans(awaited: Option<libc::pid_t>) {
+    loop {
+        // SAFETY: waitid(2) only fills `info`, which is plain data and valid as zeros. waitpid(2) gets no memory.
+        unsafe {
+            let mut info: libc::siginfo_t = std::mem::zeroed();
+            let status = libc::waitid(libc::P_ALL, 0, &mut info, libc::WEXITED | libc::WNOHANG | libc::WNOWAIT);
+            let pid = info.si_pid();
+            if status != 0
+                || pid == 0
+                || Some(pid) == awaited
+                || libc::waitpid(pid, std::ptr::null_mut(), libc::WNOHANG) <= 0
+            {
+                return;
+            }
+        }
+    }
+}
