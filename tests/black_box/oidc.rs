@@ -155,7 +155,7 @@ secrets = ["prod/{{kubernetes.io.namespace}}"]
         get(&cluster, "me", &pods).json(),
         json!({ "principal": "pods:ann", "grants": [{ "role": "reader", "prefix": "prod/shop" }], "secrets": ["prod/shop"] })
     );
-    assert_eq!(["config/prod/shop", "config/prod/bank"].map(|path| get(&cluster, path, &pods).status), [200, 403]);
+    assert_eq!(["config/prod%2Fshop", "config/prod%2Fbank"].map(|path| get(&cluster, path, &pods).status), [200, 403]);
     let sign_in = get(&cluster, "sign-in", &people).json();
     assert!(sign_in["sendAudience"] == true && sign_in["identityProvider"]["issuer"] == people.issuer, "{sign_in}");
     for issuer in [people.issuer.clone(), format!("{}/", pods.issuer)] {
