@@ -91,6 +91,7 @@ fn assert_restores(text: &str, source: Source, entries: &[Entry]) {
     assert_eq!((problems.text(), lines.len()), (String::new(), entries.len()), "{text}");
     lines.sort_by(|one, other| one.key.cmp(&other.key));
     for (mut line, entry) in lines.into_iter().zip(entries) {
+        line.labels = None;
         existing::fit(&mut line, entry, source);
         assert_eq!(line, Line::from(entry.clone()), "{text}");
     }

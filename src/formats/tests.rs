@@ -140,7 +140,7 @@ fn yaml_and_json_documents() {
             On Boolean "true"
             Hosts Json "[\"a\", 1]"
             None Json "null"
-            line 7: "A b": invalid character ' ' in a key: a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,
+            A b Number "1"
             line 8: duplicate key "Big" in "n": first set on line 3"#]],
     );
     // It is not an export of Azure App Configuration.

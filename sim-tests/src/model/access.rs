@@ -187,7 +187,8 @@ impl Model {
         }
 
         let is_txn = request.op.txn().is_some();
-        let needs_upgrade = request.level() > 1 || (secret.is_some() && request.op.is_write());
+        let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(_)));
+        let needs_upgrade = request.level() > 1 || is_effective_audit || (secret.is_some() && request.op.is_write());
         let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch and `against` are such parameters, and so is an invalid one of the audit log.

@@ -150,6 +150,8 @@ impl Reading<'_> {
         let heir = namespace.filter(|_| self.request.is_effective);
         // The state at the floor decides about older events, and a split may take a former parent away.
         if heir.is_some() && (logs.has_groups() || logs.floor(GroupId::MAIN, u64::MAX).most > 0) {
+            let cut = Cut::from_iter([version]);
+            self.skip_page(Position { read: read.clone(), from: cut.clone(), cut, next: 0 });
             return Ok(());
         }
         let is_own = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);

@@ -73,6 +73,13 @@ impl Reading<'_> {
         (cursor.to_owned(), format!("{:?}", self.request.credential))
     }
 
+    /// Only remembers the cursor of a page.
+    pub(super) fn skip_page(&mut self, position: Position) {
+        if let Some(cursor) = self.told.next_cursor() {
+            self.learned.cursors.insert(self.cursor_key(cursor), position);
+        }
+    }
+
     /// Checks that a page has the next items, and says correctly whether more follow.
     pub(super) fn check_page<'i>(
         &mut self,

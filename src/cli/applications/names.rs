@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::value::RawValue;
 
 use super::run::Variables;
-use crate::wire::{self, ValueType};
+use crate::formats::nesting;
+use crate::wire::{self, Entry, ValueType};
 
 /// Deeper lists and mappings remain JSON.
 const DEPTH_MAX: usize = 64;
@@ -19,16 +20,13 @@ pub(super) enum Names {
 }
 
 impl Names {
-    /// An entry is its key, its type and its value. The error has a line for each key that cannot be a variable.
-    pub fn variables<'a>(
-        self,
-        entries: impl Iterator<Item = (&'a str, ValueType, &'a str)>,
-    ) -> Result<Variables, String> {
+    /// The error has a line for each key that cannot be a variable.
+    pub fn variables(self, entries: &[Entry]) -> Result<Variables, String> {
         let (mut keys, mut variables, mut wrong) = (BTreeMap::new(), Variables::new(), Vec::new());
-        for (key, value_type, value) in entries {
+        for entry @ Entry { key, value_type, value, .. } in entries {
             let mut found = Vec::new();
-            match self.name(key) {
-                Ok(name) if value_type == ValueType::Json => self.expand(name, value, 0, &mut found),
+            match self.name(entry) {
+                Ok(name) if *value_type == ValueType::Json => self.expand(name, value, 0, &mut found),
                 Ok(name) => found.push((name, value.to_owned())),
                 Err(why) => wrong.push(why),
             }
@@ -41,7 +39,7 @@ impl Names {
                     ));
                 } else if let Some(other) = keys.insert(folded, key) {
                     // The rest of the name comes from the value, which may be a secret.
-                    wrong.push(format!("the keys {other:?} and {key:?} would be one variable, {}", self.name(key)?));
+                    wrong.push(format!("the keys {other:?} and {key:?} would be one variable, {}", self.name(entry)?));
                 } else if value.contains('\0') {
                     wrong.push(format!("the value of the key {key:?} has a zero byte, which ends a variable"));
                 }
@@ -52,13 +50,13 @@ impl Names {
         if wrong.is_empty() { Ok(variables) } else { Err(wrong.join("\n")) }
     }
 
-    fn name(self, key: &str) -> Result<String, String> {
+    fn name(self, Entry { key, labels, .. }: &Entry) -> Result<String, String> {
         Ok(match self {
             Names::Keep => key.to_owned(),
             Names::Upper => wire::Variables::name(key)?,
             // With .NET's own separators, a dot belongs to a name: `Logging:LogLevel:Microsoft.AspNetCore`.
             Names::Dotnet if key.contains(':') || key.contains("__") => key.replace(':', "__"),
-            Names::Dotnet => key.replace(['.', '/'], "__"),
+            Names::Dotnet => nesting::names(key, ".", labels.as_ref()).join("__").replace('/', "__"),
             Names::Spring => spring(key),
         })
     }
@@ -108,6 +106,16 @@ fn spring(key: &str) -> String {
 mod tests {
     use super::*;
 
+    fn entry(key: &str, json: &str) -> Entry {
+        Entry { key: key.to_owned(), value_type: ValueType::Json, value: json.to_owned(), ..Entry::default() }
+    }
+
+    #[test]
+    fn a_name_of_a_nested_file_keeps_its_dots_for_dotnet() {
+        let labels = Some([(nesting::LABEL.to_owned(), "2".to_owned())].into());
+        assert_eq!(Names::Dotnet.name(&Entry { labels, ..entry("Log.App.Web", "1") }).unwrap(), "Log__App.Web");
+    }
+
     #[test]
     fn each_style_has_the_names_of_its_programs() {
         let list = r#"[{"a-b.c":"x"},1.10,null]"#;
@@ -120,7 +128,7 @@ mod tests {
             (Names::Spring, "a.\u{540d}", "[]", "A_\u{540d}="),
             (Names::Spring, "a", list, "A_0_AB_C=x A_1=1.10 A_2="),
         ] {
-            let variables = names.variables([(key, ValueType::Json, json)].into_iter()).unwrap();
+            let variables = names.variables(&[entry(key, json)]).unwrap();
             assert_eq!(Vec::from_iter(variables.iter().map(|(name, it)| format!("{name}={it}"))).join(" "), expected);
         }
     }
@@ -130,7 +138,7 @@ mod tests {
         for (names, keys) in
             [(Names::Keep, "a=b"), (Names::Dotnet, "a.b A:B"), (Names::Spring, "a-b ab"), (Names::Spring, "%")]
         {
-            assert!(names.variables(keys.split(' ').map(|key| (key, ValueType::String, ""))).is_err(), "{keys}");
+            assert!(names.variables(&Vec::from_iter(keys.split(' ').map(|key| entry(key, "1")))).is_err(), "{keys}");
         }
     }
 }

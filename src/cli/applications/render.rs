@@ -17,12 +17,14 @@ use super::init::reap_orphans;
 use super::staging::{self, Staged};
 use super::template::Template;
 use crate::base::WallTime;
+use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
 use crate::client::{Client, Feed, Source, Start};
+use crate::formats::layout::Layout;
 use crate::real::Readers;
-use crate::wire::{Entry, FileFormat, FileWriter};
+use crate::wire::Entry;
 
 /// A command that hangs must not stop the updates.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,8 +40,10 @@ pub(in crate::cli) struct Arguments {
     source: FeedOptions,
     /// The format of the file.
     #[arg(long, value_name = "FORMAT", required_unless_present = "template", conflicts_with = "template")]
-    #[arg(value_parser = PossibleValuesParser::new(FileFormat::ALL.map(FileFormat::as_str)))]
+    #[arg(value_parser = PossibleValuesParser::new(Layout::format_names()))]
     format: Option<String>,
+    #[command(flatten)]
+    layout: LayoutOptions,
     /// A MiniJinja template for the file, with the names `entries`, `values` and `namespace`. - is standard input.
     #[arg(long, value_name = "FILE")]
     template: Option<PathBuf>,
@@ -76,6 +80,9 @@ Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the wri
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { source, template, out, watch, options, .. } = arguments;
+    if arguments.layout != LayoutOptions::default() {
+        arguments.layout.of(arguments.format.as_deref().unwrap_or_default())?;
+    }
     if !is_stdout(out) {
         staging::check_regular(out)?;
     } else if *watch || arguments.check.is_some() || arguments.exec.is_some() || arguments.access.is_given() {
@@ -192,10 +199,8 @@ impl Renderer<'_> {
             _ if entries.is_empty() => Err("no entry is selected".to_owned()),
             Some(template) => template.render(namespace, entries),
             None => {
-                let format = self.arguments.format.as_deref().and_then(FileFormat::parse);
-                let mut file = FileWriter::new(format.expect("the command line has a format or a template"));
-                let added = entries.iter().try_for_each(|entry| file.add(&entry.key, entry.value_type, &entry.value));
-                added.map(|()| file.finish()).map_err(|unsayable| unsayable.why)
+                let format = self.arguments.format.as_deref().expect("the command line has a format or a template");
+                self.arguments.layout.of(format)?.write(entries, usize::MAX).map_err(|unsayable| unsayable.why)
             }
         };
         let refused = |why: &str| Failure::refused(format!("cannot render {namespace}: {why}"));

@@ -86,7 +86,6 @@ impl Arguments {
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
     pub fn variables(&self, entries: &[Entry]) -> Result<Variables, Failure> {
-        let entries = entries.iter().map(|entry| (entry.key.as_str(), entry.value_type, entry.value.as_str()));
         let refused =
             |why| Failure::refused(why).advise("Select other keys with --prefix, or other names with --names");
         let mut variables = self.names.variables(entries).map_err(refused)?;

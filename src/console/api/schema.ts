@@ -154,8 +154,11 @@ export interface components {
             erased?: string[];
             /** @description The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after 4 MiB of such values. */
             inherited?: {
-                /** @description The namespace that stores it. */
-                from: components["schemas"]["Revision"];
+                /**
+                 * @description The namespace that stores it.
+                 * @example shop
+                 */
+                from: string;
                 /** @description Absent: the entry keeps the labels that it has. */
                 labels?: {
                     [key: string]: string;
@@ -458,10 +461,7 @@ export interface components {
             confirmWithin?: string;
             /** @description The entries whose operations stay as they are, so that secrets need not be sent again. */
             keep?: components["schemas"]["EntryName"][];
-            /**
-             * @description As in a transaction. The old and new values may have 4 MiB together. By default [].
-             * @example []
-             */
+            /** @description As in a transaction. The old and new values may have 4 MiB together. */
             ops?: components["schemas"]["TxnOp"][];
             /**
              * Format: date-time
@@ -752,7 +752,7 @@ export interface components {
             scope: string;
         };
         /**
-         * @description No segment between its slashes is empty, `.` or `..`. A `/` is `%2F` in a URL.
+         * @description Up to 512 bytes of printable characters. No segment between its slashes is empty, `.` or `..`. A `/` is `%2F` in a URL.
          * @example db/url
          */
         Key: string;
@@ -1005,7 +1005,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
@@ -1410,6 +1410,8 @@ export interface components {
         /** @description How a browser can sign in, besides with an API key. */
         SignIn: {
             identityProvider?: components["schemas"]["IdentityProvider"];
+            /** @description True if the authorization request needs the parameter `audience`. */
+            sendAudience?: boolean;
         };
         /** @description A message to give up. */
         SkipMessageRequest: {

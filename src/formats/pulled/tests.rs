@@ -53,7 +53,7 @@ fn a_pulled_file_is_readable() {
 
 #[test]
 fn mistakes_in_a_pulled_file_are_named_with_their_lines() {
-    let text = "confman: namespace/v1\nentries:\n  a: {b: 1}\n  a.b: 2\n  n: x\n  bad key: 1\n  s: 1\n  l: 1\n  good: 1\n\
+    let text = "confman: namespace/v1\nentries:\n  a: {b: 1}\n  a.b: 2\n  n: x\n  bad//key: 1\n  s: 1\n  l: 1\n  good: 1\n\
                 types:\n  n: number\n  gone: json\nlabels:\n  other: {a: b}\n  l: {a b: c}\nsecrets: [s]\nparents: [../x]\npolicy: 1\n";
     let Parsed { problems, lines, numbers, .. } = parse(text);
     let found = Vec::from_iter(problems.iter().map(|(line, _)| line));

@@ -213,14 +213,14 @@ fn what_cannot_be_a_file_is_said() {
         GET /api/v1/config/n?format=env&prefix=z ["X-API-Key: cm_reader_secret_000"]  -> 422 invalid-value: cannot be written as env: the value of the key "zero" has a zero byte, which ends a variable. Use another format, or leave it out with prefix or type
         GET /api/v1/config/n?format=yaml ["X-API-Key: cm_reader_secret_000"]  -> 422 invalid-value: cannot be written as yaml: the value of the key "twice" has an object with two members of one name. Use another format, or leave it out with prefix or type
         GET /api/v1/config/n?format=json ["X-API-Key: cm_reader_secret_000"]  -> 200
-        GET /api/v1/config/n?format=toml ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: format is one of env, dotenv, properties, yaml, json; without it the answer is a list
-        GET /api/v1/config/n?format=raw ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: format is one of env, dotenv, properties, yaml, json; without it the answer is a list
+        GET /api/v1/config/n?format=toml ["X-API-Key: cm_reader_secret_000"]  -> 422 invalid-value: cannot be written as this file: the value of the key "twice" has an object with two members of one name. Use another format, or leave it out with prefix or type
+        GET /api/v1/config/n?format=raw ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: format is one of env, dotenv, properties, yaml, json, toml
         GET /api/v1/config/n?format=env&limit=5 ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a file has no pages: omit either format or limit
         GET /api/v1/config/n?format=env&cursor=x ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a file has no pages: omit either format or cursor
         GET /api/v1/config/n?format=env&fields=key ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a file has no pages: omit either format or fields
         GET /api/v1/config/n?format=yaml ["X-API-Key: cm_reader_secret_000", "Accept: application/json"]  -> 406 not-acceptable: the response is application/yaml: send Accept: application/yaml, or no Accept header
         GET /api/v1/config/n ["X-API-Key: cm_reader_secret_000", "Accept: application/yaml"]  -> 406 not-acceptable: the response is application/json: send Accept: application/json, or no Accept header
-        GET /api/v1/config/n ["X-API-Key: cm_reader_secret_000", "Accept: image/png"]  -> 406 not-acceptable: the response is application/json or application/yaml or text/plain or text/x-java-properties: send Accept: application/json, or no Accept header
+        GET /api/v1/config/n ["X-API-Key: cm_reader_secret_000", "Accept: image/png"]  -> 406 not-acceptable: the response is application/json or application/yaml or application/toml or text/plain or text/x-java-properties: send Accept: application/json, or no Accept header
     "#]]
     .assert_eq(&table);
     assert_eq!(rest.get("/api/v1/config/n?format=env").json()["keys"], serde_json::json!(["db-url", "db.url"]));

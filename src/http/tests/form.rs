@@ -63,7 +63,7 @@ fn malformed_requests_are_told_what_is_wrong() {
         GET /api/v1/config/a%20b/k ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -
         GET /api/v1/config/a/b%2F%2Fc ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a key has no empty, '.' or '..' segment, and no '/' at its end
         GET /api/v1/config/a/-/../k ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: a key has no empty, '.' or '..' segment, and no '/' at its end
-        GET /api/v1/config/a/k?colour=red ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: unknown query parameter "colour": this path accepts at, effective, reveal, format, consistency, minVersion, timeout, onStale
+        GET /api/v1/config/a/k?colour=red ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: unknown query parameter "colour": this path accepts at, effective, reveal, resolve, format, consistency, minVersion, timeout, onStale
         GET /api/v1/config/a/k?minVersion=5:42 ["X-API-Key: cm_reader_secret_000"]  -> 409 version-unknown: 5:42 is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it
         GET /api/v1/config/a/k?consistency=linearizable ["X-API-Key: cm_reader_secret_000"]  -> 404 not-found: the entry does not exist: create it with PUT, or list the keys of the namespace with GET
         GET /api/v1/config/a/k?consistency=strong ["X-API-Key: cm_reader_secret_000"]  -> 400 invalid-request: consistency is eventual, read-your-writes or linearizable
