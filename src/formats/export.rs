@@ -80,8 +80,7 @@ fn ini(entries: &[Entry]) -> Result<String, String> {
     for entry in entries {
         let (key, value) = (&entry.key, text(entry));
         let (section, name) = key.split_once('.').filter(|(section, _)| !section.is_empty()).unwrap_or(("", key));
-        let is_plain = |c: char| c.is_alphanumeric() || "._~@/-[]+,%*".contains(c);
-        if !is_ini_name(name) || section.contains(']') || !key.chars().all(is_plain) {
+        if !is_ini_name(name) || section.contains(']') || key.contains(':') || super::is_unusual(key) {
             return Err(format!("the key {key:?} is not a valid name in an INI file"));
         }
         let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));

@@ -132,6 +132,22 @@ impl Leaf {
         Leaf::new(line, key, value.map(|text| (ValueType::String, text)))
     }
 
+    /// Nearly any text is a valid key, so the rules for keys do not find a mistyped line. It may have a password.
+    fn unless_mistyped(mut self, source: Source) -> Leaf {
+        let (key, is_null) = (&self.key, self.value.as_ref().is_ok_and(|(_, value)| value == "null"));
+        let is_odd = match source {
+            Source::Env if is_unusual(key) => {
+                self.value = self.value.and(Err("invalid character in the name of a variable".to_owned()));
+                false
+            }
+            Source::Ini => is_unusual(key),
+            Source::Properties => key.starts_with(['"', '\'', '{', '<', '>', ';']),
+            Source::Yaml => is_null && key.contains('='),
+            _ => false,
+        };
+        self.doubted(is_odd.then_some("the name has unusual characters: check that this line is a setting"))
+    }
+
     fn doubted(mut self, why: Option<&'static str>) -> Leaf {
         self.doubts.extend(why.map(|why| (self.line, why)));
         self
@@ -151,7 +167,15 @@ pub(crate) fn read(
         return read_as(source, name, text, destination);
     }
     let source = detect(name, text)?;
-    read_as(source, name, text, destination).map_err(|unreadable| {
+    let is_guessed = detect::by_name(name).is_none() && matches!(source, Source::Yaml | Source::Properties);
+    // The error message of a program, like `Error from server: no`, is valid in these formats.
+    let unless_prose = |parsed: Parsed| match parsed.lines.iter().position(|line| line.key.contains(' ')) {
+        Some(n) if is_guessed && !parsed.is_nested && parsed.settings.is_none() => {
+            Err(problems::refuse(parsed.numbers[n], "this looks like a sentence, and not like a setting"))
+        }
+        _ => Ok(parsed),
+    };
+    read_as(source, name, text, destination).and_then(unless_prose).map_err(|unreadable| {
         if detect::by_name(name) == Some(source) || unreadable.option.is_some() {
             return unreadable;
         }
@@ -207,7 +231,9 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     // A flat file says nothing about the nesting of its keys.
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
     let mut items = Vec::new();
-    for Leaf { line: number, key, value, labels, doubts, origin } in leaves {
+    for Leaf { line: number, key, value, labels, doubts, origin } in
+        leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))
+    {
         let key = format!("{}{key}", to.prefix);
         doubts.into_iter().for_each(|(line, why)| parsed.warnings.add(line, format!("{key:?}: {why}")));
         let (mut problem, labels) = (value.as_ref().err().cloned(), labels.filter(|_| !is_flat));
@@ -298,6 +324,11 @@ impl Parsed {
         self.problems.sort();
         self.warnings.sort();
     }
+}
+
+/// Whether a key has other characters than letters, digits and common separators.
+fn is_unusual(key: &str) -> bool {
+    !key.chars().all(|c| c.is_alphanumeric() || "._~:@/-[]+,".contains(c))
 }
 
 /// A text as one word of a command that a message suggests.

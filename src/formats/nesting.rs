@@ -8,14 +8,15 @@ use crate::wire::Labels;
 
 pub(crate) const LABEL: &str = "nested.joined";
 
-/// The names of a key. Without a label, no name is empty.
+/// The names of a key. Without a label, no name is empty, and brackets like `m[a.b]` stay together.
 pub(crate) fn names<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> Vec<&'a str> {
     let joined = labels.and_then(|labels| labels.get(LABEL));
     let joined = joined.map(|all| Vec::from_iter(all.split(',').filter_map(|n| n.trim().parse::<usize>().ok())));
     let (mut names, mut start) = (Vec::new(), 0);
     for (n, (at, _)) in (1..).zip(key.match_indices(separator)) {
         let end = at + separator.len();
-        if joined.as_ref().map_or(start < at && end < key.len(), |joined| !joined.contains(&n)) {
+        let is_in_brackets = key[..at].rfind('[') > key[..at].rfind(']') && key[end..].contains(']');
+        if joined.as_ref().map_or(start < at && end < key.len() && !is_in_brackets, |joined| !joined.contains(&n)) {
             names.push(&key[start..at]);
             start = end;
         }
@@ -31,8 +32,10 @@ pub(super) fn label(key: &str, separator: &str, start: usize, ends: &[usize]) ->
     }
     let joined = (1..).zip(key.match_indices(separator)).filter(|(_, (at, _))| *at >= start && !ends.contains(at));
     let joined = Vec::from_iter(joined.map(|(n, _): (usize, _)| n.to_string())).join(",");
-    if joined.len() > LABEL_VALUE_CHARS_MAX {
-        return Err("its names have too many separators to be nested again");
+    if joined.len() > LABEL_VALUE_CHARS_MAX
+        || key.match_indices(separator).filter(|(at, _)| ends.contains(at)).count() < ends.len()
+    {
+        return Err("with this separator, its names cannot be nested again");
     }
     let labels = Labels::from([(LABEL.to_owned(), if joined.is_empty() { "0".to_owned() } else { joined })]);
     Ok((names(key, separator, Some(&labels)) != names(key, separator, None)).then_some(labels))

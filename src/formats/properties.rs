@@ -36,6 +36,9 @@ pub(super) fn documents(from: &str) -> Vec<Vec<Leaf>> {
         let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(skipped);
         let invalid = || r"invalid \u escape: expected four hexadecimal digits of a character".to_owned();
         leaves.push(match unescaped(key) {
+            Some(key) if super::is_unusual(&key) && !rest.starts_with(['=', ':']) => {
+                Leaf::text(number, key, Err("a name with such characters requires = after it".to_owned()))
+            }
             Some(key) => Leaf::text(number, key, unescaped(value).ok_or_else(invalid)),
             None => Leaf::text(number, key.to_owned(), Err(invalid())),
         });

@@ -288,7 +288,7 @@ fn exports_of_confman() {
         (r#"["n","c","string","x"]"#, "expected a JSON object"),
         (r#"{"namespace":"n","key":"c","type":"number","value":"x"}"#, "invalid value for its type"),
         (r#"{"namespace":"n","key":"../c","value":"x"}"#, "a key has no empty, '.' or '..' segment"),
-        (r#"{"namespace":"n","key":"c{0}","value":"x"}"#, "invalid character '{'"),
+        (r#"{"namespace":"n","key":"c\t","value":"x"}"#, "invalid character U+0009"),
         (&plain.replace('x', &"x".repeat(VALUE_BYTES_MAX + 1)), "the limit is 1048576"),
         (good, "first set on line 1"),
     ] {
@@ -335,4 +335,20 @@ fn a_pasted_private_key_does_not_become_names() {
     }
     let whole = parsed(".env", &format!("HEAD=-----BEGIN PRIVATE KEY-----\nKEY='{pem}'\n"));
     assert!(whole.starts_with("HEAD String") && whole.contains("KEY String"), "{whole}");
+}
+
+#[test]
+fn a_mistyped_line_does_not_become_a_key_silently() {
+    for (name, text, says) in [
+        ("piped", "Error from server (NotFound): x\n", "looks like a sentence"),
+        ("a.env", "PASSWORD: aHVudGVyMg==\n", "invalid character"),
+        ("a.properties", "password=\n S3cr$t!x\n", "requires ="),
+        ("a.properties", "\"a\": 1,\n", "unusual characters"),
+        ("a.ini", "Note that this is: prose\n", "unusual characters"),
+        ("a.yaml", "a: {y=2}\n", "unusual characters"),
+    ] {
+        let parsed = read(Some(Path::new(name)), text, None, &Destination::namespace("n"));
+        let told = parsed.map_or_else(|error| error.what, |it| it.problems.text() + &it.warnings.text());
+        assert!(told.contains(says), "{text}: {told}");
+    }
 }

@@ -62,7 +62,7 @@ fn an_import_of_an_export_changes_nothing_or_the_export_says_so() {
     // A changed member changes the one entry.
     assert_eq!(user.import("a.yaml", "limits:\n  per day: 5\n", &[], 0).0, "updated\tapp\tlimits\n");
     assert_eq!(user.get("limits"), r#"{"per day":5}"#);
-    assert!(user.import("a.yaml", "other:\n  per day: 5\n", &[], 2).1.contains("line 2"));
+    assert!(user.import("a.yaml", "other:\n  per//day: 5\n", &[], 2).1.contains("line 2"));
     // An entry that is null is replaced by its members.
     assert_eq!(user.import("a.yaml", "nothing:\n  a: 5\n", &[], 0).0, "created\tapp\tnothing.a\n");
     let notes = user.import("a.properties", "limits.a=5\nready=maybe\n", &[], 0).1;

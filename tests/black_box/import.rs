@@ -121,7 +121,7 @@ fn a_yaml_file_is_imported_and_its_invalid_entries_are_listed() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("application.yaml");
     // With a byte order mark and CRLF, as Windows editors save it.
-    let text = "\u{feff}db:\r\n  url: postgres://db-1\r\n  pool: 10\r\nroutes?0: x\r\n";
+    let text = "\u{feff}db:\r\n  url: postgres://db-1\r\n  pool: 10\r\nroutes//0: x\r\n";
     std::fs::write(&path, text).expect("a file");
     let import = |options: &[&str]| {
         let arguments = [&["import", path.to_str().expect("UTF-8"), "--namespace", "app"], options].concat();
@@ -129,7 +129,7 @@ fn a_yaml_file_is_imported_and_its_invalid_entries_are_listed() {
     };
     let refused = import(&[]);
     let error = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(refused.status.code() == Some(2) && error.contains("line 4: ") && error.contains("'?'"), "{error}");
+    assert!(refused.status.code() == Some(2) && error.contains("line 4: ") && error.contains("segment"), "{error}");
     assert_eq!(listed(&cluster), 0);
     let done = import(&["--skip-invalid", "--prefix", "p/"]);
     assert_eq!(String::from_utf8_lossy(&done.stdout), "created\tapp\tp/db.url\ncreated\tapp\tp/db.pool\n");

@@ -212,7 +212,6 @@ fn way_back(
         Source::Json if parsed.is_nested => "json --nested",
         Source::Yaml if parsed.is_nested => "yaml --nested",
         source @ (Source::Json | Source::Yaml | Source::Toml | Source::Properties) => source.name(),
-        Source::Ini if separator == "." => "ini",
         _ => return None,
     };
     let mut line = format!("confman export {namespace} --format {format}");

@@ -308,10 +308,16 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
     // The content to set, the type that the entry loses, and whether it was plain.
     let prepare = async |client: &Client| -> Result<(NewValue, Option<ValueType>, bool), Failure> {
-        let is_needed = value_type.is_none() || *secret || (labels.is_none() && key.contains('.'));
+        let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_']);
         let mut old = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
-        // An override stays at its place in a nested file.
-        let inherited = old.take_if(|old| old.from.is_some()).and_then(|it| nesting::adopted(None, it.labels.as_ref()));
+        // An override, and an entry with other labels, stay at their place in a nested file.
+        let loses_place = |old: &&Entry| match &labels {
+            Some(labels) => !labels.is_empty() && !labels.contains_key(nesting::LABEL),
+            None => old.from.is_some(),
+        };
+        let with_place =
+            old.as_ref().filter(loses_place).and_then(|old| nesting::adopted(labels.as_ref(), old.labels.as_ref()));
+        old.take_if(|old| old.from.is_some());
         let (value_type, lost_type) = match (value_type, old.as_ref().map(|old| old.value_type).unwrap_or_default()) {
             (Some(given), _) => (*given, None),
             (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
@@ -320,7 +326,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
         let new = NewValue {
             value: typed(value_type).to_owned(),
             value_type,
-            labels: labels.clone().or(inherited),
+            labels: with_place.or_else(|| labels.clone()),
             secret: secret.then_some(true),
         };
         let was_plain = match old {

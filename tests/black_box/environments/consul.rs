@@ -125,7 +125,7 @@ fn both_apis_see_the_same_entries() {
     kv.put("t/folder/", "");
     for (request, body, status, part) in [
         ("PUT kv/t/binary", &b"\xff"[..], 400, "not UTF-8"),
-        ("PUT kv/t/a%20b", b"", 400, "invalid character"),
+        ("PUT kv/t/a%09b", b"", 400, "invalid character"),
         ("PUT kv/t/-/a", b"", 400, "the name of this entry is t/a"),
         ("PUT kv/t/folder/", b"x", 400, "a folder"),
         ("PUT kv/t/a?acquire=1", b"", 501, "no locks"),
@@ -138,7 +138,7 @@ fn both_apis_see_the_same_entries() {
     ] {
         kv.says(request, body, status, part);
     }
-    for path in ["t/fa%C3%A7ade", "t/folder/", "t/none?raw", "t/%00?recurse", "t/a%20b/?keys"] {
+    for path in ["t/fa%C3%A7ade", "t/folder/", "t/none?raw", "t/%00?recurse", "t/a%09b/?keys"] {
         let answer = kv.send(&format!("GET kv/{path}"), "");
         assert_eq!((answer.status, answer.body.len(), index(&answer) > 0), (404, 0, true), "{path}");
     }

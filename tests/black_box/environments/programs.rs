@@ -37,6 +37,7 @@ fn the_command_that_an_import_names_gives_the_file_back() {
     }
     admin.inherit("prod", &["dots"]).expect(201);
     run(&cluster, "set prod Log.Level.App.Web c");
+    run(&cluster, "set prod Log.Level.App.Web c --label team:web");
     document["Log"]["Level"]["App.Web"] = json!("c");
     assert_eq!(admin.get("config/prod?format=json&nested=true&effective=true&required=true"), document);
     assert_eq!(admin.ask("GET config/prod?format=toml").body, "[Log.Level]\n\"App.Web\" = \"c\"\n");
@@ -69,7 +70,7 @@ fn any_printable_key_passes_through_routes_and_formats() {
     run(&cluster, &format!("apply {} --prune --yes", folder.path().display()));
     assert_eq!(admin.get("config/app")["items"], before);
     admin.verify_audit();
-    admin.says("set app a\u{202e}b 1", 3, "U+202E");
+    admin.says("set app a\u{202e}b 1", 2, "U+202E");
 }
 
 #[test]
@@ -100,7 +101,7 @@ fn references_resolve_in_the_effective_namespace_within_the_rights_of_the_reader
     assert_eq!(printed(&admin, "get prod url"), "db://${host}/$${x}");
     assert!(!admin.ask("GET config/prod?resolve=true&reveal=false").expect(200).body.contains("sesame"));
 
-    let grants = json!([{ "role": "reader", "namespace": "prod" }]);
+    let grants = json!([{ "role": "reader", "prefix": "prod" }]);
     let reader = User::with(&cluster, json!({ "name": "app", "grants": grants, "secrets": ["prod"] }));
     assert_eq!(reader.get("config/prod?resolve=true")["withheld"], json!(["login"]));
     refused(reader.ask("GET config/prod?resolve=true&format=json"), 403, "forbidden");

@@ -18,7 +18,7 @@ fn migrate(cluster: &Cluster) -> String {
     let items =
         ["config/shop/db/host", "config/other/x", "top"].map(|key| json!({ "key": key, "flags": 0, "value": "aA==" }));
     assert_eq!(User::admin(cluster).run("import", &json!(items).to_string()).0, 0);
-    User::with(cluster, json!({ "name": "shop", "grants": [{ "role": "reader", "namespace": "config/shop" }] })).key
+    User::with(cluster, json!({ "name": "shop", "grants": [{ "role": "reader", "prefix": "config/shop" }] })).key
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn the_java_client_of_spring_cloud_config_gets_its_sources() {
         ("Accept-Charset", "utf-8"),
         ("Authorization", &basic),
     ];
-    for path in ["spring/shop/default", "spring/shop/prod,eu/main"] {
+    for path in ["spring/-/shop/default", "spring/-/shop/prod,eu/main"] {
         assert_eq!(get(&cluster, path, &headers).expect(200).json()["propertySources"][0]["source"]["pool.size"], "5");
     }
 }

@@ -52,7 +52,7 @@
 <   "requestId": "<request id>"
 < }
 
-> leader reader GET /api/v1/config/a/%C3%A4
+> leader reader GET /api/v1/config/a/%C2%A0
 < 400 Bad Request
 < content-type: application/problem+json
 <
@@ -60,8 +60,8 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "invalid character 'ä' in a key: a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,",
-<   "instance": "/api/v1/config/a/%C3%A4",
+<   "detail": "invalid character U+00A0 in a key: a key has no control, invisible or direction characters",
+<   "instance": "/api/v1/config/a/%C2%A0",
 <   "requestId": "<request id>"
 < }
 
@@ -73,7 +73,7 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "invalid character '\\0' in a key: a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,",
+<   "detail": "invalid character U+0000 in a key: a key has no control, invisible or direction characters",
 <   "instance": "/api/v1/config/a/b%00c",
 <   "requestId": "<request id>"
 < }
@@ -113,7 +113,7 @@ A namespace of nine segments, a segment of 65 characters, a key of 513.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,",
+<   "detail": "a key has 1 to 512 bytes",
 <   "instance": "/api/v1/config/a/kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk",
 <   "requestId": "<request id>"
 < }

@@ -8,7 +8,7 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "unknown query parameter \"colour\": this path accepts at, effective, reveal, format, consistency, minVersion, timeout, onStale",
+<   "detail": "unknown query parameter \"colour\": this path accepts at, effective, reveal, resolve, format, consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
 <   "unknownParameter": "colour"

@@ -38,11 +38,11 @@
 < HEAD /api/v1/cluster/members/{node} (reader): 200 400 401 403 404 406 408 429 431 500 503
 < PUT /api/v1/cluster/members/{node} (admin): 200 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
 < POST /api/v1/cluster/members/{node}/replace (admin): 201 202 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
-< GET /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 406 408 409 410 412 413 422 429 431 500 503
-< HEAD /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 406 408 409 410 412 413 422 429 431 500 503
+< GET /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 413 422 429 431 500 503
+< HEAD /api/v1/config/{namespace} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 413 422 429 431 500 503
 < DELETE /api/v1/config/{namespace}/{key} (admin): 204 307 400 401 403 404 408 409 412 422 429 431 500 503 504 507
-< GET /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
-< HEAD /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 422 429 431 500 503
+< GET /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 413 422 429 431 500 503
+< HEAD /api/v1/config/{namespace}/{key} (reader): 200 304 307 400 401 403 404 406 408 409 410 412 413 422 429 431 500 503
 < PUT /api/v1/config/{namespace}/{key} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < POST /api/v1/config/{namespace}/{key}/erase (admin): 200 307 400 401 403 404 406 408 409 422 429 431 500 503 504 507
 < GET /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503

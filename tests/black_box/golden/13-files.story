@@ -358,7 +358,7 @@ The namespace as a file.
 <
 < {}
 
-> leader reader GET /api/v1/config/files?format=toml
+> leader reader GET /api/v1/config/files?format=xml
 < 400 Bad Request
 < content-type: application/problem+json
 <
@@ -366,7 +366,7 @@ The namespace as a file.
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "format is one of env, dotenv, properties, yaml, json; without it the answer is a list",
+<   "detail": "format is one of env, dotenv, properties, yaml, json, toml",
 <   "instance": "/api/v1/config/files",
 <   "requestId": "<request id>"
 < }

@@ -59,14 +59,15 @@
 < }
 
 > leader reader GET /api/v1/config/a/ä
-< 400 Bad Request
+< 404 Not Found
 < content-type: application/problem+json
+< x-confman-version: <r1>
 <
 < {
-<   "type": "https://confman/errors/invalid-request",
-<   "title": "Invalid request",
-<   "status": 400,
-<   "detail": "invalid character 'ä' in a key: a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,",
+<   "type": "https://confman/errors/not-found",
+<   "title": "Not found",
+<   "status": 404,
+<   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/ä",
 <   "requestId": "<request id>"
 < }

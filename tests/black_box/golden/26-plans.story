@@ -64,7 +64,7 @@
 > leader reader POST /api/v1/plans
 > Content-Type: application/json
 >
-> {"namespace":"plan-prod","file":{"name":"app.yaml","text":"port: http\nbad key: 1\n"}}
+> {"namespace":"plan-prod","file":{"name":"app.yaml","text":"port: http\nbad//key: 1\n"}}
 < 200 OK
 < cache-control: no-store
 < content-type: application/json
@@ -107,7 +107,7 @@
 <   "problems": [
 <     {
 <       "kind": "file",
-<       "message": "\"bad key\": invalid character ' ' in a key: a key has 1 to 512 characters of A-Z a-z 0-9 . _ ~ : @ / - [ ] + ,",
+<       "message": "\"bad//key\": a key has no empty, '.' or '..' segment, and no '/' at its end",
 <       "namespace": "plan-prod",
 <       "line": 2
 <     }
