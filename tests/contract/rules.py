@@ -9,7 +9,7 @@ import urllib.parse
 
 import schemathesis
 from hypothesis import strategies
-from schemathesis.core.failures import ServerError
+from schemathesis.core.failures import AcceptedNegativeData, ServerError
 from schemathesis.openapi.checks import RejectedPositiveData
 
 # The form of version tokens. The document has a name for it and no pattern, since clients are not to look into them.
@@ -74,6 +74,9 @@ def filter_failure(context, failure, case, response):
     if any(value in (None, "", ".", "..") for value in (case.path_parameters or {}).values()):
         return False
     kind = kind_of(response)
+    # A parameter that is too long can make the whole request too long, and that refuses it just as well.
+    if isinstance(failure, AcceptedNegativeData):
+        return response.status_code != 431
     # An answer to HEAD has no body that would say which problem it is. The same GET is judged by that.
     is_head = case.method == "HEAD"
     if isinstance(failure, ServerError):

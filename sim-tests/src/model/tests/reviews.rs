@@ -10,7 +10,7 @@ impl Run {
     }
 
     fn with_policy(policy: Value) -> Run {
-        Run::new().sends(Plain::put("/api/v1/policies/n", policy), 8)
+        Run::new().sends(Plain::put("/api/v1/policies/n", policy).asking("force", [true]), 8)
     }
 
     /// The change request "c" sets the entry, and has the digest "d" from 1:9.
