@@ -12,6 +12,9 @@ mod service;
 #[cfg(test)]
 pub(crate) mod testing;
 
+pub(crate) use groups::instances::{
+    Candidate, Census, End, Followed, Health, InstanceKey, Rejected, Report, RolloutView, Running,
+};
 pub use groups::{
     EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, KeyStatus, OpenState, Readied, ResourcePage,
     ResourceQuery, SentState, Tree, Wanted,
@@ -31,11 +34,14 @@ pub use replica::read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, 
 pub use replica::vault::{Keys, Vault};
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
+pub(crate) use service::delivery::Unreadable;
 pub use service::disclosure::{Audience, Disclosure, Hidden};
 pub use service::feed::{Feed, Message};
 pub(crate) use service::hook_credentials::OpenHook;
 pub use service::hooks::Pending;
-pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
+pub(crate) use service::reader::{
+    Client, Disclosed, InstancePage, Poll, Polled, ReadOptions, Reader, Refusal, ResourceFilter,
+};
 pub(crate) use service::references::{BrokenReference, Resolved};
 pub use service::submit::{Submission, SubmitError};
 pub(crate) use service::warnings::{Written, plain_over_secret};

@@ -9,7 +9,7 @@ use crate::base::{LogId, sha256};
 use crate::host::{KeyRange, StoreError};
 use crate::keys::{RowError, Space, Steps, audit, changes, config, dedup, history, resources};
 use crate::model::{
-    ApprovalTerms, ChangeRequest, ChangeState, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource,
+    ChangeAnnex, ChangeRequest, ChangeState, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource,
     StoredOutcome, View, encode_annexed,
 };
 
@@ -61,10 +61,10 @@ impl Overlay<'_> {
         }
         for row_key in self.changes_of(namespace, key)? {
             let record = self.decoded(&row_key, resources::decode)?;
-            let (mut change, terms): (_, ApprovalTerms) = record.annexed();
+            let (mut change, annex): (_, ChangeAnnex) = record.annexed();
             let is_pending = change.state.is_pending();
             eraser.change(&mut change, is_pending);
-            self.write(row_key, Some(resources::encode(&Record { body: encode_annexed(&change, &terms), ..record })))?;
+            self.write(row_key, Some(resources::encode(&Record { body: encode_annexed(&change, &annex), ..record })))?;
         }
         self.erase_receipts(&mut eraser)
     }

@@ -30,7 +30,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use self::access::{key, keyring, profile, tls};
-use self::applications::{render, run, watch};
+use self::applications::{instances, render, run, watch};
 use self::backups::{backup, inspect, restore};
 use self::bulk::{export, folder, import, promote};
 use self::cluster::{bench, group, members, status};
@@ -113,6 +113,8 @@ enum Command {
     Run(run::Arguments),
     /// Keep a file up to date with the entries of a namespace.
     Render(render::Arguments),
+    /// Show which instances run the current values of a namespace.
+    Instances(instances::Arguments),
     /// Show who changed what and when.
     Audit(audit::Arguments),
     /// List, create, update and delete namespaces.
@@ -197,6 +199,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Apply(arguments) => folder::apply(&arguments),
         Command::Watch(arguments) => watch::run(&arguments),
         Command::Run(arguments) => run::run(&arguments),
+        Command::Instances(arguments) => instances::run(&arguments),
         Command::Render(arguments) => render::run(&arguments),
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Namespaces(arguments) => namespaces::run(&arguments),

@@ -1,11 +1,15 @@
-//! The format of the cache: JSON with the entries, where they are from, and a checksum.
+//! The cache: JSON with the entries, where they are from, and a checksum.
+
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 
 use super::feed::Selection;
+use super::{Client, LiveError};
 use crate::base::WallTime;
+use crate::host::CacheFile;
 use crate::wire::Entry;
 
 #[derive(Serialize, Deserialize)]
@@ -46,6 +50,47 @@ pub(super) struct Provenance {
     pub response_time_ms: u64,
     /// The number of starts since then that have waited in vain for a current node.
     pub timeouts: u32,
+}
+
+/// Where some entries are from.
+#[derive(Clone)]
+pub(super) struct Origin {
+    pub provenance: Provenance,
+    /// If the node was stale: the last time at which they were definitely current.
+    pub current_at: Option<WallTime>,
+}
+
+pub(super) struct CacheWriter {
+    pub file: Arc<dyn CacheFile>,
+    pub keeps_secrets: bool,
+}
+
+impl CacheWriter {
+    /// An error is a warning.
+    pub async fn write(
+        &self,
+        client: &Client,
+        selection: &Selection,
+        entries: &[Entry],
+        origin: Origin,
+    ) -> Result<(), LiveError> {
+        let Origin { provenance, current_at } = origin;
+        let written_at = if provenance.is_stale { current_at } else { Some(client.inner.host.clock.wall()) };
+        // A start from the cache has to tell the age of the entries.
+        let Some(written_at) = written_at else { return Ok(()) };
+        let (secrets, entries): (Vec<Entry>, Vec<Entry>) =
+            entries.iter().cloned().partition(|entry| entry.secret && !self.keeps_secrets);
+        let cached = Cached {
+            addresses: client.inner.config.addresses().to_vec(),
+            selection: selection.clone(),
+            written_at,
+            provenance,
+            entries,
+            withheld: secrets.into_iter().map(|entry| entry.key).collect(),
+        };
+        self.file.replace(cached.encode()).await.map_err(|error| LiveError::CacheNotWritten(error.to_string()))?;
+        if cached.withheld.is_empty() { Ok(()) } else { Err(LiveError::SecretsNotCached(cached.withheld)) }
+    }
 }
 
 impl Cached {

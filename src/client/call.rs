@@ -37,6 +37,8 @@ pub(super) struct Call {
     pub reads_state: bool,
     pub condition: Option<(HeaderName, String)>,
     pub confirmation: Confirmation,
+    /// It must see all that the session has seen, even if the client reads eventually.
+    pub follows_session: bool,
 }
 
 impl Call {
@@ -91,6 +93,7 @@ impl Call {
             reads_state: false,
             condition: None,
             confirmation: Confirmation::BySession,
+            follows_session: false,
         }
     }
 }

@@ -389,14 +389,11 @@ impl Client {
         let seen = self.session(|session| session.seen.clone());
         // Only a cluster with several groups sends a time.
         let has_time = seen.time != WallTime(0);
-        if has_time && (call.kind.is_write() || config.consistency != Consistency::Eventual) {
+        let follows_session = call.follows_session || config.consistency != Consistency::Eventual;
+        if has_time && (call.kind.is_write() || follows_session) {
             request = request.header(X_CONFMAN_SESSION, seen.to_string());
         }
-        if !call.kind.is_write()
-            && config.consistency != Consistency::Eventual
-            && !seen.versions.is_empty()
-            && !has_time
-        {
+        if !call.kind.is_write() && follows_session && !seen.versions.is_empty() && !has_time {
             request = request.header(X_CONFMAN_MIN_VERSION, seen.versions.to_string());
         }
         if operation.is_linearizable {
@@ -492,7 +489,7 @@ impl Client {
 
     /// Between half of the pause and all of it, so that clients that failed at the same time do not retry at the same
     /// time.
-    fn jittered(&self, pause: Duration) -> Duration {
+    pub(super) fn jittered(&self, pause: Duration) -> Duration {
         let factor = self.inner.rng.lock().expect("no holder of this lock can panic").random_range(0.5..1.0);
         pause.mul_f64(factor)
     }

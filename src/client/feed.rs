@@ -1,24 +1,31 @@
 //! Follows the entries of a namespace: for the live view, `confman run` and `confman render`.
 //!
-//! The feed reads all entries, watches from the revision of that read, and reads again after a change. It also reads
-//! again after any error. That one rule covers outages, compacted history, splits and restores.
+//! A feed that reports is an instance: it sends one poll after the other (`poll.rs`). Where the cluster does not offer
+//! that, it reads all entries, watches from the revision of that read, and reads again after a change. Both read again
+//! after any error. That one rule covers outages, compacted history, splits and restores.
 //!
-//! Only the first entries can be old. A majority confirms all later reads, so that a feed never goes back in time.
+//! Only the first entries can be old. A majority confirms each read after an error, so a feed never goes back in time.
+//! It leaves an overlay for the last published entries that have proved usable.
 
+mod poll;
+mod reporter;
 mod start;
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::{Either, select};
 use serde::{Deserialize, Serialize};
 
+pub use self::reporter::{Mark, Reporter};
 pub use self::start::{Source, Start};
-use super::cache::{Cached, Provenance};
+use super::cache::{CacheWriter, Origin, Provenance};
 use super::call::Confirmation;
 use super::staleness::age_text;
 use super::{Client, Error, Staleness};
 use crate::base::{Monotonic, WallTime};
-use crate::host::{CacheFile, Clock, until};
+use crate::host::{CacheFile, Clock, InstanceName, until};
 use crate::wire::{Entry, Slug};
 
 /// If the changes do not stop, the entries are read after this time.
@@ -53,6 +60,9 @@ pub enum LiveError {
     /// A warning: the cache lacks these secrets, and will not help in an outage.
     #[error("the cache cannot be used in an outage, because it leaves out the secrets {}", .0.join(", "))]
     SecretsNotCached(Vec<String>),
+    /// During a rollout, a secret is withheld or a reference cannot be resolved.
+    #[error("the entries are incomplete: {0}")]
+    Incomplete(String),
 }
 
 /// The entries to follow.
@@ -68,12 +78,33 @@ pub struct Selection {
     pub resolve: bool,
 }
 
+/// All entries at one revision.
+#[derive(Clone, Default)]
+#[doc(hidden)]
+pub struct Update {
+    pub entries: Vec<Entry>,
+    pub mark: Mark,
+    /// Of an overlay: the same without it, if that is complete.
+    published: Option<Box<Update>>,
+    /// What the cache records about them. `None` if it must not be written.
+    origin: Option<Origin>,
+}
+
+impl Update {
+    /// The entries that may be [kept](Reporter::keep).
+    pub fn published(&self) -> Option<&Update> {
+        if self.mark.is_overlay() { self.published.as_deref() } else { Some(self) }
+    }
+}
+
 #[doc(hidden)]
 pub struct Feed {
     client: Client,
     selection: Selection,
     cache: Option<Arc<dyn CacheFile>>,
-    caches_secrets: bool,
+    reporter: Reporter,
+    /// From when on a read tries a poll first. `None` if the feed does not report.
+    polls_from: Option<Monotonic>,
     /// The revision of the last read. Without it, the next step is a read.
     position: Option<String>,
     /// The pause before the next step.
@@ -86,12 +117,12 @@ pub struct Feed {
     current_at: Option<WallTime>,
 }
 
-/// All entries at one revision.
+/// The result of a read.
+#[derive(Default)]
 struct Listing {
-    entries: Vec<Entry>,
-    revision: String,
-    /// Whether the namespace does not exist.
-    is_missing: bool,
+    update: Update,
+    /// Why it has no usable entries. Only a change can end that.
+    problem: Option<LiveError>,
     staleness: Option<Staleness>,
     /// How long the first page took.
     response_time: Duration,
@@ -102,16 +133,39 @@ impl Feed {
         let client =
             Client { is_effective: !selection.own, is_masked: false, is_resolved: selection.resolve, ..client.clone() };
         Feed {
+            reporter: Reporter::new(
+                &client,
+                &selection,
+                cache.clone().map(|file| CacheWriter { file, keeps_secrets: caches_secrets }),
+            ),
             client,
             selection,
             cache,
-            caches_secrets,
+            polls_from: None,
             position: None,
             pause: None,
             reported: None,
             provenance: Provenance::default(),
             current_at: None,
         }
+    }
+
+    /// Makes it an instance. What `given` lacks is taken from the host.
+    pub fn reporting(self, given: InstanceName) -> Result<Feed, Error> {
+        let mut own = self.client.inner.host.transport.instance().map_err(Error::Invalid)?;
+        own.labels.extend(given.labels);
+        self.reporter.name(InstanceName { name: given.name.or(own.name), ..own })?;
+        Ok(Feed { polls_from: Some(self.clock().now()), ..self })
+    }
+
+    /// The next step begins no earlier than after this time.
+    pub(super) fn pause(&mut self, time: Duration) {
+        self.pause = self.pause.max(Some(time));
+    }
+
+    /// For what the caller makes of the entries.
+    pub fn reporter(&self) -> &Reporter {
+        &self.reporter
     }
 
     /// Whether the last entries are from a current node, and no error has interrupted the feed since.
@@ -127,47 +181,47 @@ impl Feed {
 
     /// Waits until the entries may have changed, and then until none has changed for `quiet_period`. Returns all of
     /// them. An error that lasts is returned once. Call this again after an error.
-    pub async fn next(&mut self, quiet_period: Duration) -> Result<Vec<Entry>, LiveError> {
+    pub async fn next(&mut self, quiet_period: Duration) -> Result<Update, LiveError> {
+        let reporter = self.reporter.clone();
+        match select(pin!(reporter.retreat()), pin!(self.next_of_cluster(quiet_period))).await {
+            Either::Left((usable, _)) => Ok(usable),
+            Either::Right((next, _)) => next,
+        }
+    }
+
+    /// Like [`Feed::next`], for a caller that waits for [`Reporter::retreat`] itself.
+    pub async fn next_of_cluster(&mut self, quiet_period: Duration) -> Result<Update, LiveError> {
         self.client = self.client.reporting_outages();
         loop {
             let error = match self.step(quiet_period).await {
-                Err(LiveError::Client(error)) => error,
-                outcome => return outcome,
+                Ok(listing) => {
+                    self.reported.take_if(|is_outage| *is_outage || listing.update.mark.is_polled());
+                    return self.accept(listing);
+                }
+                Err(error) => error,
             };
+            // What has refused a poll may have been a proxy without nodes.
+            (self.position, self.polls_from) = (None, self.polls_from.and(Some(self.clock().now())));
             let needs_only_read = error.oldest().is_some() || error.slug() == Some(Slug::VersionUnknown);
             let is_outage = error.is_outage();
-            self.pause = Some(if needs_only_read || is_outage { OUTAGE_PAUSE } else { REFUSAL_PAUSE });
+            self.pause =
+                Some(self.client.jittered(if needs_only_read || is_outage { OUTAGE_PAUSE } else { REFUSAL_PAUSE }));
             if !needs_only_read && self.reported.replace(is_outage) != Some(is_outage) {
                 return Err(error.into());
             }
         }
     }
 
-    /// Writes the cache. Call this only with entries from the cluster that have proved usable. An error is a warning.
-    pub async fn keep(&self, entries: &[Entry]) -> Result<(), LiveError> {
-        let Some(file) = &self.cache else { return Ok(()) };
-        let written_at = if self.provenance.is_stale { self.current_at } else { Some(self.clock().wall()) };
-        // A start from the cache has to tell the age of the entries.
-        let Some(written_at) = written_at else { return Ok(()) };
-        let (secrets, entries): (Vec<Entry>, Vec<Entry>) =
-            entries.iter().cloned().partition(|entry| entry.secret && !self.caches_secrets);
-        let cached = Cached {
-            addresses: self.addresses().to_vec(),
-            selection: self.selection.clone(),
-            written_at,
-            provenance: self.provenance.clone(),
-            entries,
-            withheld: secrets.into_iter().map(|entry| entry.key).collect(),
-        };
-        file.replace(cached.encode()).await.map_err(|error| LiveError::CacheNotWritten(error.to_string()))?;
-        if cached.withheld.is_empty() { Ok(()) } else { Err(LiveError::SecretsNotCached(cached.withheld)) }
-    }
-
-    async fn step(&mut self, quiet_period: Duration) -> Result<Vec<Entry>, LiveError> {
+    async fn step(&mut self, quiet_period: Duration) -> Result<Listing, Error> {
         if let Some(pause) = self.pause.take() {
             self.clock().sleep_until(self.clock().now().after(pause)).await;
         }
-        if let Some(position) = self.position.take() {
+        if let Some(seen) = self.reporter.seen().filter(|_| self.position.is_some()) {
+            if let Some(listing) = self.poll_for_change(seen, quiet_period).await? {
+                return Ok(listing);
+            }
+            self.position = None;
+        } else if let Some(position) = self.position.take() {
             let Selection { namespace, prefix, resolve, .. } = &self.selection;
             // A reference can lead to any effective entry.
             let (client, prefix) =
@@ -175,17 +229,23 @@ impl Feed {
             let from = Some(position.as_str()).filter(|position| !position.is_empty());
             let mut watch = client.masked().watch(Some(namespace), prefix, from).await?;
             self.reported = None;
-            watch.next().await?;
+            while watch.step().await?.is_none() {
+                // The cluster may have been upgraded.
+                if let Some(listing) = self.poll_at_once(Confirmation::Required).await? {
+                    return Ok(listing);
+                }
+            }
             let (clock, burst) = (self.clock(), Burst::new(self.clock(), quiet_period));
             while burst.has_next(clock, watch.next()).await {}
         }
-        let listing = self.read(Confirmation::Required).await?;
-        self.reported.take_if(|is_outage| *is_outage);
-        self.accept(listing)
+        self.read(Confirmation::Required).await
     }
 
     /// Reads all entries at one revision. Fails if this client may not read one of the secrets.
-    async fn read(&self, confirmation: Confirmation) -> Result<Listing, Error> {
+    async fn read(&mut self, confirmation: Confirmation) -> Result<Listing, Error> {
+        if let Some(listing) = self.poll_at_once(confirmation).await? {
+            return Ok(listing);
+        }
         let Selection { namespace, prefix, .. } = &self.selection;
         let mut pages = self.client.list(namespace, prefix)?.with_confirmation(confirmation);
         let began = self.clock().now();
@@ -203,23 +263,33 @@ impl Feed {
         }
         entries.sort_by(|one: &Entry, other| one.key.cmp(&other.key));
         let is_missing = entries.is_empty() && self.client.namespace(namespace).await?.is_none();
-        Ok(Listing { entries, revision, is_missing, staleness: pages.staleness(), response_time })
+        let update = Update { entries, mark: Mark { revision, ..Mark::default() }, ..Update::default() };
+        let problem = is_missing.then(|| LiveError::NotFound(namespace.clone()));
+        Ok(Listing { update, problem, staleness: pages.staleness(), response_time })
     }
 
     /// Continues the feed from a listing. After a stale one, the next step is another read.
-    fn accept(&mut self, listing: Listing) -> Result<Vec<Entry>, LiveError> {
-        if listing.staleness.is_some() {
+    fn accept(&mut self, listing: Listing) -> Result<Update, LiveError> {
+        let Listing { mut update, problem, staleness, response_time } = listing;
+        if staleness.is_some() {
             self.provenance.is_stale = true;
         } else {
-            let response_time_ms = listing.response_time.as_millis() as u64;
+            let response_time_ms = response_time.as_millis() as u64;
             self.provenance = Provenance { response_time_ms, ..Provenance::default() };
-            self.position = Some(listing.revision.clone());
+            self.position = Some(update.mark.revision.clone());
         }
-        self.provenance.revision = listing.revision;
-        if listing.is_missing {
-            Err(LiveError::NotFound(self.selection.namespace.clone()))
-        } else {
-            Ok(listing.entries)
+        self.provenance.revision.clone_from(&update.mark.revision);
+        self.reporter.receive(&mut update, problem.as_ref());
+        let origin = Some(Origin { provenance: self.provenance.clone(), current_at: self.current_at });
+        // A stale node may have missed the abort.
+        let is_unwanted = update.mark.is_overlay() && (staleness.is_some() || self.reporter.has_rejected(&update.mark));
+        match (update.published.take().map(|published| Update { origin: origin.clone(), ..*published }), problem) {
+            (Some(published), _) if is_unwanted => Ok(published),
+            (_, Some(problem)) => Err(problem),
+            (None, None) if is_unwanted => {
+                Err(LiveError::Incomplete("the published entries cannot be read".to_owned()))
+            }
+            (published, None) => Ok(Update { published: published.map(Box::new), origin, ..update }),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The live view: a namespace as a value of the caller's type, which a watch keeps up to date.
+//! The live view: a namespace as a value of the caller's type, which follows each change.
 
 use std::marker::PhantomData;
 use std::pin::pin;
@@ -11,17 +11,20 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::watch;
 
-use super::feed::{Feed, LiveError, Selection, Source, Start};
+use super::feed::{Feed, LiveError, Reporter, Selection, Source, Start, Update};
 use super::{Client, Error};
-use crate::host::CacheFile;
+use crate::host::{CacheFile, InstanceName};
 use crate::wire::{Entry, ValueType};
 
-/// Changes that follow each other within this time cause one read.
-const QUIET_PERIOD: Duration = Duration::from_millis(50);
+/// The pause after an update. The changes during it cause one more.
+const UPDATE_PAUSE: Duration = Duration::from_millis(50);
 
 impl Client {
     /// Prepares a live view of a namespace, with what it inherits. Each key is a field of `T`. An entry of the type
     /// `number`, `boolean` or `json` is that JSON value, and all others are strings.
+    ///
+    /// The view is an instance of its namespace: it reports which values it holds, and can be the canary of a rollout.
+    /// It rejects values that do not fit `T`.
     ///
     /// ```no_run
     /// # async fn example(client: confman::client::Client) -> Result<(), confman::client::LiveError> {
@@ -39,7 +42,14 @@ impl Client {
     pub fn live<T: DeserializeOwned>(&self, namespace: &str) -> LiveBuilder<T> {
         let selection =
             Selection { namespace: namespace.to_owned(), prefix: String::new(), own: false, resolve: self.is_resolved };
-        LiveBuilder { client: self.clone(), selection, cache: None, caches_secrets: false, value: PhantomData }
+        LiveBuilder {
+            client: self.clone(),
+            selection,
+            cache: None,
+            caches_secrets: false,
+            instance: InstanceName::default(),
+            value: PhantomData,
+        }
     }
 }
 
@@ -50,6 +60,7 @@ pub struct LiveBuilder<T> {
     selection: Selection,
     cache: Option<Arc<dyn CacheFile>>,
     caches_secrets: bool,
+    instance: InstanceName,
     value: PhantomData<fn() -> T>,
 }
 
@@ -78,27 +89,51 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
         LiveBuilder { caches_secrets: true, ..self }
     }
 
+    /// Names the instance. The default is `CONFMAN_INSTANCE`, or else the name of the host. Processes with the same name
+    /// get the same values.
+    pub fn with_instance(mut self, name: &str) -> Self {
+        self.instance.name = Some(name.to_owned());
+        self
+    }
+
+    /// Adds a label to those of `CONFMAN_INSTANCE_LABELS`. A stage can select its canaries by labels.
+    pub fn with_label(mut self, name: &str, value: &str) -> Self {
+        self.instance.labels.insert(name.to_owned(), value.to_owned());
+        self
+    }
+
     /// Reads the first value. The view changes only while [`LiveUpdates::run`] is running.
     pub async fn start(self) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
-        let mut feed = Feed::new(&self.client, self.selection, self.cache, self.caches_secrets);
-        let Start { entries, source } = feed.start().await?;
-        let (sender, receiver) = watch::channel(Arc::new(deserialize(&entries)?));
-        let warnings = match source {
-            Source::CurrentNode => Vec::from_iter(feed.keep(&entries).await.err()),
-            Source::StaleNode(staleness) => {
-                let stale = LiveError::Client(Error::Unavailable { why: staleness.to_string() });
-                [stale].into_iter().chain(feed.keep(&entries).await.err()).collect()
-            }
-            Source::Cache { age } => vec![LiveError::StartedFromCache { age }],
+        let feed = Feed::new(&self.client, self.selection, self.cache, self.caches_secrets).reporting(self.instance)?;
+        let reporter = feed.reporter().clone();
+        let error = match LiveUpdates::start(feed).await {
+            Ok(started) => return Ok(started),
+            Err(error) => error,
         };
-        let is_current = Arc::new(AtomicBool::new(feed.is_current()));
-        let live = Live(receiver, is_current.clone());
-        Ok((live, LiveUpdates { feed, sender, is_current, current: as_json(&entries), warnings }))
+        reporter.ends(false).await;
+        Err(error)
     }
 }
 
 /// The last good value of a namespace. Cheap to clone.
-pub struct Live<T>(watch::Receiver<Arc<T>>, Arc<AtomicBool>);
+pub struct Live<T>(Handle, watch::Receiver<Arc<T>>);
+
+/// What a view shares with its updates.
+struct Shared {
+    reporter: Reporter,
+    is_current: AtomicBool,
+    has_panicked: AtomicBool,
+}
+
+/// Notices a view that is dropped by a panic, which is no goodbye.
+#[derive(Clone)]
+struct Handle(Arc<Shared>);
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        self.0.has_panicked.store(std::thread::panicking(), Ordering::Relaxed);
+    }
+}
 
 impl<T> Clone for Live<T> {
     fn clone(&self) -> Self {
@@ -109,19 +144,27 @@ impl<T> Clone for Live<T> {
 impl<T> Live<T> {
     /// The current value, which shows one revision. Never waits for the cluster.
     pub fn get(&self) -> Arc<T> {
-        self.0.borrow().clone()
+        self.1.borrow().clone()
     }
 
     /// Whether the value follows the cluster. It is false after a start from the cache or a stale node, and after an
     /// error that keeps the value from changing, until the view has recovered.
     pub fn is_current(&self) -> bool {
-        self.1.load(Ordering::Relaxed) && self.0.has_changed().is_ok()
+        self.0.0.is_current.load(Ordering::Relaxed) && self.1.has_changed().is_ok()
+    }
+
+    /// Reports that the application cannot work with the current value. If the value is of a rollout, that is aborted,
+    /// and the view returns to the published value, also while the cluster is away. A published value stays.
+    ///
+    /// All readers of the namespace can see `reason`, so it must quote no secret.
+    pub fn reject(&self, reason: &str) {
+        self.0.0.reporter.judges(Err(reason));
     }
 
     /// Waits for a newer value than this function last returned. `None` if the updates have been dropped.
     pub async fn changed(&mut self) -> Option<Arc<T>> {
-        self.0.changed().await.ok()?;
-        Some(self.0.borrow_and_update().clone())
+        self.1.changed().await.ok()?;
+        Some(self.1.borrow_and_update().clone())
     }
 }
 
@@ -130,7 +173,7 @@ impl<T> Live<T> {
 pub struct LiveUpdates<T> {
     feed: Feed,
     sender: watch::Sender<Arc<T>>,
-    is_current: Arc<AtomicBool>,
+    shared: Arc<Shared>,
     /// The JSON of the current value.
     current: String,
     /// The warnings of the start.
@@ -138,35 +181,77 @@ pub struct LiveUpdates<T> {
 }
 
 impl<T: DeserializeOwned> LiveUpdates<T> {
-    /// Updates the view until all its clones are dropped. After an error, it calls `report` and continues, and the view
-    /// keeps its value.
+    async fn start(mut feed: Feed) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
+        let (Start { mut update, source }, reporter) = (feed.start().await?, feed.reporter().clone());
+        let mut warnings = Vec::from_iter(match source {
+            Source::CurrentNode => None,
+            Source::StaleNode(staleness) => Some(LiveError::Client(Error::Unavailable { why: staleness.to_string() })),
+            Source::Cache { age } => Some(LiveError::StartedFromCache { age }),
+        });
+        let (sender, receiver) = watch::channel(Arc::new(match (fit(&reporter, &update), update.published()) {
+            (Err(misfit), Some(published)) if update.mark.is_overlay() => {
+                warnings.push(misfit);
+                update = published.clone();
+                fit(&reporter, &update)?
+            }
+            (value, _) => value?,
+        }));
+        reporter.starts(&update.mark);
+        reporter.judges(Ok(()));
+        warnings.extend(keep::<T>(&reporter, &update, true).await.err());
+        let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into(), has_panicked: false.into() });
+        let live = Live(Handle(shared.clone()), receiver);
+        Ok((live, LiveUpdates { feed, sender, shared, current: as_json(&update.entries), warnings }))
+    }
+
+    /// Updates the view until all its clones are dropped, and then says goodbye to the cluster. After an error, it calls
+    /// `report` and continues, and the view keeps its value.
     pub async fn run(mut self, mut report: impl FnMut(LiveError)) {
         self.warnings.drain(..).for_each(&mut report);
         loop {
-            let next = match select(pin!(self.feed.next(QUIET_PERIOD)), pin!(self.sender.closed())).await {
+            let next = match select(pin!(self.feed.next(Duration::ZERO)), pin!(self.sender.closed())).await {
                 Either::Left((next, _)) => next,
-                Either::Right(_) => return,
+                Either::Right(_) => break,
             };
-            if let Err(error) = self.update(next).await {
-                report(error);
-            }
+            let shown = next.as_ref().map_err(Clone::clone).and_then(|update| self.show(update));
+            let Shared { reporter, is_current, .. } = &*self.shared;
+            is_current.store(shown.is_ok() && self.feed.is_current() && !reporter.is_stuck(), Ordering::Relaxed);
+            let kept = if let Ok(update) = &next { keep::<T>(reporter, update, shown.is_ok()).await } else { Ok(()) };
+            shown.err().into_iter().chain(kept.err()).for_each(&mut report);
+            self.feed.pause(UPDATE_PAUSE);
         }
+        self.shared.reporter.ends(!self.shared.has_panicked.load(Ordering::Relaxed)).await;
     }
 
-    async fn update(&mut self, next: Result<Vec<Entry>, LiveError>) -> Result<(), LiveError> {
-        let published = next.and_then(|entries| self.publish(&entries).map(|()| entries));
-        self.is_current.store(published.is_ok(), Ordering::Relaxed);
-        self.feed.keep(&published?).await
-    }
-
-    fn publish(&mut self, entries: &[Entry]) -> Result<(), LiveError> {
-        let json = as_json(entries);
-        if json != self.current {
-            self.sender.send_replace(Arc::new(deserialize(entries)?));
-            self.current = json;
+    fn show(&mut self, update: &Update) -> Result<(), LiveError> {
+        let (json, reporter) = (as_json(&update.entries), &self.shared.reporter);
+        if json == self.current {
+            reporter.continues(&update.mark);
+            return Ok(());
         }
+        let value = Arc::new(fit(reporter, update)?);
+        reporter.starts(&update.mark);
+        reporter.judges(Ok(()));
+        self.sender.send_replace(value);
+        self.current = json;
         Ok(())
     }
+}
+
+/// Keeps the published part of an update, if that fits the type.
+async fn keep<T: DeserializeOwned>(reporter: &Reporter, update: &Update, fits: bool) -> Result<(), LiveError> {
+    let is_usable = |it: &&Update| if update.mark.is_overlay() { deserialize::<T>(&it.entries).is_ok() } else { fits };
+    let Some(published) = update.published().filter(is_usable) else { return Ok(()) };
+    reporter.keep(published).await
+}
+
+/// The value of an update. If it does not fit, the update is rejected.
+fn fit<T: DeserializeOwned>(reporter: &Reporter, update: &Update) -> Result<T, LiveError> {
+    deserialize(&update.entries).map_err(|(key, why)| {
+        // The text of serde can quote a value of a draft, which not every reader of the namespace may see.
+        reporter.rejects(&update.mark, key, if why.starts_with("missing field") { &why } else { "invalid value" });
+        LiveError::Misfit(key.map_or_else(|| why.clone(), |key| format!("{key}: {why}")))
+    })
 }
 
 /// A JSON object with one entry on each line, from line 2 on.
@@ -182,7 +267,8 @@ fn as_json(entries: &[Entry]) -> String {
     format!("{{\n{}\n}}", Vec::from_iter(entries.iter().map(member)).join(",\n"))
 }
 
-fn deserialize<T: DeserializeOwned>(entries: &[Entry]) -> Result<T, LiveError> {
+/// The error has the key, if it is known.
+fn deserialize<T: DeserializeOwned>(entries: &[Entry]) -> Result<T, (Option<&str>, String)> {
     serde_json::from_str(&as_json(entries)).map_err(|error| {
         let text = error.to_string();
         let why = text.rsplit_once(" at line ").map_or(text.as_str(), |(why, _)| why);
@@ -190,6 +276,6 @@ fn deserialize<T: DeserializeOwned>(entries: &[Entry]) -> Result<T, LiveError> {
         // serde quotes values. An error without an entry can quote any of them.
         let is_secret = entry.map_or_else(|| entries.iter().any(|entry| entry.secret), |entry| entry.secret);
         let why = if is_secret && !why.starts_with("missing field") { "invalid value" } else { why };
-        LiveError::Misfit(entry.map_or_else(|| why.to_owned(), |entry| format!("{}: {why}", entry.key)))
+        (entry.map(|entry| entry.key.as_str()), why.to_owned())
     })
 }

@@ -50,7 +50,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
-//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `environments.rs` | the operations |
+//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `rollouts.rs`, `environments.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `call.rs`, `exchange.rs` | one operation, and its execution: nodes, rounds, deadlines |
@@ -62,6 +62,7 @@
 //! | `watch.rs` | changes, revision by revision |
 //! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
 //! | `feed/start.rs` | the choice between the nodes and that file |
+//! | `feed/poll.rs`, `feed/reporter.rs` | the polls of an instance, and what it reports |
 //! | `live.rs` | those entries as a value of the caller's type |
 //! | `plans/` | makes, rehearses and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
@@ -86,6 +87,7 @@ pub(crate) mod problem;
 mod quotas;
 mod read;
 mod reviews;
+mod rollouts;
 mod settings;
 mod staleness;
 #[cfg(test)]
@@ -103,11 +105,12 @@ use self::pool::Pool;
 use self::read::Fallback;
 use crate::base::{RequestId, SessionToken, WallTime};
 use crate::host::{ClientHost, Rng};
+use crate::wire::DraftExtras;
 
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
 #[doc(hidden)]
-pub use feed::{Feed, Selection, Source, Start};
+pub use feed::{Feed, Mark, Reporter, Selection, Source, Start, Update};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
@@ -126,6 +129,8 @@ pub struct Client {
     idempotency_key: Option<String>,
     /// See [`Client::with_override`].
     override_reason: Option<String>,
+    /// See [`Client::with_rollout`].
+    draft_extras: Arc<DraftExtras>,
     /// See [`Client::effective`].
     is_effective: bool,
     /// See [`Client::masked`].
@@ -180,6 +185,7 @@ impl Client {
             request_id: None,
             idempotency_key: None,
             override_reason: None,
+            draft_extras: Arc::default(),
             is_effective: false,
             is_masked: false,
             is_resolved: false,

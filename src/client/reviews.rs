@@ -144,7 +144,10 @@ impl Client {
     /// Creates a change request.
     pub async fn propose(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
         let path = format!("/api/v1/changes{}", duplicates(draft));
-        parse(&self.must_find(&Call::write(Method::POST, path, json(draft))).await?, true)
+        parse(
+            &self.must_find(&Call::write(Method::POST, path, json(&Extended::new(draft, &*self.draft_extras)))).await?,
+            true,
+        )
     }
 
     /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
@@ -152,7 +155,7 @@ impl Client {
         Ok(self.review_in_detail(id, step).await?.change.base)
     }
 
-    /// Like [`ChangeStep::Edit`]. The operations on the entries `keep` stay as they are. With `revision`, only if the change
+    /// Like [`ChangeStep::Edit`]. The operations on the entries `keep` remain unchanged. With `revision`, only if the change
     /// request still has that one.
     pub async fn edit_change(
         &self,
@@ -163,7 +166,10 @@ impl Client {
     ) -> Result<ChangeDetails, Error> {
         let DraftRequest { reason, ops, compare, publish_at, confirm_within } = draft.clone();
         let keep = keep.iter().cloned().map(|(namespace, key)| EntryName { namespace, key }).collect();
-        let body = json(&EditRequest { reason, ops, keep, compare, publish_at, confirm_within });
+        let body = json(&Extended::new(
+            EditRequest { reason, ops, keep, compare, publish_at, confirm_within },
+            &*self.draft_extras,
+        ));
         let call = Call::write(Method::PUT, path::below(ChangeRequest::COLLECTION, id)? + duplicates(draft), body);
         parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
     }

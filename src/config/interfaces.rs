@@ -1,9 +1,11 @@
 //! What a node offers besides its REST API.
 
+use std::time::Duration;
+
 use super::IssuerConfig;
 use super::section::Section;
 
-/// The settings of `[protocols]`, of the identity providers, and of the sign-in.
+/// The settings of `[protocols]` and `[rollouts]`, of the identity providers, and of the sign-in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Interfaces {
@@ -15,6 +17,23 @@ pub struct Interfaces {
     pub sign_in: Option<SignInConfig>,
     /// All identity providers, including that of `[auth.oidc]`.
     pub(crate) issuers: Vec<IssuerConfig>,
+    pub rollouts: RolloutWaits,
+}
+
+/// How long rollouts wait for instances to reconnect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RolloutWaits {
+    /// After an election.
+    pub leader: Duration,
+    /// After a node has failed or started.
+    pub node: Duration,
+}
+
+impl Default for RolloutWaits {
+    fn default() -> RolloutWaits {
+        RolloutWaits { leader: Duration::from_secs(30), node: Duration::from_secs(30) }
+    }
 }
 
 /// The console as a client of the identity provider.
@@ -29,12 +48,19 @@ pub struct SignInConfig {
 
 impl Default for Interfaces {
     fn default() -> Interfaces {
-        Interfaces { consul: true, spring: true, spring_needs_reviews: false, sign_in: None, issuers: Vec::new() }
+        Interfaces {
+            consul: true,
+            spring: true,
+            spring_needs_reviews: false,
+            sign_in: None,
+            issuers: Vec::new(),
+            rollouts: RolloutWaits::default(),
+        }
     }
 }
 
 pub(super) fn read(top: &Section<'_, '_>, issuers: Vec<IssuerConfig>) -> Interfaces {
-    let protocols = top.section("protocols");
+    let (protocols, rollouts) = (top.section("protocols"), top.section("rollouts"));
     let is_on = |key| protocols.choice(key, &[("on", true), ("off", false)]).unwrap_or(true);
     Interfaces {
         consul: is_on("consul"),
@@ -42,5 +68,6 @@ pub(super) fn read(top: &Section<'_, '_>, issuers: Vec<IssuerConfig>) -> Interfa
         spring_needs_reviews: protocols.choice("springSources", &[("all", false), ("reviewed", true)]).unwrap_or(false),
         sign_in: super::oidc::read_sign_in(top),
         issuers,
+        rollouts: RolloutWaits { leader: rollouts.duration("leaderWait"), node: rollouts.duration("nodeWait") },
     }
 }

@@ -43,7 +43,7 @@ use crate::base::{Level, NodeId};
 pub use auth::certificate_digest;
 pub(crate) use grant_template::GrantTemplate;
 pub use hooks::HookTargets;
-pub use interfaces::{Interfaces, SignInConfig};
+pub use interfaces::{Interfaces, RolloutWaits, SignInConfig};
 pub(crate) use oidc::IssuerConfig;
 pub use oidc::{ClaimGrant, OidcConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};

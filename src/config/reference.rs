@@ -39,6 +39,7 @@ const TABLES: &[(&str, &str)] = &[
     ("requests", "`[requests]`"),
     ("monitoring", "`[monitoring]`"),
     ("protocols", "`[protocols]`: clients of other products"),
+    ("rollouts", "`[rollouts]`: changes that reach instances in stages"),
     ("hooks", "`[hooks]`: webhooks"),
     ("secrets", "`[secrets]`: encryption"),
     ("tracing", "`[tracing]`"),

@@ -31,7 +31,7 @@ use rand::rngs::StdRng;
 pub use receivers::Receivers;
 pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 pub use traces::{Span, SpanKind, Traces};
-pub use transport::{ClientHost, Connection, SendError, Transport};
+pub use transport::{ClientHost, Connection, InstanceName, SendError, Transport};
 pub use until::until;
 pub use visitor::{AnyVisitor, CertificateExpiry, CertificateNames, PartBytes, Visitor};
 pub use workers::{Work, Workers};

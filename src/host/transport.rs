@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -11,6 +12,20 @@ pub trait Transport: Send + Sync {
     /// Opens a connection to the node at a base URL like `http://10.0.0.1:7400`, and sends nothing. This may take as
     /// long as the network allows, so the caller needs a timeout, and drops the future after it.
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>>;
+
+    /// What this process calls itself in its reports. Fails if the settings for that are invalid.
+    fn instance(&self) -> Result<InstanceName, String> {
+        Ok(InstanceName::default())
+    }
+}
+
+/// The name and the labels of an instance.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct InstanceName {
+    /// Without it, each process is an instance of its own.
+    pub name: Option<String>,
+    pub labels: BTreeMap<String, String>,
 }
 
 /// A connection to one node. It is closed if it is dropped during a request.

@@ -19,8 +19,8 @@ use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
 use super::rest::config::ENTRY;
 use super::rest::{
-    api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, identity, list, members, metrics,
-    namespaces, past, plans, policies, quotas, search, secrets, tickets, txn, watch,
+    api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, identity, instances, list, members,
+    metrics, namespaces, past, plans, policies, quotas, rollouts, search, secrets, tickets, txn, watch,
 };
 use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
@@ -55,7 +55,8 @@ pub(super) static GROUPS: &[Group] = &[
         "Namespaces, each with a description, an owner, and parents to inherit from.",
         &[namespaces::ENDPOINTS],
     ),
-    group("Changes", "Drafts that are reviewed before they are published.", &[changes::ENDPOINTS]),
+    group("Changes", "Drafts that are reviewed before they are published.", &[changes::ENDPOINTS, rollouts::ENDPOINTS]),
+    group("Instances", "Running applications: their reports, and their entries.", &[instances::ENDPOINTS]),
     group("Policies", "The approvals and schemas that namespaces require.", &[policies::ENDPOINTS]),
     group("Hooks", "Receivers of audit events.", &[hooks::ENDPOINTS]),
     group("Quotas", "Limits of entries and bytes for namespaces.", &[quotas::ENDPOINTS]),

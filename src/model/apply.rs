@@ -301,7 +301,8 @@ impl<V: View> Transition<'_, V> {
         match op {
             ExtraOp::Erase(namespace, key) => self.erase(&namespace, &key, true),
             ExtraOp::EraseCopies(namespace, key) => self.erase(&namespace, &key, false),
-            ExtraOp::Approve(review, key) => self.review(&review, Some(key)),
+            ExtraOp::Qualified(review, qualifier) => self.review(&review, Some(qualifier)),
+            ExtraOp::Rollout { home, id, step } => self.roll(&home, &id, step),
             ExtraOp::VoidApprovals { id, keys, .. } => self.void_approvals(&id, &keys, None).map(|()| Outcome::None),
             ExtraOp::GiveUpTimer { id, .. } => self.give_up_timer(&id),
             ExtraOp::Delivered(progress) => self.advance_hooks(&progress),
@@ -394,17 +395,7 @@ impl<V: View> Transition<'_, V> {
         if before.is_none() {
             self.count_new_entry(namespace)?;
         }
-        let labels_before = before.as_ref().and_then(|entry| entry.content.labels.as_ref());
-        let entry = Entry {
-            namespace: namespace.clone(),
-            key: key.clone(),
-            content: content.stored(labels_before),
-            version: before.as_ref().map_or(1, |entry| entry.version + 1),
-            revision: self.at,
-            created_at: before.as_ref().map_or(now, |entry| entry.created_at),
-            updated_at: now,
-            updated_by: self.command.actor.clone(),
-        };
+        let entry = Entry::written((namespace, key), content, before.as_ref(), (self.at, now, &self.command.actor));
         let value_bytes = |entry: &Entry| entry.content.value.len();
         self.count_growth(namespace, before.as_ref().map(value_bytes), Some(value_bytes(&entry)));
         self.record(ChangeDetails {

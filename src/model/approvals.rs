@@ -39,10 +39,6 @@ pub(super) struct Shortfall {
     pub needs: u32,
 }
 
-impl Annex for ApprovalTerms {
-    type Of = ChangeRequest;
-}
-
 impl Annex for ApprovingKeys {
     type Of = OpenChange;
 }

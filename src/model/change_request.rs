@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::rollout::Rollout;
 use super::{
-    Annex, Compare, Content, Digest, Entry, Namespace, NewValues, Op, Policies, Record, Resource, ResourceKind, Role,
-    Scope, Txn, TxnOp, View,
+    Annex, ApprovalTerms, Compare, Content, Digest, Entry, Namespace, NewValues, Op, Policies, Record, Resource,
+    ResourceKind, Role, RolloutPlan, Scope, Txn, TxnOp, View,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -45,6 +46,12 @@ pub struct ChangeRequest {
     pub reverts: Option<String>,
     /// Why a timer has not done its work.
     pub notice: Option<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ChangeAnnex {
+    pub terms: ApprovalTerms,
+    pub rollout: Rollout,
 }
 
 /// Stored: the order is fixed.
@@ -118,6 +125,17 @@ pub(crate) struct ClosedBytes(pub u64);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FailedChange;
 
+impl Annex for ChangeAnnex {
+    type Of = ChangeRequest;
+}
+
+impl ChangeAnnex {
+    /// Of a new or edited draft.
+    pub(super) fn with(plan: Option<RolloutPlan>) -> ChangeAnnex {
+        ChangeAnnex { terms: ApprovalTerms::default(), rollout: Rollout { plan, ..Rollout::default() } }
+    }
+}
+
 impl Annex for ClosedBytes {
     type Of = ClosedChange;
 }
@@ -151,6 +169,9 @@ impl Resource for ChangeRequest {
             "change.revert-failed",
             "change.reason",
             "change.approval-void",
+            "change.stage",
+            "change.abort",
+            "change.no-rollout",
         ],
     };
 }
@@ -249,11 +270,12 @@ impl ChangeRequest {
         change
     }
 
-    /// Covers the operations, the recorded revisions, both times, and the number of edits.
-    pub(super) fn digest_of(draft: &Draft, base: &[Option<Entry>], edits: u64) -> Digest {
+    /// Covers the operations, the recorded revisions, both times, the number of edits, and the stages.
+    pub(super) fn digest_of(draft: &Draft, base: &[Option<Entry>], edits: u64, plan: Option<&RolloutPlan>) -> Digest {
         let revisions = Vec::from_iter(base.iter().map(|entry| entry.as_ref().map(|entry| entry.revision)));
         let covered = (&draft.txn, revisions, draft.publish_at, draft.confirm_within, edits);
-        Digest::of("change", &postcard::to_stdvec(&covered).expect("plain data into memory always encodes"))
+        let bytes = plan.map_or_else(|| postcard::to_stdvec(&covered), |plan| postcard::to_stdvec(&(&covered, plan)));
+        Digest::of("change", &bytes.expect("plain data into memory always encodes"))
     }
 
     /// The number of approvals that count under these policies.

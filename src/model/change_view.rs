@@ -6,8 +6,8 @@ use std::slice::from_ref;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    ApprovalTerms, CHANGE_BYTES_MAX, ChangeRequest, Compare, Entry, Key, KeyState, Namespace, Policies, Reach, Record,
-    TxnOp, View, lineage_in,
+    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, Comment, Compare, Entry, Key, KeyState, Namespace, Policies, Reach,
+    Record, TxnOp, View, lineage_in,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -15,7 +15,7 @@ use crate::base::{Level, LogId, WallTime};
 ///
 /// This type cannot grow. So from format level 4 on, two lists of a pending one continue after the last operation:
 /// `change.base` with the inherited entry for each operation, and `reach` with each namespace that lacks approvals, and
-/// their number.
+/// their number. A last comment without an author has the summary of its rollout, as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeView {
     pub id: String,
@@ -66,8 +66,13 @@ impl ChangeView {
         let mut shown = ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach };
         if view.level() >= Level::TEAMS {
             shown.veil_old_values(view, applying)?;
+            let ChangeAnnex { terms, rollout } = record.annexed().1;
+            if let Some(summary) = rollout.summary(view, &shown.change)? {
+                let text = serde_json::to_string(&summary).expect("plain data with string keys");
+                shown.change.comments.push(Comment { author: String::new(), at: updated_at, text });
+            }
             if shown.change.state.is_pending() {
-                let lacking = record.annexed::<ApprovalTerms>().1.shortfalls(view, &shown.change)?.into_iter();
+                let lacking = terms.shortfalls(view, &shown.change)?.into_iter();
                 shown
                     .reach
                     .extend(lacking.map(|it| Reach { count: (it.needs - it.has).into(), named: vec![it.namespace] }));
@@ -87,6 +92,12 @@ impl ChangeView {
     #[cfg(feature = "node")]
     pub(crate) fn missing_approvals(&self) -> impl Iterator<Item = (&Namespace, u64)> {
         self.reach.iter().skip(self.change.draft.txn.ops().len()).filter_map(|it| Some((it.named.first()?, it.count)))
+    }
+
+    /// Takes the summary of its rollout out of the comments.
+    #[cfg(feature = "node")]
+    pub(crate) fn take_rollout(&mut self) -> Option<super::RolloutSummary> {
+        serde_json::from_str(&self.change.comments.pop_if(|last| last.author.is_empty())?.text).ok()
     }
 
     /// Hides the plain values of entries that have become secrets.

@@ -265,7 +265,7 @@ pub enum Outcome {
     },
     /// The key has no such revision. Nothing changed.
     NoSuchRevision,
-    /// The revision is below the history floor, and the state that it created is no longer kept. If `oldest` is the
+    /// History no longer has the state that this revision created. If `oldest` is the
     /// command itself, that state was erased. Nothing changed.
     Compacted {
         oldest: LogId,

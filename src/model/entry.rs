@@ -38,6 +38,27 @@ pub enum KeyState {
     Deleted(Tombstone),
 }
 
+impl Entry {
+    /// What a write makes of the entry before it.
+    pub(crate) fn written(
+        (namespace, key): (&Namespace, &Key),
+        content: &Content,
+        before: Option<&Entry>,
+        (revision, now, actor): (LogId, WallTime, &str),
+    ) -> Entry {
+        Entry {
+            namespace: namespace.clone(),
+            key: key.clone(),
+            content: content.stored(before.and_then(|entry| entry.content.labels.as_ref())),
+            version: before.map_or(1, |entry| entry.version + 1),
+            revision,
+            created_at: before.map_or(now, |entry| entry.created_at),
+            updated_at: now,
+            updated_by: actor.to_owned(),
+        }
+    }
+}
+
 impl KeyState {
     /// The write or delete that created this state.
     pub fn revision(&self) -> LogId {

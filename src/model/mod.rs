@@ -30,6 +30,7 @@ mod quota;
 pub(crate) mod references;
 mod registry;
 mod resource;
+mod rollout;
 mod routes;
 mod rules;
 mod txn;
@@ -45,7 +46,7 @@ pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, Not
 pub use change_request::{
     CHANGE_BYTES_MAX, ChangeRequest, ChangeState, ClosedChange, Comment, Draft, OpenChange, Review, Step, Timer,
 };
-pub(crate) use change_request::{ClosedBytes, FailedChange};
+pub(crate) use change_request::{ChangeAnnex, ClosedBytes, FailedChange};
 pub use change_view::{ChangeView, Moved};
 pub use command::{Applied, Command, CursorKey, Op, Outcome, Write};
 pub use condition::{Condition, Revisions};
@@ -59,7 +60,7 @@ pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub(crate) use erasure::Erasure;
 #[doc(hidden)]
-pub use extra_op::ExtraOp;
+pub use extra_op::{ExtraOp, Qualifier};
 #[cfg(test)]
 pub(crate) use grants::tests as grants_tests;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
@@ -90,6 +91,11 @@ pub(crate) use resource::Annex;
 #[cfg(feature = "node")]
 pub(crate) use resource::encode_annexed;
 pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope, obstacle_to_split};
+pub(crate) use rollout::CanaryMark;
+#[cfg(feature = "node")]
+pub(crate) use rollout::{CANARIES_MAX, Progress, RolloutAttempt, RolloutSummary};
+#[doc(hidden)]
+pub use rollout::{Canaries, InstanceId, RolloutPlan, RolloutStep, Stage, StageId};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::{Connections, HeirRules, Rule};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};

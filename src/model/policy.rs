@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Annex, Content, Counted, HeirPolicies, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role, Rule,
-    Scope, TxnOp, View,
+    Annex, Content, Counted, HeirPolicies, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role,
+    RolloutPlan, Rule, Scope, TxnOp, View,
 };
 use crate::base::{Level, LogId};
 
@@ -50,6 +50,8 @@ pub(crate) struct PolicyAnnex {
     pub checks_formats: Option<bool>,
     /// The keys that no namespace may lose.
     pub required: Option<BTreeSet<Key>>,
+    /// The default stages, and the principals of canaries.
+    pub rollout: Option<RolloutPlan>,
 }
 
 impl Annex for PolicyAnnex {
@@ -58,7 +60,8 @@ impl Annex for PolicyAnnex {
     fn describe(&self) -> String {
         let formats = self.checks_formats.map(|checks| format!(", checkFormats: {checks}"));
         let required = self.required.as_ref().map(|keys| Vec::from_iter(keys.iter().map(Key::as_str)).join(" "));
-        formats.into_iter().chain(required.map(|keys| format!(", required: {keys}"))).collect()
+        let rollout = self.rollout.as_ref().map(RolloutPlan::describe);
+        formats.into_iter().chain(required.map(|keys| format!(", required: {keys}"))).chain(rollout).collect()
     }
 
     fn replacing(self, before: Option<PolicyAnnex>) -> PolicyAnnex {
@@ -66,6 +69,7 @@ impl Annex for PolicyAnnex {
         PolicyAnnex {
             checks_formats: self.checks_formats.or(before.checks_formats).filter(|checks| *checks),
             required: self.required.or(before.required).filter(|keys| !keys.is_empty()),
+            rollout: self.rollout.or(before.rollout).filter(|plan| *plan != RolloutPlan::default()),
         }
     }
 }
@@ -276,7 +280,7 @@ impl NewValues {
                 }
                 _ => NewValues::default(),
             },
-            Op::Review(review) => review.new_values(view)?,
+            _ if let Some(review) = op.review() => review.new_values(view)?,
             _ => NewValues::default(),
         })
     }

@@ -8,14 +8,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Action, ApprovalTerms, ApprovingKeys, ClosedBytes, Connections, Digest, EndedHook, Erasure, ExtraOp, FailedChange,
-    Grants, HeirRules, HookAnnex, Inheritance, Keyring, Missing, Namespace, Op, PolicyAnnex, Role, Routes, View,
+    Action, ApprovingKeys, CanaryMark, ChangeAnnex, ClosedBytes, Connections, Digest, EndedHook, Erasure, ExtraOp,
+    FailedChange, Grants, HeirRules, HookAnnex, Inheritance, Keyring, Missing, Namespace, Op, PolicyAnnex, Role,
+    Routes, View,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
 static KINDS: &[Declared] = &[
     annexed::<PolicyAnnex>(),
-    annexed::<ApprovalTerms>(),
+    annexed::<ChangeAnnex>(),
     annexed::<ApprovingKeys>(),
     annexed::<ClosedBytes>(),
     annexed::<HookAnnex>(),
@@ -27,6 +28,7 @@ static KINDS: &[Declared] = &[
     declared::<Erasure>(),
     declared::<HeirRules>(),
     declared::<EndedHook>(),
+    declared::<CanaryMark>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

@@ -43,7 +43,7 @@ impl Resource for HeirRules {
 impl Rule {
     /// All of a policy, each as binding. At format level 3 too, a policy has rules if it has schemas.
     pub fn all(record: &Record) -> BTreeMap<Rule, bool> {
-        let (Policy { schemas, .. }, PolicyAnnex { checks_formats, required }) = record.annexed();
+        let (Policy { schemas, .. }, PolicyAnnex { checks_formats, required, .. }) = record.annexed();
         let kind = if checks_formats == Some(true) { "schema with formats" } else { "schema" };
         let schema =
             |(pattern, text): (String, String)| Rule::Schema { pattern, digest: Digest::of(kind, text.as_bytes()).0 };

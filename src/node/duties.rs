@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::{deliveries, retention, timers, upgrade};
+use super::{deliveries, retention, rollouts, timers, upgrade};
 use crate::api::{ApiHandle, Formats, Groups, HistoryLimits, LeaderRequest, OnFollower, WriteError};
 use crate::apply::{ApplyHandle, model_view};
 use crate::base::limits::limits;
@@ -49,6 +49,7 @@ impl Duties {
             retention::Trimmer::new(host.clone(), limits, raft.clone(), apply.clone(), api.clone()).run(),
         );
         host.spawn("timers", timers::run(self.clone()));
+        host.spawn("rollouts", rollouts::run(self.clone()));
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 

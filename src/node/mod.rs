@@ -17,8 +17,9 @@
 //! | `backup` | creates backups for the API actor |
 //! | `bootstrap` | forms new clusters |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
-//! | `duties` | starts what the leader of any group does by itself: the next four |
+//! | `duties` | starts what the leader of any group does by itself: the next five |
 //! | `timers` | publishes and reverts change requests at their times |
+//! | `rollouts` | picks canaries, and passes or aborts stages |
 //! | `deliveries` | sends audit events to hooks |
 //! | `shredder` | removes erased values from the files |
 //! | `upgrade` | enables the formats of a new version |
@@ -37,6 +38,7 @@ pub mod restore;
 #[cfg(test)]
 mod restore_tests;
 mod retention;
+mod rollouts;
 pub mod salvage;
 mod served;
 mod service;
@@ -184,6 +186,7 @@ impl Node {
             api.groups().set_receivers(receivers.clone());
         }
         api.groups().vault().set_master_keys(startup.master_keys.clone());
+        api.groups().set_rollout_waits(startup.interfaces.rollouts);
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);

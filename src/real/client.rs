@@ -23,7 +23,7 @@ use super::entropy::SystemEntropy;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
 use super::tls::{ClientTls, TlsOptions, default_tls, refused_certificate};
-use crate::host::{BoxFuture, ClientHost, Connection, SendError, Transport};
+use crate::host::{BoxFuture, ClientHost, Connection, InstanceName, SendError, Transport};
 
 /// Maximum size of a response. A page has up to 4 MiB of values, or one value of 1 MiB, and escaping in JSON can make
 /// them six times larger.
@@ -65,6 +65,10 @@ fn host_with(transport: Arc<dyn Transport>) -> io::Result<ClientHost> {
 pub struct HttpTransport;
 
 impl Transport for HttpTransport {
+    fn instance(&self) -> Result<InstanceName, String> {
+        super::instance::of_environment()
+    }
+
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
         let base = base.to_owned();
         Box::pin(async move { Ok(Box::new(HttpConnection::open(&base, None).await?) as Box<dyn Connection>) })
@@ -77,6 +81,10 @@ struct HttpsTransport(ClientTls);
 
 #[cfg(feature = "tls")]
 impl Transport for HttpsTransport {
+    fn instance(&self) -> Result<InstanceName, String> {
+        super::instance::of_environment()
+    }
+
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
         let base = base.to_owned();
         Box::pin(async move { Ok(Box::new(HttpConnection::open(&base, Some(&self.0)).await?) as Box<dyn Connection>) })

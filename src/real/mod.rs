@@ -18,6 +18,7 @@ mod entropy;
 mod files;
 #[cfg(feature = "node")]
 mod http;
+pub(crate) mod instance;
 #[cfg(feature = "node")]
 mod lifeline;
 #[cfg(feature = "node")]

@@ -10,6 +10,7 @@ use crate::base::limits::TXN_OPS_MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::DraftExtras>))]
 pub struct DraftRequest {
     /// Why it is needed.
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
@@ -40,6 +41,7 @@ pub struct DraftRequest {
     feature = "node",
     schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "keep": { "maxItems": 0 } } }))
 )]
+#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::DraftExtras>))]
 #[non_exhaustive]
 pub struct EditRequest {
     /// Why it is needed.
@@ -49,7 +51,7 @@ pub struct EditRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
     #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX)))]
     pub ops: Vec<TxnOp>,
-    /// The entries whose operations stay as they are, so that secrets need not be sent again.
+    /// The entries whose operations remain unchanged, so that secrets need not be sent again.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
     #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX), extend("examples" = [])))]
     pub keep: Vec<EntryName>,
@@ -102,7 +104,7 @@ pub enum ChangeState {
     /// It can be edited, approved and published.
     #[default]
     Draft,
-    /// It is published at `publishAt`.
+    /// It is published at `publishAt`. With `progress`, it is rolling out.
     Scheduled,
     /// It is published, and is reverted at `confirmBy`.
     Unconfirmed,
@@ -137,7 +139,7 @@ pub struct ChangeRequest {
     pub state: ChangeState,
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["Move to the new database"])))]
     pub reason: String,
-    /// Covers the operations, the recorded revisions and both times. Each edit changes it.
+    /// Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it.
     pub digest: String,
     pub author: String,
     pub created_at: String,
@@ -175,7 +177,7 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
     pub reverts: Option<String>,
-    /// Why it was not published or reverted at its time.
+    /// Why it was not published or reverted at its time, or why its rollout was aborted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub notice: Option<String>,
@@ -260,6 +262,22 @@ pub struct ChangeExtras {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub approvals_missing: Vec<MissingApprovals>,
+    /// Its stages, with the defaults of its policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout: Option<super::Rollout>,
+    /// Whether the stages are those of a policy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_is_default: bool,
+    /// Only while it is rolling out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub progress: Option<super::RolloutProgress>,
+    /// How far its last rollout had got when it ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub last_progress: Option<super::RolloutProgress>,
 }
 
 /// How many more publishers of a namespace must approve.

@@ -17,6 +17,7 @@ mod groups;
 mod history;
 mod hook;
 mod identity;
+pub(crate) mod instance;
 mod keyring;
 mod list;
 mod members;
@@ -27,6 +28,7 @@ mod plan;
 mod policy;
 mod problem;
 mod quota;
+mod rollout;
 mod search;
 mod slug;
 mod txn;
@@ -49,6 +51,10 @@ pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, Spli
 pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryExtras, HistoryList, RollbackRequest};
 pub use hook::{Hook, HookExtras, HookFormat, HookResponse, RotateHookRequest, SetHookRequest, SkipMessageRequest};
 pub use identity::{IdentityProvider, Me, SignIn};
+pub use instance::{
+    AppliedValues, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Rejection,
+    ReportingInstances,
+};
 pub use keyring::{Keyring, NodeKeys};
 pub use list::{EntryList, Pagination};
 pub use members::{
@@ -64,6 +70,7 @@ pub use plan::{Plan, PlanEdit, PlanFile, PlanNote, PlanPromotion, PlanRequest, P
 pub use policy::{Policy, PolicyCheck, PolicyExtras, ResourceList, SetPolicyRequest, Violation, Warnings};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
+pub use rollout::{AbortRequest, AdvanceRequest, DraftExtras, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;
 pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};

@@ -27,6 +27,13 @@ pub(super) fn some_object<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: 
     Object::deserialize(from).map(|Object(object)| Some(object))
 }
 
+/// Reads a member for which null means something else than its absence.
+pub(super) fn object_or_null<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    from: D,
+) -> Result<Option<Option<T>>, D::Error> {
+    Ok(Some(Option::<Object<T>>::deserialize(from)?.map(|Object(object)| object)))
+}
+
 pub(super) fn some_objects<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<Vec<T>>, D::Error> {

@@ -55,6 +55,11 @@ pub struct PolicyExtras {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
     #[cfg_attr(feature = "node", schemars(length(max = 256), extend("examples" = [])))]
     pub required: Option<Vec<String>>,
+    /// The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy
+    /// has, and `null` removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::object_or_null")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
+    pub rollout: Option<Option<super::Rollout>>,
 }
 
 /// More members of the response that sets or checks a policy.

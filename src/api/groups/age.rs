@@ -60,11 +60,13 @@ impl Groups {
         (found, Age::oldest(answers.filter(|(at, _)| *at >= began).map(|(_, age)| age).chain([before])))
     }
 
-    /// Ends the watches of groups that stall, and logs such groups and slow links. Runs as long as the node.
+    /// Ends the watches of groups that stall, logs such groups and slow links, and drops old reports of instances. Runs
+    /// as long as the node.
     pub(crate) async fn watch_health(self) {
         let (host, mut known, mut was_slow) = (self.host(), BTreeSet::new(), false);
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
+            self.instance_table().expire(host.clock.now());
             // A node that waits to be added has no data.
             if !self.main.is_initialized() {
                 continue;

@@ -77,12 +77,13 @@ impl Groups {
     /// Ends the watches of all groups other than group 0, permanently.
     pub(in crate::api) fn end_watches(&self) {
         self.table().watches_ended.store(true, Ordering::Release);
+        self.instance_table().waits.end();
         self.replicas().iter().for_each(ApiHandle::end_watches);
         self.rows().values().filter_map(|row| row.remote_hub.as_ref()).for_each(Hub::end);
     }
 
     /// Whether this node may be missing changes of a group.
-    pub(super) fn is_cut_off(&self, group: GroupId) -> bool {
+    pub(in crate::api) fn is_cut_off(&self, group: GroupId) -> bool {
         match self.local(group) {
             Some(replica) => replica.ready() == Readiness::NoLeader || replica.age().staleness == Staleness::Stalled,
             None => self.with_row(group, |row| row.is_cut_off),

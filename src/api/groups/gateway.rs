@@ -122,7 +122,7 @@ impl Groups {
         }
     }
 
-    async fn decode<T: DeserializeOwned + Send + 'static>(&self, answer: ByteStream) -> Option<T> {
+    pub(super) async fn decode<T: DeserializeOwned + Send + 'static>(&self, answer: ByteStream) -> Option<T> {
         let pieces: Vec<Bytes> = answer.try_collect().await.ok()?;
         self.host().compute(pieces.iter().map(Bytes::len).sum(), move || forward::decode(&pieces.concat()).ok()).await
     }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::AuditQuery;
 use super::inherited::Inheritors;
+use super::instances::{CensusQuery, Followed};
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
 use super::violations::{Check, Heirs};
@@ -50,6 +51,8 @@ pub(super) enum GroupRequest {
     State,
     /// The ids of the master keys of the node. Needs format level 3.
     MasterKeys,
+    /// The first [`Piece`] of the reports of instances, or an error. Needs format level 4.
+    Reports(CensusQuery),
 }
 
 /// A question, and how new the state for its answer must be.
@@ -76,7 +79,10 @@ pub(in crate::api) enum Question {
     /// The response to an HTTP request.
     Relay(Bytes),
     /// [`Since`](crate::watch::Since).
-    Changes { after: LogIndex, filter: Filter },
+    Changes {
+        after: LogIndex,
+        filter: Filter,
+    },
     /// The revision of the moment, and a page.
     Namespaces(NamespaceQuery),
     /// The last applied entry, and the quotas.
@@ -119,6 +125,11 @@ pub(in crate::api) enum Question {
     Lacking(Namespace, BTreeSet<Key>),
     /// A list of texts.
     Warnings(Written),
+    /// See [`ApiHandle::position`], and likewise for the next three.
+    Position(Namespace),
+    Offer(Followed),
+    Rollout(String),
+    Affected(String, BTreeSet<Followed>),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -128,6 +139,14 @@ pub(super) struct Reply {
     /// `None` also if the replica is stale.
     pub leader: Option<NodeId>,
     pub first: Result<Piece, ReadError>,
+}
+
+impl ApiHandle {
+    /// See [`Question::Advanced`].
+    pub(super) async fn advance_to(&self, index: LogIndex) {
+        let (host, state) = (&self.shared.host, &self.shared.backend.state);
+        host.until(host.clock.now().after(ADVANCE_WAIT.get()), state.wait_applied(index)).await;
+    }
 }
 
 impl Groups {
@@ -146,6 +165,7 @@ impl Groups {
                 forward::encode(&())
             }
             GroupRequest::MasterKeys => forward::encode(&self.vault().master_keys().ids()),
+            GroupRequest::Reports(query) => forward::encode(&self.send_reports(query).await),
             GroupRequest::State => forward::encode(&self.send_state(group).await),
             GroupRequest::Readied => forward::encode(&self.rows().get(&group).map_or(Readied::No, |row| row.readied)),
         })
@@ -191,7 +211,7 @@ impl Groups {
         let bytes = match question {
             Question::Head => forward::encode(&api.view()?.applied().unwrap_or_default()),
             Question::Advanced(index) => {
-                host.until(host.clock.now().after(ADVANCE_WAIT.get()), state.wait_applied(index)).await;
+                api.advance_to(index).await;
                 forward::encode(&())
             }
             Question::LastChange => {
@@ -247,6 +267,13 @@ impl Groups {
             }
             Question::Lacking(prefix, keys) => forward::encode(&api.lacking(prefix, keys).await?),
             Question::Warnings(written) => forward::encode(&self.warnings_in(api, written).await?),
+            Question::Position(namespace) => forward::encode(&api.position(namespace).await?),
+            Question::Offer(followed) => {
+                let offer = api.offer(followed).await?;
+                host.compute(offer.bytes(), move || forward::encode(&offer)).await
+            }
+            Question::Rollout(id) => forward::encode(&api.rollout(id).await?),
+            Question::Affected(id, all) => forward::encode(&api.affected(id, all).await?),
             Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),
             Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),

@@ -9,7 +9,7 @@ use super::{Groups, Wanted};
 use crate::api::{Freshness, LeaderRequest, OnFollower, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
-use crate::model::{Applied, ApprovingKey, Credential, ExtraOp, Op, Outcome, Review, Step, Write};
+use crate::model::{Applied, ApprovingKey, Credential, ExtraOp, Op, Outcome, Qualifier, Step, Write};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.
@@ -20,7 +20,7 @@ const TIME_STEP: Duration = Duration::from_millis(1);
 
 impl Groups {
     /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never [`Outcome::Moved`].
-    pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+    pub async fn write(&self, mut request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         // A node of an older version cannot say that it has not executed such a write.
         let level = request.operation.level();
         if level >= Level::REVIEWS
@@ -33,6 +33,13 @@ impl Groups {
             && let Some(ExtraOp::Erase(namespace, key)) = ExtraOp::of(op).filter(|_| !request.operation.is_dry_run())
         {
             return Box::pin(self.erase(request, namespace, key)).await;
+        }
+        // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
+        if let Op::Review(review) = &request.operation.op
+            && matches!(review.step, Step::Publish(_))
+            && Box::pin(self.lacks_instances(&review.home, &review.id)).await.map_err(|_| WriteError::NoLeader)?
+        {
+            request.operation.op = request.operation.op.qualified(Some(Qualifier::NoInstances));
         }
         self.route(request).await
     }
@@ -80,7 +87,7 @@ impl Groups {
                 && matches!(review.step, Step::Approve(_))
                 && self.level() >= Level::TEAMS
             {
-                let op = ExtraOp::Approve(Review::clone(review), ApprovingKey::of(&key)).into();
+                let op = write.op.clone().qualified(Some(Qualifier::Key(ApprovingKey::of(&key))));
                 match self.write_in(group, request.clone().map(|it| Arc::new(Write { op, ..Write::clone(&it) }))).await
                 {
                     // A group reaches a new level a moment after group 0.
@@ -89,8 +96,8 @@ impl Groups {
                 }
             }
         }
-        if let Op::Review(review) = &request.operation.op
-            && matches!(review.step, Step::Publish(_))
+        if let Some(review) = request.operation.op.review()
+            && matches!(review.step, Step::Publish(_) | Step::Fire(_))
         {
             self.void_revoked_approvals(group, &review.id).await?;
         }

@@ -7,7 +7,6 @@ use crate::api::replica::read::effective::lineage;
 use crate::api::{ApiHandle, Moment, ReadError};
 use crate::base::LogId;
 use crate::host::Work;
-use crate::keys::{Lineage, StateView};
 use crate::model::references::{Referent, Resolver, Unresolved, has_references};
 use crate::model::{Entry, Key, Namespace, ValueType};
 use crate::wire;
@@ -23,7 +22,15 @@ pub(crate) struct Resolved {
 }
 
 /// An entry that cannot be resolved, and why. Without a cause, all of them together are too large.
+#[derive(Clone)]
 pub(crate) struct BrokenReference(pub Key, pub Option<String>);
+
+impl BrokenReference {
+    pub fn text(&self) -> String {
+        let why = self.1.as_deref().unwrap_or("the references of this read make more than 32 MiB. Select fewer keys");
+        format!("cannot resolve {}: {why}", self.0)
+    }
+}
 
 impl ApiHandle {
     pub(in crate::api) async fn resolve(
@@ -36,8 +43,10 @@ impl ApiHandle {
             return Ok(Ok(Resolved { entries, ..Resolved::default() }));
         }
         let (view, at) = self.view_at(at, self.read_deadline()).await?;
-        let work =
-            move || resolve(&view, &lineage(&view, &namespace, at.map(|at: LogId| at.index))?, entries, &disclosure);
+        let work = move || {
+            let lineage = lineage(&view, &namespace, at.map(|at: LogId| at.index))?;
+            resolve(&|key| Ok(view.effective_entry(&lineage, key)?), entries, &disclosure)
+        };
         self.groups().host().offload(Work::Read, work).await
     }
 }
@@ -51,23 +60,39 @@ fn referent(Entry { content, .. }: &Entry, plain: Option<String>) -> Referent {
     Referent { text, is_string: content.value_type == ValueType::String, is_secret: content.is_sealed }
 }
 
-fn resolve(
-    view: &StateView,
-    lineage: &Lineage,
+/// Whether the references of plain entries lead to a wanted key.
+pub(in crate::api) fn refer_to<'a>(
+    entries: impl Iterator<Item = &'a Entry>,
+    sources: &BTreeMap<Key, Entry>,
+    is_wanted: impl Fn(&Key) -> bool,
+) -> bool {
+    let mut resolver = Resolver::new(|name: &str, _| match Key::parse(name).ok() {
+        Some(key) if is_wanted(&key) => Err(()),
+        key => Ok(key.and_then(|key| sources.get(&key)).map(|source| referent(source, None))),
+    });
+    let mut plain = entries.filter(|entry| may_refer(entry) && !entry.content.is_sealed);
+    plain.any(|entry| {
+        matches!(resolver.resolve(entry.key.as_str(), referent(entry, None)), Err(Unresolved::Unreadable(())))
+    })
+}
+
+/// `find` returns an entry of the effective namespace.
+pub(super) fn resolve(
+    find: &dyn Fn(&Key) -> Result<Option<Entry>, ReadError>,
     all: Vec<Entry>,
     disclosure: &Disclosure,
 ) -> Result<Result<Resolved, BrokenReference>, ReadError> {
     let Resolved { mut entries, mut withheld, mut sources } = Resolved::default();
     let mut resolver = Resolver::new(|name: &str, opens_secret| {
         let Ok(key) = Key::parse(name) else { return Ok(None) };
-        let found = view.effective_entry(lineage, &key).map_err(|error| (key.clone(), Hidden::Failed(error.into())))?;
+        let found = find(&key).map_err(|error| (key.clone(), Hidden::Failed(error)))?;
         let Some(source) = found else { return Ok(None) };
         sources += &format!("{} {},", source.namespace, source.revision);
         let plain = if opens_secret || source.content.is_erased() { disclosure.plain(&source) } else { Ok(None) };
         plain.map(|plain| Some(referent(&source, plain))).map_err(|hidden| (key, hidden))
     });
     for mut entry in all {
-        // A secret that the reader does not get, or does not want, stays as it is.
+        // A secret that the reader does not get, or does not want, remains unchanged.
         let plain = if may_refer(&entry) { Hidden::withheld(disclosure.plain(&entry))? } else { None };
         if let Some(plain) = plain.filter(|plain| plain.is_some() == entry.content.is_sealed) {
             entry.content.value = match resolver.resolve(entry.key.as_str(), referent(&entry, plain)) {

@@ -42,7 +42,7 @@ impl Written {
             }
             Op::Txn(txn) => written.add(txn),
             // Its outcome has the entries.
-            Op::Review(review) if matches!(review.step, Step::Publish(_) | Step::Revert) => {}
+            _ if op.review().is_some_and(|it| matches!(it.step, Step::Publish(_) | Step::Revert | Step::Fire(_))) => {}
             _ => return None,
         }
         Some(written)

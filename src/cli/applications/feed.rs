@@ -1,12 +1,17 @@
 //! The options that `confman run` and `confman render` share: the entries to follow, and their cache.
 
 use std::path::PathBuf;
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::future::select;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
 use crate::cli::{Failure, namespaces, output};
-use crate::client::{Client, Feed, LiveError, Selection, Source, Start};
+use crate::client::{Client, Feed, LiveError, Reporter, Selection, Source, Start, Update};
+use crate::host::InstanceName;
 use crate::real;
-use crate::wire::Entry;
 
 /// Changes that follow each other within this time cause one update: an import is several transactions.
 const QUIET_PERIOD: Duration = Duration::from_millis(500);
@@ -34,14 +39,16 @@ pub(super) struct FeedOptions {
 }
 
 impl FeedOptions {
-    pub fn feed(&self, client: &Client) -> Feed {
+    /// Only a feed that follows changes is an instance.
+    pub fn feed(&self, client: &Client, follows: bool) -> Result<Feed, Failure> {
         let selection = Selection {
             namespace: self.namespace.clone(),
             prefix: self.prefix.clone(),
             own: self.own,
             resolve: self.resolve,
         };
-        Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets)
+        let feed = Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets);
+        Ok(if follows { feed.reporting(InstanceName::default())? } else { feed })
     }
 }
 
@@ -63,20 +70,55 @@ pub(super) async fn start(feed: &mut Feed) -> Result<Start, Failure> {
     Ok(start)
 }
 
-/// Waits for the next entries, and reports the end of an outage.
-pub(super) async fn next(feed: &mut Feed) -> Result<Vec<Entry>, LiveError> {
-    let was_current = feed.is_current();
-    let next = feed.next(QUIET_PERIOD).await;
-    feed.forget_staleness();
-    if feed.is_current() && !was_current {
-        output::note(RECOVERED);
+/// A task that ends when this is dropped.
+pub(super) struct Task(pub JoinHandle<()>);
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        self.0.abort();
     }
-    next
 }
 
-/// Writes the cache, and warns if it will not help in an outage.
-pub(super) async fn keep(feed: &Feed, entries: &[Entry]) {
-    match feed.keep(entries).await {
+/// The newest entries of a feed. That has a task of its own, so that it reports while a command starts or stops.
+pub(super) struct Updates {
+    newest: watch::Receiver<Update>,
+    reporter: Reporter,
+    _task: Task,
+}
+
+impl Updates {
+    /// `tell` gets the errors.
+    pub fn of(mut feed: Feed, tell: fn(LiveError)) -> Updates {
+        let ((sender, newest), reporter) = (watch::channel(Update::default()), feed.reporter().clone());
+        let task = tokio::spawn(async move {
+            loop {
+                let was_current = feed.is_current();
+                let next = feed.next_of_cluster(QUIET_PERIOD).await;
+                feed.forget_staleness();
+                if feed.is_current() && !was_current {
+                    output::note(RECOVERED);
+                }
+                next.map_or_else(tell, |update| drop(sender.send_replace(update)));
+            }
+        });
+        Updates { newest, reporter, _task: Task(task) }
+    }
+
+    /// The newest update, or else the last usable entries if an overlay has to be left.
+    pub async fn next(&mut self) -> Update {
+        let changed = async {
+            self.newest.changed().await.expect("the task never ends");
+            self.newest.borrow_and_update().clone()
+        };
+        let update = select(pin!(changed), pin!(self.reporter.retreat())).await.factor_first().0;
+        // It may have been rejected while it waited.
+        update.published().filter(|_| self.reporter.has_rejected(&update.mark)).cloned().unwrap_or(update)
+    }
+}
+
+/// Keeps usable entries, and warns if the cache will not help in an outage.
+pub(super) async fn keep(reporter: &Reporter, published: &Update) {
+    match reporter.keep(published).await {
         Ok(()) => {}
         Err(warning @ LiveError::SecretsNotCached(_)) => output::note(&format!("{warning}. Add --cache-secrets")),
         Err(warning) => output::note(&warning.to_string()),

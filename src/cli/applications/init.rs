@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::Poll;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -65,6 +66,14 @@ impl Forwarded {
     }
 }
 
+/// A child whose status another task needs. 0 stands for none.
+static SPARED: AtomicU32 = AtomicU32::new(0);
+
+/// Keeps [`reap_orphans`] from this child.
+pub(super) fn spare(child: Option<u32>) {
+    SPARED.store(child.unwrap_or_default(), Ordering::Relaxed);
+}
+
 /// Reaps the children that have exited. Stops at `awaited`, whose status the caller needs.
 pub(super) fn reap_orphans(awaited: Option<libc::pid_t>) {
     loop {
@@ -76,6 +85,7 @@ pub(super) fn reap_orphans(awaited: Option<libc::pid_t>) {
             if status != 0
                 || pid == 0
                 || Some(pid) == awaited
+                || pid as u32 == SPARED.load(Ordering::Relaxed)
                 || libc::waitpid(pid, std::ptr::null_mut(), libc::WNOHANG) <= 0
             {
                 return;

@@ -9,11 +9,15 @@
 //! | `render.rs`, `template/` | `confman render`: a file with entries, updated when they change |
 //! | `staging.rs`, `access.rs` | how that file is replaced; its owner and permissions |
 //! | `feed.rs` | what `run` and `render` share: the selection and the cache |
+//! | `health.rs` | whether the application works with its values |
+//! | `instances.rs` | `confman instances` |
 //! | `watch.rs` | `confman watch` |
 
 mod access;
 mod feed;
+mod health;
 mod init;
+pub(super) mod instances;
 mod job;
 mod names;
 pub(super) mod render;

@@ -12,8 +12,10 @@ use tokio::process::Command;
 use tokio::time::timeout;
 
 use super::access::Access;
-use super::feed::{self, FeedOptions, keep};
+use super::feed::{self, FeedOptions, Task, Updates, keep};
+use super::health::HealthOptions;
 use super::init::reap_orphans;
+use super::run::Variables;
 use super::staging::{self, Staged};
 use super::template::Template;
 use crate::base::WallTime;
@@ -21,7 +23,7 @@ use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
-use crate::client::{Client, Feed, Source, Start};
+use crate::client::{Feed, Mark, Reporter, Start, Update};
 use crate::formats::layout::Layout;
 use crate::real::Readers;
 use crate::wire::Entry;
@@ -62,13 +64,16 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "COMMAND")]
     exec: Option<String>,
     #[command(flatten)]
+    health: HealthOptions,
+    #[command(flatten)]
     options: ReadOptions,
 }
 
 const EXAMPLES: &str = "\
 Replaces the file atomically, and only if its content differs. The file is never empty or incomplete. It keeps its owner
 and group. If an entry is a secret, other users cannot read the file, unless --mode allows it. Entries of a stale node or
-of the cache do not replace a file that may be newer.
+of the cache do not replace a file that may be newer. With --watch, confman reports as the instance $CONFMAN_INSTANCE, or
+the host name. If a command fails on the values of a rollout, the published file is put back.
 
 Examples:
   confman render --namespace payments --format properties --out application.properties
@@ -103,9 +108,12 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let template = template.as_deref().map(Template::read).transpose()?;
     options.run_indefinitely(async |client| {
         let signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
-        let needs_exec = staging::has_mark(out);
-        let mut renderer = Renderer { arguments, template, signals, unwritten: None, needs_exec };
-        match renderer.run(&client).await {
+        let (feed, needs_exec) = (source.feed(&client, *watch)?, staging::has_mark(out));
+        let (reporter, (unwritten, refused, checks)) = (feed.reporter().clone(), Default::default());
+        let mut renderer = Renderer { arguments, template, signals, reporter, unwritten, refused, needs_exec, checks };
+        let ended = renderer.run(feed).await;
+        renderer.end(matches!(ended, Ok(()) | Err(Stop::Signal(_)))).await;
+        match ended {
             Ok(()) => Ok(()),
             Err(Stop::Signal(_)) if *watch => Ok(()),
             Err(Stop::Signal(name)) => Err(signals::interrupted(name)),
@@ -136,61 +144,89 @@ struct Renderer<'a> {
     arguments: &'a Arguments,
     template: Option<Template>,
     signals: Signals,
+    reporter: Reporter,
     /// The content that the file still has to get.
-    unwritten: Option<(String, Readers)>,
+    unwritten: Option<(String, Readers, Mark)>,
+    /// The last published content that the command of `--check` has refused.
+    refused: Option<String>,
     /// Whether the file has changed since the command last succeeded.
     needs_exec: bool,
+    /// Those of `--health`, from when the command has succeeded.
+    checks: Option<Task>,
 }
 
 impl Renderer<'_> {
-    async fn run(&mut self, client: &Client) -> Result<(), Stop> {
-        let mut feed = self.arguments.source.feed(client);
-        let Start { entries, source } = self.unless_stopped(feed::start(&mut feed)).await??;
-        let (out, content) = (&self.arguments.out, self.render(&entries)?);
-        if is_stdout(out) {
-            output::print(&content.0)?;
-        } else if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) {
-            self.unwritten = Some(content);
-        } else {
-            output::note(&format!("the file is unchanged: {} may be newer than these entries", out.display()));
-        }
-        let uncached = (!matches!(source, Source::Cache { .. })).then_some(&entries[..]);
-        match self.write_and_cache(&feed, uncached).await {
-            rejected @ Err(Stop::Rejected(_)) if self.arguments.watch => report(rejected)?,
-            written => written?,
+    async fn run(&mut self, mut feed: Feed) -> Result<(), Stop> {
+        let Start { update, .. } = self.unless_stopped(feed::start(&mut feed)).await??;
+        let out = &self.arguments.out;
+        match self.content(&update) {
+            Err(failure) if update.mark.is_overlay() => tell_unusable(&failure),
+            Err(failure) => return Err(failure.into()),
+            Ok((text, ..)) if is_stdout(out) => output::print(&text)?,
+            Ok(content) if other_content_since(out, &content.0).is_none_or(|modified| feed.covers(modified)) => {
+                self.unwritten = Some(content);
+            }
+            Ok(_) => output::note(&format!("the file is unchanged: {} may be newer than these entries", out.display())),
         }
         if !self.arguments.watch {
+            self.write_and_cache(&update).await?;
             return self.exec().await;
         }
+        let mut updates = Updates::of(feed, |error| tell_unusable(&error.into()));
+        match self.write_and_cache(&update).await {
+            rejected @ Err(Stop::Rejected(_)) => report(rejected, &update.mark)?,
+            written => written?,
+        }
+        let mut last = update;
         loop {
-            let next = {
-                let mut next = pin!(feed::next(&mut feed));
-                loop {
-                    report(self.exec().await)?;
-                    reap_orphans(None);
-                    if let Ok(next) = self.unless_stopped(timeout(RETRY_PAUSE, next.as_mut())).await? {
-                        break next;
-                    }
-                    report(self.write().await)?;
-                }
-            };
-            match next.map_err(Failure::from).and_then(|entries| Ok((self.render(&entries)?, entries))) {
-                Ok((content, entries)) => {
-                    self.unwritten = Some(content);
-                    report(self.write_and_cache(&feed, Some(&entries)).await)?;
-                }
-                Err(failure) => output::note(&format!("the file is unchanged: {}", failure.what)),
+            report(self.exec().await, &last.mark)?;
+            reap_orphans(None);
+            if let Ok(update) = self.unless_stopped(timeout(RETRY_PAUSE, updates.next())).await? {
+                (self.unwritten, last) = (self.content(&update).inspect_err(tell_unusable).ok(), update);
+                report(self.write_and_cache(&last).await, &last.mark)?;
+            } else if self.unwritten.is_some() {
+                report(self.write_and_cache(&last).await, &last.mark)?;
+            }
+        }
+    }
+
+    /// Nobody would take an overlay out of the file after an abort.
+    async fn end(&mut self, is_clean: bool) {
+        self.checks = None;
+        self.reporter.ends(is_clean).await;
+        if let Some(published) = self.reporter.usable().filter(|_| self.reporter.holds_overlay()) {
+            self.unwritten = self.content(&published).ok();
+            let restored = if let Err(stop) = self.write().await { Err(stop) } else { self.exec().await };
+            if let Err(Stop::Failed(failure) | Stop::Rejected(failure)) = restored {
+                output::note(&format!("cannot return to the published values: {}", failure.what));
             }
         }
     }
 
     /// The file comes first, so that it does not look newer than the cache. Rejected entries are not cached.
-    async fn write_and_cache(&mut self, feed: &Feed, entries: Option<&[Entry]>) -> Result<(), Stop> {
+    async fn write_and_cache(&mut self, update: &Update) -> Result<(), Stop> {
         let written = self.write().await;
-        if let (Some(entries), Ok(()) | Err(Stop::Failed(_))) = (entries, &written) {
-            keep(feed, entries).await;
+        if let Err(Stop::Rejected(failure)) = &written {
+            self.reporter.rejects(&update.mark, None, &failure.what);
+            self.unwritten.take_if(|_| update.mark.is_overlay());
+        }
+        if !update.mark.is_overlay() {
+            self.refused = self.unwritten.clone().filter(|_| matches!(written, Err(Stop::Rejected(_)))).map(|it| it.0);
+        }
+        let is_usable = |it: &&Update| self.render(&it.entries).is_ok_and(|(text, _)| Some(text) != self.refused);
+        if let Some(published) =
+            update.published().filter(is_usable).filter(|_| !matches!(written, Err(Stop::Signal(_))))
+        {
+            keep(&self.reporter, published).await;
         }
         written
+    }
+
+    /// The file of an update. If it yields none, it is rejected.
+    fn content(&self, Update { entries, mark, .. }: &Update) -> Result<(String, Readers, Mark), Failure> {
+        let rendered =
+            self.render(entries).inspect_err(|_| self.reporter.rejects(mark, None, "the entries yield no file"));
+        rendered.map(|(text, readers)| (text, readers, mark.clone()))
     }
 
     fn render(&self, entries: &[Entry]) -> Result<(String, Readers), Failure> {
@@ -214,7 +250,7 @@ impl Renderer<'_> {
     /// A file with the same content is replaced only to change its owner or its permissions.
     async fn write(&mut self) -> Result<(), Stop> {
         let Arguments { out, access, check, exec, .. } = self.arguments;
-        let Some((text, readers)) = &self.unwritten else { return Ok(()) };
+        let Some((text, readers, mark)) = &self.unwritten.clone() else { return Ok(()) };
         let is_changed = !fs::read(out).is_ok_and(|old| old == text.as_bytes());
         if is_changed || !fs::metadata(out).is_ok_and(|old| access.matches(&old, *readers)) {
             let unwritable = |error| staging::unwritable(out, &error);
@@ -231,6 +267,10 @@ impl Renderer<'_> {
         }
         if is_changed {
             output::note(&format!("wrote {}", out.display()));
+            self.checks = None;
+            self.reporter.starts(mark);
+        } else {
+            self.reporter.continues(mark);
         }
         self.needs_exec |= is_changed;
         self.unwritten = None;
@@ -238,10 +278,23 @@ impl Renderer<'_> {
     }
 
     async fn exec(&mut self) -> Result<(), Stop> {
-        let Some(script) = self.arguments.exec.as_ref().filter(|_| self.needs_exec) else { return Ok(()) };
-        self.shell(script, None, |why| Failure::failed(format!("the command of --exec failed: {why}")).into()).await?;
-        self.needs_exec = false;
-        staging::remove_mark(&self.arguments.out);
+        let Arguments { exec, out, health, .. } = self.arguments;
+        if let Some(script) = exec.as_ref().filter(|_| self.needs_exec) {
+            let done = self
+                .shell(script, None, |why| Failure::failed(format!("the command of --exec failed: {why}")).into())
+                .await;
+            if let Err(Stop::Failed(failure)) = &done {
+                self.reporter.judges(Err(&failure.what));
+            }
+            done?;
+            self.needs_exec = false;
+            staging::remove_mark(out);
+        }
+        if health.health.is_none() {
+            self.reporter.judges(Ok(()));
+        } else if self.checks.is_none() {
+            self.checks = Some(health.watch(&self.reporter, &Variables::new()));
+        }
         Ok(())
     }
 
@@ -285,10 +338,19 @@ fn other_content_since(path: &Path, text: &str) -> Option<WallTime> {
     Some(WallTime(modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64))
 }
 
-/// Reports the failure of a step that `--watch` repeats. Only a signal is an error.
-fn report(outcome: Result<(), Stop>) -> Result<(), Stop> {
+fn tell_unusable(failure: &Failure) {
+    output::note(&format!("the file is unchanged: {}", failure.what));
+}
+
+/// Reports the failure of a step under `--watch`. Only a signal is an error.
+fn report(outcome: Result<(), Stop>, mark: &Mark) -> Result<(), Stop> {
     let Err(Stop::Failed(failure) | Stop::Rejected(failure)) = outcome else { return outcome };
     let advice = failure.advice.map(|advice| format!(". {advice}")).unwrap_or_default();
-    output::note(&format!("{}{advice}. Retrying in {} s", failure.what, RETRY_PAUSE.as_secs()));
+    let retry = format!("Retrying in {} s", RETRY_PAUSE.as_secs());
+    output::note(&format!(
+        "{}{advice}. {}",
+        failure.what,
+        if mark.is_overlay() { "The values are of a rollout" } else { &retry }
+    ));
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! `confman run --watch`: restarts the command when its variables change.
 //!
 //! An unreachable cluster never stops the command. It is restarted only with variables that were read and are valid.
+//! A command that dies on the overlay of a rollout is started with the published values, without asking the cluster.
 
 use std::io;
 use std::os::unix::process::ExitStatusExt;
@@ -12,78 +13,101 @@ use futures_util::future::{Either, select};
 use futures_util::stream::{self, LocalBoxStream, StreamExt};
 use tokio::time::{sleep, timeout};
 
-use super::feed::{self, keep};
+use super::feed::Updates;
 use super::init::Forwarded;
 use super::job::Job;
-use super::run::{Arguments, Variables};
+use super::run::{Arguments, Configuration, Variables};
 use crate::cli::signals::{self, Request, Signals};
 use crate::cli::{Failure, output};
-use crate::client::{Client, Feed, LiveError};
+use crate::client::{Client, Feed, LiveError, Reporter};
 
 /// How long the command may take to stop before it is killed. The same for processes that it leaves behind.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A supervisor may stop the command a moment before it stops confman. That is no crash.
+const STOP_SKEW_MAX: Duration = Duration::from_millis(50);
 /// Enough time to notice a signal that has already arrived.
 const SIGNAL_CHECK: Duration = Duration::from_millis(1);
 
 /// Runs the command until it exits or a signal stops it. Returns its exit code, in the convention of shells.
 pub(super) async fn run(client: &Client, arguments: &Arguments) -> Result<i32, Failure> {
+    let feed = arguments.source.feed(client, true)?;
+    let reporter = feed.reporter().clone();
+    let ended = supervise(arguments, feed, &reporter).await;
+    reporter.ends(matches!(ended, Ok(End::Clean(_)))).await;
+    ended.map(|(End::Clean(code) | End::Crash(code))| code)
+}
+
+/// Each with the exit code.
+enum End {
+    /// The command has succeeded, or was told to stop.
+    Clean(i32),
+    Crash(i32),
+}
+
+async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -> Result<End, Failure> {
     let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
     let mut forwarded = Forwarded::catch().map_err(signals::unhandled)?;
-    let mut feed = arguments.source.feed(client);
-    let mut variables =
+    let mut current =
         match select(pin!(arguments.start(&mut feed)), pin!(next_stop(&mut signals, &mut forwarded))).await {
             Either::Left((started, _)) => started?,
-            Either::Right((code, _)) => return Ok(code),
+            Either::Right((code, _)) => return Ok(End::Clean(code)),
         };
-    // As a stream, a read that a restart interrupts is not lost.
-    let read = |mut feed| async move { Some((valid_variables(arguments, &mut feed).await, feed)) };
-    let mut updates = stream::unfold(feed, read).boxed_local();
+    // As a stream, an update that a restart interrupts is not lost.
+    let read =
+        |mut updates| async move { Some((valid_configuration(arguments, &mut updates, reporter).await, updates)) };
+    let mut updates = stream::unfold(Updates::of(feed, tell), read).boxed_local();
     let mut previous = None;
     loop {
         // A signal that arrived while no command was running cannot be forwarded, and is not repeated.
         if let Ok(code) = timeout(SIGNAL_CHECK, next_stop(&mut signals, &mut forwarded)).await {
-            return Ok(code);
+            return Ok(End::Clean(code));
         }
-        let mut running = match (Running::start(arguments, &variables, &forwarded), previous.take()) {
-            (Err(failure), Some(old)) => {
+        reporter.starts(&current.mark);
+        let mut running = match (Running::start(arguments, &current.variables, &forwarded), previous.take()) {
+            (Ok(running), _) => running,
+            (Err(failure), old) => {
+                reporter.judges(Err("the command cannot be started"));
+                let published = current.mark.is_overlay().then(|| arguments.published(reporter)).flatten();
+                let Some(old) = published.or(old) else { return Err(failure) };
                 output::note(&format!("the command continues with the previous configuration: {}", failure.what));
-                variables = old;
-                Running::start(arguments, &variables, &forwarded)?
+                current = old;
+                continue;
             }
-            (running, _) => running?,
         };
         let changed = {
-            let exited = pin!(running.wait(&mut signals, &mut forwarded));
-            let changed =
-                pin!(changed_variables(&mut updates, &variables, random_delay(arguments.splay.unwrap_or_default())));
-            match select(exited, changed).await {
+            let _checks = arguments.health.watch(reporter, &current.variables);
+            let (exited, delay) = (pin!(running.wait(&mut signals, &mut forwarded)), random_delay(arguments.splay));
+            match select(exited, pin!(changed_configuration(&mut updates, &mut current, reporter, delay))).await {
                 Either::Left((status, _)) => Err(status),
                 Either::Right((changed, _)) => Ok(changed),
             }
         };
-        let changed = match changed {
-            Ok(changed) => changed,
-            Err(status) => {
-                running.job.stop_remaining(STOP_TIMEOUT).await;
-                return Ok(exit_code(status));
+        let status = match changed {
+            Ok(changed) => {
+                let status = running.stop_for_restart(&mut signals, &mut forwarded).await;
+                if running.is_stopping {
+                    return Ok(End::Clean(exit_code(status)));
+                }
+                previous = Some(std::mem::replace(&mut current, changed));
+                continue;
             }
+            Err(status) => status,
         };
-        if !running.is_stopping {
-            output::note("configuration changed: restarting the command");
-            running.is_restarting = true;
-            running.job.send(libc::SIGTERM);
-            let in_time = timeout(STOP_TIMEOUT, running.wait(&mut signals, &mut forwarded)).await.is_ok();
-            if !in_time && !running.is_stopping {
-                running.job.send(libc::SIGKILL);
-            }
+        let is_clean = status.success()
+            || running.is_stopping
+            || timeout(STOP_SKEW_MAX, next_stop(&mut signals, &mut forwarded)).await.is_ok();
+        if !is_clean {
+            reporter.judges(Err(&format!("the command died: {status}")));
         }
-        let status = running.wait(&mut signals, &mut forwarded).await;
         running.job.stop_remaining(STOP_TIMEOUT).await;
-        if running.is_stopping {
-            return Ok(exit_code(status));
+        match (!is_clean && current.mark.is_overlay()).then(|| arguments.published(reporter)).flatten() {
+            Some(published) => current = published,
+            None => return Ok(if is_clean { End::Clean } else { End::Crash }(exit_code(status))),
         }
-        previous = Some(std::mem::replace(&mut variables, changed));
+        output::note(&format!(
+            "the command died on the values of a rollout ({status}): starting it with the published ones"
+        ));
     }
 }
 
@@ -112,6 +136,21 @@ impl Running {
         forwarded.prepare(&mut command);
         let job = Job::start(command).map_err(|error| arguments.not_started(&error))?;
         Ok(Running { job, is_stopping: false, is_restarting: false })
+    }
+
+    /// Stops the command and all that it has started, unless a signal is already doing that.
+    async fn stop_for_restart(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) -> ExitStatus {
+        if !self.is_stopping {
+            output::note("configuration changed: restarting the command");
+            self.is_restarting = true;
+            self.job.send(libc::SIGTERM);
+            if timeout(STOP_TIMEOUT, self.wait(signals, forwarded)).await.is_err() && !self.is_stopping {
+                self.job.send(libc::SIGKILL);
+            }
+        }
+        let status = self.wait(signals, forwarded).await;
+        self.job.stop_remaining(STOP_TIMEOUT).await;
+        status
     }
 
     /// Waits until the command exits, and forwards signals to it.
@@ -152,54 +191,55 @@ fn exit_code(status: ExitStatus) -> i32 {
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or_default())
 }
 
-fn random_delay(splay: Duration) -> Duration {
-    splay.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / 2f64.powi(32))
+fn random_delay(splay: Option<Duration>) -> Duration {
+    splay.unwrap_or_default().mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / 2f64.powi(32))
 }
 
 /// Waits until the variables differ from `current`, and then for `delay`. Returns the newest ones, if they still differ.
-async fn changed_variables(
-    updates: &mut LocalBoxStream<'_, Variables>,
-    current: &Variables,
+async fn changed_configuration(
+    updates: &mut LocalBoxStream<'_, Configuration>,
+    current: &mut Configuration,
+    reporter: &Reporter,
     delay: Duration,
-) -> Variables {
+) -> Configuration {
     loop {
         let mut newest = updates.next().await.expect("the updates never end");
-        if newest != *current && !delay.is_zero() {
+        let is_healing = current.mark.is_overlay() && reporter.has_rejected(&current.mark);
+        if newest.variables != current.variables && !delay.is_zero() && !is_healing {
             output::note(&format!("configuration changed: waiting {:.1} s (--splay)", delay.as_secs_f64()));
             newest = updates.take_until(sleep(delay)).fold(newest, async |_, next| next).await;
         }
-        if newest != *current {
+        if newest.mark.is_overlay() && reporter.has_rejected(&newest.mark) {
+            continue;
+        } else if newest.variables != current.variables {
             return newest;
         }
+        reporter.continues(&newest.mark);
+        *current = newest;
     }
 }
 
-/// Waits for the next valid variables. Reports on stderr why they cannot be read.
-async fn valid_variables(arguments: &Arguments, feed: &mut Feed) -> Variables {
+/// Waits for the next entries with which the command can be started.
+async fn valid_configuration(arguments: &Arguments, updates: &mut Updates, reporter: &Reporter) -> Configuration {
     loop {
-        match next_variables(arguments, feed).await {
-            Ok(variables) => return variables,
-            Err(failure) => {
-                output::note(&format!("the command continues with the current configuration: {}", failure.what));
-            }
+        match arguments.accept(&updates.next().await, reporter).await {
+            Ok(configuration) => return configuration,
+            Err(failure) => tell_unusable(&failure),
         }
     }
 }
 
-/// Waits for the next entries. If the command can be started with them, they are cached.
-async fn next_variables(arguments: &Arguments, feed: &mut Feed) -> Result<Variables, Failure> {
-    let entries = loop {
-        match feed::next(feed).await {
-            Err(LiveError::Client(error)) => {
-                output::note(&format!("the command continues, but changes cannot be received: {error}"));
-            }
-            next => break next?,
+fn tell(error: LiveError) {
+    match error {
+        LiveError::Client(error) => {
+            output::note(&format!("the command continues, but changes cannot be received: {error}"))
         }
-    };
-    let variables = arguments.variables(&entries)?;
-    check_size(arguments, &variables)?;
-    keep(feed, &entries).await;
-    Ok(variables)
+        other => tell_unusable(&other.into()),
+    }
+}
+
+fn tell_unusable(failure: &Failure) {
+    output::note(&format!("the command continues with the current configuration: {}", failure.what));
 }
 
 /// Checks that the system accepts these variables, before the running command is stopped.

@@ -8,12 +8,12 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use super::feed::{self, FeedOptions, keep};
+use super::health::{self, HealthOptions};
 use super::names::Names;
 use super::restart;
 use crate::cli::Failure;
 use crate::cli::connection::ReadOptions;
-use crate::client::{Feed, Source, Start};
-use crate::config::parse_duration;
+use crate::client::{Feed, Mark, Reporter, Start, Update};
 use crate::wire::Entry;
 
 #[derive(clap::Args)]
@@ -32,8 +32,10 @@ pub(in crate::cli) struct Arguments {
     watch: bool,
     /// Wait a random time up to this long before a restart, so that instances do not restart together.
     #[arg(long, value_name = "DURATION", requires = "watch")]
-    #[arg(value_parser = |text: &str| parse_duration(text).ok_or("expected a duration like 500ms, 10s or 5m"))]
+    #[arg(value_parser = health::duration)]
     pub(super) splay: Option<Duration>,
+    #[command(flatten)]
+    pub(super) health: HealthOptions,
     /// The command and its arguments.
     #[arg(trailing_var_arg = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
@@ -45,7 +47,8 @@ const EXAMPLES: &str = "\
 Sets an environment variable for each entry. The key db.pool-size becomes DB_POOL_SIZE (upper), db.pool-size (keep),
 db__pool-size (dotnet) or DB_POOLSIZE (spring). The command is not started if a key has no valid variable name, if two
 keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With
---watch, confman keeps running, forwards signals and reaps orphaned processes.
+--watch, confman keeps running, forwards signals and reaps orphaned processes. It then reports as the instance
+$CONFMAN_INSTANCE, or the host name. If the command dies on the values of a rollout, it is started with the published ones.
 
 Examples:
   confman run --namespace payments -- ./payments --port 8080
@@ -60,13 +63,19 @@ variable name, 4 unavailable, 126 command not executable, 127 command not found.
 /// Environment variables: name to value.
 pub(in crate::cli) type Variables = BTreeMap<String, String>;
 
+/// Variables with which the command can be started, and the entries that they are from.
+pub(super) struct Configuration {
+    pub variables: Variables,
+    pub mark: Mark,
+}
+
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.watch {
         let code = arguments.options.run_indefinitely(async |client| restart::run(&client, arguments).await)?;
         std::process::exit(code);
     }
     arguments.options.run(async |client| {
-        let variables = arguments.start(&mut arguments.source.feed(&client)).await?;
+        let Configuration { variables, .. } = arguments.start(&mut arguments.source.feed(&client, false)?).await?;
         // Inside the runtime, whose end would wait for a name lookup that hangs. exec returns only if it fails.
         Err(arguments.not_started(&arguments.command(&variables).exec()))
     })
@@ -74,14 +83,36 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 impl Arguments {
     /// The first variables, from the cluster or from the cache.
-    pub async fn start(&self, feed: &mut Feed) -> Result<Variables, Failure> {
-        let Start { entries, source } = feed::start(feed).await?;
-        let variables = self.variables(&entries)?;
-        if self.source.cache.is_some() && !matches!(source, Source::Cache { .. }) {
-            restart::check_size(self, &variables)?;
-            keep(feed, &entries).await;
+    pub(super) async fn start(&self, feed: &mut Feed) -> Result<Configuration, Failure> {
+        let Start { update, .. } = feed::start(feed).await?;
+        match self.accept(&update, feed.reporter()).await {
+            Err(failure) if update.mark.is_overlay() => self.published(feed.reporter()).ok_or(failure),
+            accepted => accepted,
         }
-        Ok(variables)
+    }
+
+    /// Keeps the published part of an update if the command can be started with it. Rejects the update if not.
+    pub(super) async fn accept(&self, update: &Update, reporter: &Reporter) -> Result<Configuration, Failure> {
+        let accepted = self.configuration(update);
+        let is_usable =
+            |it: &&Update| if update.mark.is_overlay() { self.configuration(it).is_ok() } else { accepted.is_ok() };
+        if let Some(published) = update.published().filter(is_usable) {
+            keep(reporter, published).await;
+        }
+        accepted.inspect_err(|failure| reporter.rejects(&update.mark, None, &failure.what))
+    }
+
+    /// The last published entries with which the command can be started.
+    pub(super) fn published(&self, reporter: &Reporter) -> Option<Configuration> {
+        self.configuration(&reporter.usable()?).ok()
+    }
+
+    fn configuration(&self, update: &Update) -> Result<Configuration, Failure> {
+        let variables = self.variables(&update.entries)?;
+        if self.watch || self.source.cache.is_some() {
+            restart::check_size(self, &variables)?;
+        }
+        Ok(Configuration { variables, mark: update.mark.clone() })
     }
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.

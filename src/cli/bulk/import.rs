@@ -114,7 +114,7 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             output::note(&format!("dry run: {}", summary(plan.steps.len(), &plan)));
         } else if let Some(reason) = review.propose.as_ref().filter(|_| !plan.is_empty()) {
             let txn = plan.transaction(&Vec::from_iter(0..plan.steps.len()));
-            change::print_created(format, &change::propose(&client, reason, txn).await?)?;
+            change::print_created(format, &change::propose(&client, review, reason, txn).await?)?;
         } else {
             let print = |event| report.print(&event_lines(format, event));
             let made = write::execute(&writer, &plan, plan.direct(false).writes, print).await?.done;

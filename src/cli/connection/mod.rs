@@ -21,8 +21,20 @@ use crate::config::parse_duration;
 use crate::real::{self, ClientTls, TlsOptions};
 
 /// Environment variables for the options of client commands. An empty variable counts as unset.
-pub(super) const VARIABLES: &[&str] =
-    &[ADDRESS, KEY, KEY_FILE, CA, CLIENT_CERT, CLIENT_KEY, DEV, PROFILE, TIMEOUT, OUTPUT];
+pub(super) const VARIABLES: &[&str] = &[
+    ADDRESS,
+    KEY,
+    KEY_FILE,
+    CA,
+    CLIENT_CERT,
+    CLIENT_KEY,
+    DEV,
+    PROFILE,
+    TIMEOUT,
+    OUTPUT,
+    real::instance::NAME,
+    real::instance::LABELS,
+];
 pub(super) const ADDRESS: &str = "CONFMAN_ADDRESS";
 const KEY: &str = "CONFMAN_KEY";
 const KEY_FILE: &str = "CONFMAN_KEY_FILE";
@@ -227,6 +239,10 @@ pub(super) struct WriteOptions {
 impl WriteOptions {
     pub fn format(&self) -> Result<Format, Failure> {
         self.connection.format()
+    }
+
+    pub fn connection(&self) -> &ConnectionOptions {
+        &self.connection
     }
 
     /// Runs `write` with a client that has the idempotency key.

@@ -210,7 +210,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             let op = restoring_op(&client, namespace, key, revision).await?;
-            change::propose_op(&client, reason, op).await
+            change::propose_op(&client, review, reason, op).await
         })?;
         return change::print_created(format, &draft);
     }

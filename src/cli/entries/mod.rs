@@ -357,7 +357,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
             };
             new.value_type.check_new(&new.value).map_err(|error| Failure::refused(why(error)))?;
             let op = TxnOp::set(namespace.clone(), key.clone(), new);
-            Ok((change::propose_op(&client, reason, op).await?, lost_type, was_plain))
+            Ok((change::propose_op(&client, review, reason, op).await?, lost_type, was_plain))
         })?;
         warn(lost_type, was_plain);
         return change::print_created(format, &draft);
@@ -386,7 +386,13 @@ pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
-            change::propose_op(&client, reason, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() }).await
+            change::propose_op(
+                &client,
+                review,
+                reason,
+                TxnOp::Delete { namespace: namespace.clone(), key: key.clone() },
+            )
+            .await
         })?;
         return change::print_created(format, &draft);
     }

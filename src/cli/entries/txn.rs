@@ -47,7 +47,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if let Some(reason) = &review.propose {
         let draft = options.run(async move |client| {
             super::warn_of_new_secrets(&client, &txn).await;
-            change::propose(&client, reason, txn).await
+            change::propose(&client, review, reason, txn).await
         })?;
         return change::print_created(format, &draft);
     }

@@ -11,7 +11,7 @@ use clap::Command;
 const HEADINGS: &[(&str, &str, &[&str])] = &[
     ("Entries", "entries", &["get", "set", "delete", "list", "txn", "history", "diff", "rollback", "erase", "search"]),
     ("Many entries at once", "bulk", &["export", "import", "pull", "apply", "promote"]),
-    ("Applications", "applications", &["run", "render", "watch"]),
+    ("Applications", "applications", &["run", "render", "instances", "watch"]),
     ("Namespaces", "namespaces", &["namespaces", "quota"]),
     ("Review and audit", "review", &["change", "policy", "audit", "hook"]),
     ("Access and encryption", "access", &["login", "logout", "key", "secrets", "tls"]),

@@ -1,15 +1,17 @@
 //! `confman change`, and the options `--propose` and `--override` of the commands that write entries.
 
 mod editor;
+mod rollout;
 mod text;
 
 use std::io::{self, IsTerminal};
 
 use clap::builder::PossibleValue;
-use clap::{Subcommand, ValueEnum};
+use clap::{ArgGroup, Subcommand, ValueEnum};
 
 use self::editor::{Edited, Sheet, Workspace};
 pub(in crate::cli) use self::text::result as result_line;
+use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
@@ -37,8 +39,8 @@ Examples:
   confman change publish 19b7d5c1a2e4f09c
   confman change confirm 19b7d5c1a2e4f09c
 
-Exit codes: 0 success, 1 not found or cancelled, 2 usage, 3 refused, 4 unavailable (nothing was changed), 5 outcome
-unknown.";
+Exit codes: 0 success, 1 not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable (nothing was changed),
+5 outcome unknown.";
 
 #[derive(Subcommand)]
 enum Command {
@@ -51,7 +53,7 @@ enum Command {
         /// List only changes in this namespace and below it.
         #[arg(long, short, value_name = "NAMESPACE")]
         namespace: Option<String>,
-        /// List only changes in this state.
+        /// List only changes in this state. Rolling changes are scheduled.
         #[arg(long, value_name = "STATE", value_enum)]
         state: Option<ChangeState>,
         #[command(flatten)]
@@ -68,8 +70,31 @@ enum Command {
     Approve(Decision),
     /// Reject a change. It cannot be published afterwards.
     Reject(Step),
-    /// Publish a change, or schedule it if it has a time.
-    Publish(Decision),
+    /// Publish a change, schedule it if it has a time, or roll it out if it has stages.
+    Publish(rollout::Publish),
+    /// Show the stages of a rolling change until it is published. Fails if it is aborted.
+    Follow {
+        /// The id of the change.
+        id: String,
+        #[command(flatten)]
+        connection: ConnectionOptions,
+    },
+    /// Pass the current stage of a rolling change, without waiting for its canaries.
+    Advance {
+        /// Only if this is the current stage.
+        #[arg(long, value_name = "NUMBER")]
+        stage: Option<u64>,
+        #[command(flatten)]
+        step: Step,
+    },
+    /// Stop a rolling change. Its canaries get the published values again, and it becomes a draft.
+    Abort {
+        /// Why it is stopped.
+        #[arg(long, value_name = "TEXT", default_value = "no reason was given")]
+        reason: String,
+        #[command(flatten)]
+        step: Step,
+    },
     /// Confirm a published change, so that it is not reverted at its deadline.
     Confirm(Step),
     /// Restore what a change has replaced. Where approvals are needed, this creates a draft.
@@ -115,7 +140,7 @@ struct Edit {
     /// Why the change is needed [default: its current reason].
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
-    /// Keep all operations, and open no editor: only rebase the change, or set its reason or its times.
+    /// Keep all operations, and open no editor: only rebase the change, or set its reason, its times or its stages.
     #[arg(long, conflicts_with = "file")]
     keep: bool,
     #[command(flatten)]
@@ -135,6 +160,8 @@ struct Content {
     /// Revert the change unless somebody confirms it within this time, like 10m. '' removes the deadline.
     #[arg(long, value_name = "DURATION")]
     confirm_within: Option<String>,
+    #[command(flatten)]
+    stages: RolloutOptions,
 }
 
 impl Content {
@@ -172,7 +199,8 @@ struct Decision {
 }
 
 /// Options of commands that write entries, for namespaces whose policy requires approvals.
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
+#[command(group = ArgGroup::new("staged").args(stages::OPTIONS).multiple(true).requires("propose").conflicts_with("override_reason"))]
 pub(in crate::cli) struct ReviewOptions {
     /// Write nothing, and create a draft with this reason instead. See `confman change`.
     #[arg(long, value_name = "REASON", help_heading = "Review")]
@@ -180,6 +208,8 @@ pub(in crate::cli) struct ReviewOptions {
     /// Write without the approvals that a policy requires. Only its admin may, and the audit log shows the reason.
     #[arg(long = "override", value_name = "REASON", conflicts_with = "propose", help_heading = "Review")]
     override_reason: Option<String>,
+    #[command(flatten)]
+    pub stages: RolloutOptions,
 }
 
 impl ReviewOptions {
@@ -199,7 +229,7 @@ impl ValueEnum for ChangeState {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.as_str()))
+        Some(PossibleValue::new(self.as_str()).aliases((*self == ChangeState::Scheduled).then_some("rolling")))
     }
 }
 
@@ -218,31 +248,44 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Show { id, connection } => {
             let format = connection.format()?;
-            let change = connection.run_linearizable(async |client| fetch(&client, id).await)?;
-            output::print_result(format, &change, &text::describe(&change))
+            let (culprits, change) = connection.run_linearizable(async |client| {
+                let change = fetch(&client, id).await?;
+                Ok((rollout::culprits(&client, &change).await, change))
+            })?;
+            output::print_result(format, &change, &text::describe(&change, &culprits))
         }
-        Command::Approve(decision) => decide(decision, "Approve", ChangeStep::Approve),
-        Command::Publish(decision) => decide(decision, "Publish", ChangeStep::Publish),
+        Command::Approve(decision @ Decision { id, options, .. }) => {
+            let digest = decision.digest("Approve", || options.run(async |client| fetch(&client, id).await), None)?;
+            step(options, id, ChangeStep::Approve(digest))
+        }
+        Command::Publish(arguments) => rollout::publish(arguments),
+        Command::Follow { id, connection } => rollout::follow(connection, id),
+        Command::Advance { stage, step: Step { id, options } } => rollout::advance(id, *stage, options),
+        Command::Abort { reason, step: Step { id, options } } => rollout::abort(id, reason, options),
         Command::Reject(Step { id, options }) => step(options, id, ChangeStep::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeStep::Confirm),
         Command::Revert { override_reason, step: Step { id, options } } => step_as(
             options,
             id,
             ChangeStep::Revert,
-            &ReviewOptions { propose: None, override_reason: override_reason.clone() },
+            &ReviewOptions { override_reason: override_reason.clone(), ..ReviewOptions::default() },
         ),
         Command::Comment { id, text, options } => step(options, id, ChangeStep::Comment(text.clone())),
     }
 }
 
 fn row(ChangeDetails { change: Extended { base: change, more }, .. }: ChangeDetails) -> Vec<output::Cell> {
-    let (state, entries) = (text::state(&change), change.diff.len().to_string());
+    let (state, entries) = (text::state(&change, &more), change.diff.len().to_string());
     let approvals = format!("{}/{}", text::counted(&change, &more), change.approvals_needed);
     [change.id, state, change.author, change.updated_at, approvals, entries, change.reason].map(plain).to_vec()
 }
 
 async fn fetch(client: &Client, id: &str) -> Result<ChangeDetails, Failure> {
-    client.resource(id).await?.ok_or_else(|| Failure::not_found(format!("change not found: {id}")))
+    client.resource(id).await?.ok_or_else(|| not_found(id))
+}
+
+fn not_found(id: &str) -> Failure {
+    Failure::not_found(format!("change not found: {id}"))
 }
 
 fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
@@ -250,14 +293,24 @@ fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest 
 }
 
 /// Creates a draft of a transaction.
-pub(in crate::cli) async fn propose(client: &Client, reason: &str, txn: TxnRequest) -> Result<ChangeRequest, Failure> {
+pub(in crate::cli) async fn propose(
+    client: &Client,
+    review: &ReviewOptions,
+    reason: &str,
+    txn: TxnRequest,
+) -> Result<ChangeRequest, Failure> {
     check_size(&txn)?;
-    Ok(client.propose(&draft(reason, txn)).await?)
+    Ok(review.stages.client(client, None)?.propose(&draft(reason, txn)).await?)
 }
 
 /// Creates a draft of one operation.
-pub(in crate::cli) async fn propose_op(client: &Client, reason: &str, op: TxnOp) -> Result<ChangeRequest, Failure> {
-    propose(client, reason, TxnRequest { compare: Vec::new(), ops: vec![op] }).await
+pub(in crate::cli) async fn propose_op(
+    client: &Client,
+    review: &ReviewOptions,
+    reason: &str,
+    op: TxnOp,
+) -> Result<ChangeRequest, Failure> {
+    propose(client, review, reason, TxnRequest { compare: Vec::new(), ops: vec![op] }).await
 }
 
 fn check_size(txn: &TxnRequest) -> Result<(), Failure> {
@@ -322,7 +375,7 @@ fn new(arguments: &New) -> Result<(), Failure> {
     };
     let submit = |Edited { txn, .. }| {
         let draft = content.draft(reason, txn, None);
-        options.run(async |client| Ok(client.propose(&draft).await?))
+        options.run(async |client| Ok(content.stages.client(&client, None)?.propose(&draft).await?))
     };
     print_created(format, &compose(content, read, submit)?)
 }
@@ -330,7 +383,7 @@ fn new(arguments: &New) -> Result<(), Failure> {
 fn edit(arguments: &Edit) -> Result<(), Failure> {
     let Edit { id, reason, keep, content, options } = arguments;
     let format = options.format()?;
-    let old = options.run(async |client| fetch(&client, id).await)?.change.base;
+    let Extended { base: old, more } = options.run(async |client| fetch(&client, id).await)?.change;
     let read = || {
         options.run(async |client| {
             let mut sheet = Sheet::for_edit();
@@ -355,7 +408,10 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old));
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
-        options.run(async |client| client.edit_change(id, &draft, &keep, revision).await.map_err(Failure::of_resource))
+        options.run(async |client| {
+            let client = content.stages.client(&client, more.rollout.as_ref())?;
+            client.edit_change(id, &draft, &keep, revision).await.map_err(Failure::of_resource)
+        })
     };
     let change = match keep {
         true => read().and_then(|sheet| sheet.edited(sheet.text()).map_err(Failure::invalid)).and_then(submit)?,
@@ -364,26 +420,32 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
     output::print_result(format, &change, &text::result("edited", &change.change))
 }
 
-/// Makes a step that names a digest.
-fn decide(decision: &Decision, verb: &str, with_digest: fn(String) -> ChangeStep) -> Result<(), Failure> {
-    let Decision { id, digest, options } = decision;
-    let digest = match digest {
-        Some(digest) => digest.clone(),
-        None => {
-            let change = options.run(async |client| fetch(&client, id).await)?;
-            if io::stdin().is_terminal() && io::stderr().is_terminal() {
-                output::remark(&text::describe(&change));
-                output::confirm(&format!("{verb} this change?"))?;
-            }
-            change.change.base.digest
+impl Decision {
+    /// The given digest, or else that of the change that `read` returns. `forecast` says what the step will do.
+    fn digest(
+        &self,
+        verb: &str,
+        read: impl FnOnce() -> Result<ChangeDetails, Failure>,
+        forecast: Option<String>,
+    ) -> Result<String, Failure> {
+        let tell = || forecast.iter().for_each(|text| output::note(text));
+        if let Some(digest) = &self.digest {
+            tell();
+            return Ok(digest.clone());
         }
-    };
-    step(options, id, with_digest(digest))
+        let change = read()?;
+        if io::stdin().is_terminal() && io::stderr().is_terminal() {
+            output::remark(&text::describe(&change, &[]));
+        }
+        tell();
+        output::confirm(&format!("{verb} this change?"))?;
+        Ok(change.change.base.digest)
+    }
 }
 
 /// Makes a step, and prints its result.
 fn step(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<(), Failure> {
-    step_as(options, id, step, &ReviewOptions { propose: None, override_reason: None })
+    step_as(options, id, step, &ReviewOptions::default())
 }
 
 fn step_as(options: &WriteOptions, id: &str, step: ChangeStep, review: &ReviewOptions) -> Result<(), Failure> {
@@ -400,7 +462,6 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeStep, review: &ReviewOp
     let did = match step {
         ChangeStep::Edit(_) => "edited",
         ChangeStep::Approve(_) => "approved",
-        ChangeStep::Publish(_) if change.state == ChangeState::Scheduled => "scheduled",
         ChangeStep::Publish(_) => "published",
         ChangeStep::Confirm => "confirmed",
         ChangeStep::Revert if change.state == ChangeState::Draft => "created",

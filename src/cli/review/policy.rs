@@ -161,6 +161,9 @@ fn describe(Extended { base: policy, more }: &Whole) -> String {
     let mut text = format!("policy         {prefix}\napprovals      {approvals}\nself-approval  {own}\n");
     text.extend(more.check_formats.map(|_| "check-formats  yes\n"));
     text.extend(more.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
+    text.extend(
+        more.rollout.iter().flatten().map(|plan| format!("rollout        {}\n", super::stages::describe(plan))),
+    );
     text += &format!("updated        {updated_at} by {updated_by}\nrevision       {revision}\n");
     text.extend(schemas.iter().map(|(pattern, schema)| format!("\nschema {pattern}\n{schema:#}\n")));
     text

@@ -341,7 +341,7 @@ pub(in crate::cli) fn plain(text: impl Into<String>) -> Cell {
 
 /// Escapes line breaks, tabs and control characters, which would end the line or the cell, or be interpreted by the
 /// terminal.
-fn one_line(text: &str) -> String {
+pub(in crate::cli) fn one_line(text: &str) -> String {
     let mut line = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Feed, Listing, LiveError};
+use super::{Feed, Listing, LiveError, Update};
 use crate::base::{LogId, WallTime};
 use crate::client::cache::{Cached, Provenance};
 use crate::client::call::Confirmation;
-use crate::client::{Error, Staleness};
-use crate::wire::Entry;
+use crate::client::{Client, Error, Staleness};
 
 /// With a usable cache, the nodes have at least the timeout divided by this to respond: 0.7 s by default.
 const PROBE_DIVISOR: u32 = 15;
@@ -17,7 +16,7 @@ const LONG_PROBE_EVERY: u32 = 4;
 /// The first entries of a feed.
 #[doc(hidden)]
 pub struct Start {
-    pub entries: Vec<Entry>,
+    pub update: Update,
     pub source: Source,
 }
 
@@ -49,7 +48,7 @@ impl Feed {
         }
         self.reported = Some(true);
         let age = Duration::from_millis(self.clock().wall().0.saturating_sub(cached.written_at.0));
-        Ok(Start { entries: cached.entries, source: Source::Cache { age } })
+        Ok(Start { update: Update { entries: cached.entries, ..Update::default() }, source: Source::Cache { age } })
     }
 
     /// Whether the first entries are at least as new as everything that anybody had read at this time.
@@ -62,7 +61,7 @@ impl Feed {
         self.current_at = self.current_at.max(listing.current_at(self.clock().wall()));
         self.reported = listing.staleness.is_some().then_some(true);
         let source = listing.staleness.clone().map_or(Source::CurrentNode, Source::StaleNode);
-        Ok(Start { entries: self.accept(listing)?, source })
+        Ok(Start { update: self.accept(listing)?, source })
     }
 
     /// `None` if the feed has no cache.
@@ -74,7 +73,9 @@ impl Feed {
     /// Finds the best node by asking all of them for one entry, and then reads from it.
     async fn probe_and_read(&mut self) -> Result<Listing, Error> {
         let limit = probe_limit(&self.provenance, self.client.inner.config.timeout);
-        let pages = self.client.masked().list(&self.selection.namespace, &self.selection.prefix)?;
+        // An overlay may repair a reference that the list cannot resolve.
+        let unresolved = Client { is_resolved: false, ..self.client.masked() };
+        let pages = unresolved.list(&self.selection.namespace, &self.selection.prefix)?;
         let mut pages = pages.with_page_size(1).with_confirmation(Confirmation::Probe(limit));
         let began = self.clock().now();
         let probed = pages.next_page().await;
@@ -122,11 +123,15 @@ impl Listing {
         }
         let revision = |text: &str| text.parse::<LogId>().ok();
         if !cached.provenance.revision.is_empty() {
-            return revision(&self.revision) >= revision(&cached.provenance.revision);
+            return revision(&self.update.mark.revision) >= revision(&cached.provenance.revision);
         }
         // A file of version 0.3.0. An entry that only the node has proves nothing: it may have been deleted since.
         cached.entries.iter().any(|old| {
-            let new = self.entries.binary_search_by(|new| new.key.cmp(&old.key)).map(|index| &self.entries[index]);
+            let new = self
+                .update
+                .entries
+                .binary_search_by(|new| new.key.cmp(&old.key))
+                .map(|index| &self.update.entries[index]);
             new.is_ok_and(|new| new.from == old.from && revision(&new.revision) > revision(&old.revision))
         })
     }

@@ -306,6 +306,19 @@ pub static SETTINGS: &[Setting] = &[
         "`reviewed` leaves out the [sources](spring.md#reviews) that need fewer approvals than the profile.",
     ),
     setting(
+        "rollouts.leaderWait",
+        time(ms(0), HOUR),
+        Value("30s"),
+        "How long a new leader waits for instances to reconnect, before it continues a [rollout](rollouts.md). The wait \
+         extends the deadline of the stage. A rejection aborts at once.",
+    ),
+    setting(
+        "rollouts.nodeWait",
+        time(ms(0), HOUR),
+        Value("30s"),
+        "How long a leader picks no canaries after a node has failed or started. The wait extends the deadline too.",
+    ),
+    setting(
         "hooks.allow",
         Form::Text,
         Other("none: hooks are off"),

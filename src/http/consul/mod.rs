@@ -53,8 +53,8 @@ pub(super) const KEY: &str = "/v1/kv/{*name}";
 pub(super) const ALL: &str = "/v1/kv/";
 
 const fn not_offered(method: &'static str) -> Route {
-    const DETAIL: &str = "of Consul's API, Confman has only /v1/kv/, /v1/status/leader and /v1/agent/self. It has no \
-                          sessions, locks, transactions or catalog";
+    const DETAIL: &str = "of Consul's API, Confman has only /v1/kv/, /v1/status/leader, /v1/agent/self and an empty \
+                          catalog. It has no sessions, locks or transactions";
     Route {
         method,
         path: "/v1/{*other}",

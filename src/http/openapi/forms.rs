@@ -78,6 +78,7 @@ const REVISIONS: &[&str] = &[
     "purged",
     "position",
     "publishedRevision",
+    "rollout",
 ];
 
 fn revision() -> Value {

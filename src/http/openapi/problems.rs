@@ -212,9 +212,8 @@ fn detail(status: u16, slug: Slug) -> &'static str {
              try again after the time in Retry-After"
         }
         Slug::UpgradeInProgress => {
-            "nothing was written: policies, changes, hooks, dry runs, API keys of the cluster, tokens of an identity \
-             provider, quotas, groups, labels, and keys with [ ] + , or a leading '/' \
-             need the new version on all nodes. See `confman status` for what the upgrade waits for"
+            "nothing was written: this request uses features that need the new version on all nodes. See `confman \
+             status` for what the upgrade waits for"
         }
         Slug::MembershipConflict => {
             "of the 2 voters after it only 1 would answer, and a majority is 2: node 3 does not answer. Bring them \

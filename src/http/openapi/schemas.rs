@@ -12,7 +12,7 @@ use serde_json::{Map, Value, json};
 use super::forms::{self, Form, reference};
 use crate::http::endpoint::Media;
 use crate::http::routes::endpoints;
-use crate::wire::{FailedCompare, Slug, TYPE_BASE, Violation};
+use crate::wire::{FailedCompare, Rollout, Slug, TYPE_BASE, Violation};
 
 /// All schemas by name, and the generator of references to them.
 pub(super) struct Schemas {
@@ -34,6 +34,7 @@ impl Schemas {
         let mut answers = settings.for_serialize().into_generator();
         answers.subschema_for::<FailedCompare>();
         answers.subschema_for::<Violation>();
+        requests.subschema_for::<Rollout>();
         for endpoint in endpoints() {
             endpoint.body.iter().for_each(|media| drop((media.schema)(&mut requests)));
             endpoint.answers.iter().flat_map(|it| it.content).for_each(|media| drop((media.schema)(&mut answers)));
@@ -227,6 +228,7 @@ fn problem() -> Value {
             "policy": text("Of change-required: the namespace with the policy."),
             "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden or compacted: the secret." },
             "from": text("Of not-found: the namespace from which the entry is inherited."),
+            "tag": text("Of a poll whose entries cannot be read: with it as `seen`, the next poll waits for a change."),
             "state": text("Of change-conflict: the state of the change."),
             "violations": {
                 "type": "array", "items": reference("Violation"), "description": "Of schema-violation: what is refused."

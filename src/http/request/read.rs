@@ -43,6 +43,17 @@ pub(crate) async fn serve(
     mut call: Call,
     redirect: bool,
 ) -> Result<Response, Problem> {
+    // The report of a poll must arrive before any wait, and its body cannot be read twice.
+    if !endpoint.body.is_empty() {
+        let (query, context) = (call.query.clone(), call.context.clone());
+        return consistency::or_redirect(
+            state,
+            (endpoint.handler)(state.clone(), call).await,
+            redirect,
+            &query,
+            &context,
+        );
+    }
     let (groups, asked) = (state.groups(), &mut call);
     let outcome = match groups.learn(&asked.wanted.versions, asked.wanted.timeout).await {
         Err(error) => Err(error.into()),

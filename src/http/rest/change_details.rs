@@ -2,17 +2,24 @@
 
 use std::collections::BTreeMap;
 
+use super::rollouts::{shown_plan, shown_progress};
 use crate::base::WallTime;
 use crate::config::format_duration;
-use crate::model::{ChangeState, ChangeView, Compare, Content, Entry, Grants, Namespace, Role, TxnOp};
+use crate::model::{ChangeState, ChangeView, Compare, Content, Entry, Grants, Namespace, Role, RolloutSummary, TxnOp};
 use crate::wire::{self, ChangeDetails, ChangeExtras, DiffExtras, Extended, InheritedValue, MissingApprovals};
 
-pub(super) fn details(shown: ChangeView, grants: &Grants) -> ChangeDetails {
+pub(super) fn details(mut shown: ChangeView, grants: &Grants) -> ChangeDetails {
+    let mut more = ChangeExtras::default();
+    if let Some(RolloutSummary { plan, is_default, progress }) = shown.take_rollout() {
+        (more.rollout, more.rollout_is_default) = (Some(shown_plan(plan)), is_default);
+        let member = if shown.change.is_rolling() { &mut more.progress } else { &mut more.last_progress };
+        *member = progress.map(shown_progress);
+    }
     let missing = shown
         .missing_approvals()
         .map(|(namespace, count)| MissingApprovals { namespace: namespace.to_string(), count });
     let (more, mut inherited) =
-        (ChangeExtras { approvals_missing: missing.collect() }, shown.inherited().iter().cloned());
+        (ChangeExtras { approvals_missing: missing.collect(), ..more }, shown.inherited().iter().cloned());
     let diff = shown.change.draft.txn.ops().iter().zip(&shown.change.base).map(|(op, base)| {
         let base = base.as_ref().is_some_and(|entry| entry.content.is_erased()).then_some("base");
         let new = matches!(op, TxnOp::Set { content, .. } if content.is_erased()).then_some("proposed");

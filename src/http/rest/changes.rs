@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::change_details::details;
 use super::resources::{self, Served};
-use super::txn;
+use super::{rollouts, txn};
 use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
 use crate::base::{Level, WallTime};
 use crate::config::parse_duration;
@@ -24,17 +25,17 @@ use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, note, write_values
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Outcome, Review, Role, Step, Txn,
-    TxnOp,
+    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Op, Outcome, Qualifier, Review,
+    Role, Step, Txn, TxnOp,
 };
 use crate::wire::{
-    self, ChangeDetails, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName, ResourceList, Slug,
-    TxnRequest,
+    self, ChangeDetails, CommentRequest, DigestRequest, DraftExtras, DraftRequest, EditRequest, EntryName,
+    PublishRequest, ResourceList, Slug, TxnRequest,
 };
 
 const CHANGES: &str = "/api/v1/changes";
 const CHANGE: &str = "/api/v1/changes/{id}";
-const ID: Parameter =
+pub(super) const ID: Parameter =
     in_path("id", || json!({ "type": "string", "pattern": "^[0-9a-f]{16,24}$", "examples": ["19b7d5c1a2e4f09c"] }));
 const STEPPED: Answer = answer(200, "The change after the step.", &[json::<wire::ChangeRequest>()]);
 const CREATED: Answer = answer(201, "A new draft.", &[json::<wire::ChangeRequest>()]);
@@ -54,7 +55,7 @@ const PROBLEMS: &[Slug] = &[
     Slug::UpgradeInProgress,
 ];
 
-const fn step(path: &'static str, role: Role, handler: Handler) -> Endpoint {
+pub(super) const fn step(path: &'static str, role: Role, handler: Handler) -> Endpoint {
     Endpoint {
         parameters: &[ID],
         answers: &[STEPPED],
@@ -116,14 +117,15 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "It counts for the namespaces on which the key has the role publisher. The approval of an author or \
                       editor counts only where all policies have `selfApproval`.",
         body: &[json::<DigestRequest>()],
-        ..step("/api/v1/changes/{id}/approve", Role::Publisher, |s, c| Box::pin(with_digest(s, c, Step::Approve)))
+        ..step("/api/v1/changes/{id}/approve", Role::Publisher, |s, c| Box::pin(approve(s, c)))
     },
     Endpoint {
         id: "publishChange",
         summary: "Publish a change",
-        description: "Writes all of it at one revision, or nothing. A change with `publishAt` is scheduled.",
-        body: &[json::<DigestRequest>()],
-        ..step("/api/v1/changes/{id}/publish", Role::Writer, |s, c| Box::pin(with_digest(s, c, Step::Publish)))
+        description: "Writes all of it at one revision, or nothing. A change with `publishAt` is scheduled. One with \
+                      `rollout` is scheduled while it rolls out, and is refused if no instance could be its canary.",
+        body: &[json::<PublishRequest>()],
+        ..step("/api/v1/changes/{id}/publish", Role::Writer, |s, c| Box::pin(publish(s, c)))
     },
     Endpoint {
         id: "confirmChange",
@@ -188,26 +190,41 @@ async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<
     let time = |text: String| {
         WallTime::parse(&text).ok_or_else(|| Problem::invalid("publishAt is a time like 2030-01-02T03:04:05Z"))
     };
-    let duration = |text: String| {
-        let parsed = parse_duration(&text).filter(|within| !within.is_zero() && within.as_millis() <= u64::MAX.into());
-        parsed.ok_or_else(|| Problem::invalid("confirmWithin is a number above 0 and a unit: 30s, 10m, 1h"))
-    };
-    let (publish_at, confirm_within): (_, Option<Duration>) =
-        (publish_at.map(time).transpose()?, confirm_within.map(duration).transpose()?);
+    let (publish_at, confirm_within) = (publish_at.map(time).transpose()?, duration("confirmWithin", confirm_within)?);
     let (reason, (txn, secrecy)) =
         (note("reason", reason)?, txn::checked(state, query, TxnRequest { compare, ops }).await?);
     Ok((Draft { reason, txn, publish_at, confirm_within }, secrecy))
 }
 
+pub(super) fn duration(member: &str, text: Option<String>) -> Result<Option<Duration>, Problem> {
+    let parse = |text: String| {
+        let parsed = parse_duration(&text).filter(|within| !within.is_zero() && within.as_millis() <= u64::MAX.into());
+        parsed.ok_or_else(|| Problem::invalid(format!("{member} is a number above 0 and a unit: 30s, 10m, 1h")))
+    };
+    text.map(parse).transpose()
+}
+
+/// The body of a draft, and what it says about stages.
+async fn with_plan<B: DeserializeOwned + Send + 'static>(
+    state: &HttpState,
+    call: &mut Call,
+) -> Result<(B, Option<Qualifier>), Problem> {
+    let body = std::mem::take(&mut call.body);
+    let (asked, DraftExtras { rollout }) =
+        body::extended(state.host(), &call.headers, body, (&["rollout"], EXAMPLE)).await?;
+    let qualifier = rollout.map(|plan| plan.map(rollouts::with_stages).transpose().map(Qualifier::Plan));
+    Ok((asked, qualifier.transpose()?))
+}
+
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let asked = body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let (asked, plan) = with_plan(&state, &mut call).await?;
     let (draft, secrecy) = draft(&state, &call.query, asked).await?;
-    send(&state, call, Review::create(draft), secrecy).await
+    send(&state, call, Op::from(Review::create(draft)).qualified(plan), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within } =
-        body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let (EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within }, plan) =
+        with_plan(&state, &mut call).await?;
     let sent = ops.len();
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key }| wire::TxnOp::Delete { namespace, key }));
@@ -223,7 +240,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         *op = kept(&old.change.draft, op.name())?;
     }
     draft.txn = Txn::new(draft.txn.compare().to_vec(), ops).map_err(|error| Problem::invalid(error.to_string()))?;
-    send(&state, call, Review { home, id: old.id, step: Step::Edit(draft) }, secrecy).await
+    send(&state, call, Op::from(Review { home, id: old.id, step: Step::Edit(draft) }).qualified(plan), secrecy).await
 }
 
 fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Problem> {
@@ -238,12 +255,24 @@ fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Prob
     ))
 }
 
-async fn with_digest(state: HttpState, mut call: Call, step: fn(Digest) -> Step) -> Result<Response, Problem> {
-    let (body, example) = (std::mem::take(&mut call.body), r#"{"digest":"sha256:..."}"#);
-    let DigestRequest { digest } = body::json(state.host(), &call.headers, body, example).await?;
-    let digest =
-        Digest::parse(&digest).ok_or_else(|| Problem::invalid("digest is that of the change, like sha256:..."))?;
-    make(state, call, step(digest)).await
+const DIGEST_EXAMPLE: &str = r#"{"digest":"sha256:..."}"#;
+
+fn digest(text: &str) -> Result<Digest, Problem> {
+    Digest::parse(text).ok_or_else(|| Problem::invalid("digest is that of the change, like sha256:..."))
+}
+
+async fn approve(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let asked: DigestRequest =
+        body::json(state.host(), &call.headers, std::mem::take(&mut call.body), DIGEST_EXAMPLE).await?;
+    make(state, call, Step::Approve(digest(&asked.digest)?)).await
+}
+
+async fn publish(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let asked: PublishRequest =
+        body::json(state.host(), &call.headers, std::mem::take(&mut call.body), DIGEST_EXAMPLE).await?;
+    let (step, (home, change)) = (Step::Publish(digest(&asked.digest)?), locate(&state, &mut call).await?);
+    let op = Op::from(Review { home, id: change.id, step }).qualified(asked.no_rollout.then_some(Qualifier::NoRollout));
+    send(&state, call, op, Secrecy::new()).await
 }
 
 async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -255,11 +284,11 @@ async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> 
 async fn make(state: HttpState, mut call: Call, step: Step) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "add a comment to say why").await?;
     let (home, change) = locate(&state, &mut call).await?;
-    send(&state, call, Review { home, id: change.id, step }, Secrecy::new()).await
+    send(&state, call, Review { home, id: change.id, step }.into(), Secrecy::new()).await
 }
 
 /// The change request, and its home.
-async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namespace, Box<ChangeView>), Problem> {
+pub(super) async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namespace, Box<ChangeView>), Problem> {
     let found = match resources::find::<ChangeRequest>(state, call).await {
         Ok(found) => found,
         // This node may not have applied it yet.
@@ -273,13 +302,13 @@ async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namespace, Box<Ch
     Ok((home, change))
 }
 
-async fn send(state: &HttpState, call: Call, review: Review, secrecy: Secrecy) -> Result<Response, Problem> {
-    let compares = match &review.step {
-        Step::Create(draft) | Step::Edit(draft) => draft.txn.compare().to_vec(),
+pub(super) async fn send(state: &HttpState, call: Call, op: Op, secrecy: Secrecy) -> Result<Response, Problem> {
+    let compares = match op.review().as_ref().map(|review| &review.step) {
+        Some(Step::Create(draft) | Step::Edit(draft)) => draft.txn.compare().to_vec(),
         _ => Vec::new(),
     };
     let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
-    let applied = write_values(state, &call.headers, &call.context, call.caller, hop, (review.into(), secrecy)).await?;
+    let applied = write_values(state, &call.headers, &call.context, call.caller, hop, (op, secrecy)).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::Reviewed { change, created } => {

@@ -19,7 +19,7 @@ use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::formats::layout::Layout;
 use crate::http::HttpState;
-use crate::http::endpoint::{Access, Endpoint, JSON, answer, in_query, reads, text};
+use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, reads, text};
 use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
@@ -29,6 +29,10 @@ use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
 use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
 use crate::wire::{Entry, EntryView, Slug};
+
+pub(super) const PREFIX: Parameter = in_query("prefix", forms::text, "Only entries whose keys begin with this.");
+pub(super) const REQUIRED: Parameter =
+    in_query("required", forms::flag, "Respond with 404 if the namespace does not exist now.");
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "listEntries",
@@ -40,7 +44,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                       the secrets that the key may not read in `withheld`; a file with such a secret is 403. A large \
                       body may be compressed if `Accept-Encoding` names gzip, and then has a weak ETag.",
     parameters: &[
-        in_query("prefix", forms::text, "Only entries whose keys begin with this."),
+        PREFIX,
         in_query("type", || one_of(&ValueType::ALL.map(ValueType::as_str)), "Only entries of this type."),
         in_query(
             "label",
@@ -57,7 +61,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         EFFECTIVE,
         REVEAL,
         RESOLVE,
-        in_query("required", forms::flag, "Respond with 404 if the namespace does not exist now."),
+        REQUIRED,
         in_query("nested", forms::flag, "With `format` `json` or `yaml`: the key `db.url` is `url` within `db`."),
         in_query("separator", forms::text, "What divides the keys of a nested file. By default a dot."),
         in_query("indexed", forms::flag, "With `format=properties`: lists as Spring reads them, like `hosts[0]`."),
@@ -111,8 +115,11 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 
 async fn must_exist(reader: &Reader<'_>, namespace: &Namespace) -> Result<(), Problem> {
     let found = reader.namespace(namespace).await?;
-    let absent = || Problem::new(Slug::NotFound, format!("the namespace {namespace} does not exist"));
-    found.value.map(drop).ok_or_else(|| absent().version(found.applied))
+    found.value.map(drop).ok_or_else(|| no_namespace(namespace).version(found.applied))
+}
+
+pub(super) fn no_namespace(namespace: &Namespace) -> Problem {
+    Problem::new(Slug::NotFound, format!("the namespace {namespace} does not exist"))
 }
 
 async fn page_or_file(

@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::resources::{self, Served};
+use super::rollouts;
 use crate::api::{Found, Keys, Reader};
 use crate::base::Level;
 use crate::base::limits::limits;
@@ -100,7 +101,8 @@ impl Served for Policy {
 }
 
 fn of_wire(record: Record) -> Extended<wire::Policy, PolicyExtras> {
-    let (Policy { approvals, self_approval, schemas }, PolicyAnnex { checks_formats, required }) = record.annexed();
+    let (Policy { approvals, self_approval, schemas }, PolicyAnnex { checks_formats, required, rollout }) =
+        record.annexed();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
     let base = wire::Policy {
         prefix: record.id.name,
@@ -112,14 +114,21 @@ fn of_wire(record: Record) -> Extended<wire::Policy, PolicyExtras> {
         revision: record.revision.to_string(),
     };
     let required = required.map(|keys| keys.iter().map(Key::to_string).collect());
-    Extended { base, more: PolicyExtras { check_formats: checks_formats, required } }
+    Extended {
+        base,
+        more: PolicyExtras {
+            check_formats: checks_formats,
+            required,
+            rollout: rollout.map(rollouts::shown_plan).map(Some),
+        },
+    }
 }
 
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
     let (asked, more) =
-        body::extended(state.host(), &call.headers, body, (&["checkFormats", "required"], example)).await?;
+        body::extended(state.host(), &call.headers, body, (&["checkFormats", "required", "rollout"], example)).await?;
     let (annex, hop, is_old) = (annex(more)?, call.query.hop()?, state.groups().level() < Level::TEAMS);
     let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
     let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
@@ -167,7 +176,7 @@ async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, re
     Warnings { warnings }
 }
 
-fn annex(PolicyExtras { check_formats, required }: PolicyExtras) -> Result<PolicyAnnex, Problem> {
+fn annex(PolicyExtras { check_formats, required, rollout }: PolicyExtras) -> Result<PolicyAnnex, Problem> {
     if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
         return Err(Problem::invalid(format!("a policy has at most {} required keys", REQUIRED_MAX.get())));
     }
@@ -175,6 +184,7 @@ fn annex(PolicyExtras { check_formats, required }: PolicyExtras) -> Result<Polic
         |key: &String| Key::parse(key).map_err(|why| Problem::invalid(format!("invalid key in required: {why}")));
     Ok(PolicyAnnex {
         checks_formats: check_formats,
+        rollout: rollout.map(|plan| rollouts::plan(plan.unwrap_or_default())).transpose()?,
         required: required.map(|all| all.iter().map(parse).collect()).transpose()?,
     })
 }

@@ -20,12 +20,12 @@ pub(super) async fn resolve(
     (namespace, at): (&Namespace, Option<Moment>),
     entries: Vec<Entry>,
 ) -> Result<Resolved, Problem> {
-    reader.resolve(namespace, at, entries).await?.map_err(|BrokenReference(key, why)| {
-        let slug = if why.is_some() { Slug::InvalidValue } else { Slug::PayloadTooLarge };
-        let why =
-            why.unwrap_or_else(|| "the references of this read make more than 32 MiB. Select fewer keys".to_owned());
-        Problem::new(slug, format!("cannot resolve {key}: {why}")).member("keys", vec![key.as_str()])
-    })
+    reader.resolve(namespace, at, entries).await?.map_err(|it| broken(&it))
+}
+
+pub(super) fn broken(reference: &BrokenReference) -> Problem {
+    let slug = if reference.1.is_some() { Slug::InvalidValue } else { Slug::PayloadTooLarge };
+    Problem::new(slug, reference.text()).member("keys", vec![reference.0.as_str()])
 }
 
 /// Like [`resolve`], for a response that cannot leave an entry out.

@@ -1,20 +1,21 @@
 //! The steps of change requests.
 
 mod approvals;
+mod records;
+mod rollouts;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::Transition;
 use super::quotas::Quotas;
-use super::{ChangeDetails, Transition};
 use crate::base::{LogId, WallTime, sha256};
 use crate::model::change_view::moved;
-use crate::model::resource::{encode, encode_annexed, require_all};
+use crate::model::resource::require_all;
 use crate::model::{
-    ApprovalTerms, ApprovingKey, ApprovingKeys, CHANGE_BYTES_MAX, Change, ChangeRequest, ChangeState, ChangeView,
-    ClosedBytes, ClosedChange, Comment, Compare, Denial, Digest, Draft, Entry, FailedChange, Key, KeyState, Missing,
-    Namespace, OpenChange, Outcome, Policies, Record, Resource, ResourceId, Review, Role, Step, Timer, Txn, TxnOp,
-    View, Violation,
+    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, ChangeState, Comment, Compare, Denial, Digest, Draft, Entry, Key,
+    KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Qualifier, Record, Resource, ResourceId, Review, Role,
+    RolloutPlan, Step, Timer, Txn, TxnOp, View, Violation,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -24,8 +25,6 @@ const OPEN_OF_AUTHOR_MAX: usize = 200;
 const COMMENTS_MAX: usize = 100;
 /// A scheduled change request that is later than this is not published.
 const LATE_MAX: Duration = Duration::from_secs(15 * 60);
-/// The number of closed change requests that one command removes. Each may have megabytes.
-const REMOVED_MAX: usize = 16;
 
 /// Why a step ends early.
 enum Stop<E> {
@@ -37,6 +36,15 @@ enum Stop<E> {
 impl<E> From<E> for Stop<E> {
     fn from(error: E) -> Stop<E> {
         Stop::Unreadable(error)
+    }
+}
+
+impl<E> Stop<E> {
+    fn outcome(self) -> Result<Outcome, E> {
+        match self {
+            Stop::Refused(outcome) => Ok(*outcome),
+            Stop::Unreadable(error) => Err(error),
+        }
     }
 }
 
@@ -60,7 +68,9 @@ struct Subject {
     /// The revision of its record, and whether that is open. `None` if it is new.
     stored: Option<(LogId, bool)>,
     change: ChangeRequest,
-    terms: ApprovalTerms,
+    annex: ChangeAnnex,
+    /// The namespaces that had canaries before the step.
+    marked: BTreeSet<Namespace>,
 }
 
 impl Subject {
@@ -89,24 +99,17 @@ impl Subject {
 }
 
 impl<V: View> Transition<'_, V> {
-    /// `key` is the API key of an approval, if this group does not know it.
-    pub(super) fn review(&mut self, review: &Review, key: Option<ApprovingKey>) -> Result<Outcome, V::Error> {
-        match self.step(review, key) {
-            Ok(outcome) => Ok(outcome),
-            Err(Stop::Refused(outcome)) => Ok(*outcome),
-            Err(Stop::Unreadable(error)) => Err(error),
-        }
+    pub(super) fn review(&mut self, review: &Review, qualifier: Option<Qualifier>) -> Result<Outcome, V::Error> {
+        self.step(review, qualifier).or_else(Stop::outcome)
     }
 
-    fn step(&mut self, Review { home, id, step }: &Review, key: Option<ApprovingKey>) -> Stepped<Outcome, V> {
+    fn step(&mut self, Review { home, id, step }: &Review, qualifier: Option<Qualifier>) -> Stepped<Outcome, V> {
         use ChangeState as State;
+        let plan = if let Some(Qualifier::Plan(plan)) = &qualifier { Some(plan.clone()) } else { None };
         if let Step::Create(draft) = step {
-            return self.create(home, draft, None, None);
+            return self.create(home, draft, plan.flatten(), None);
         }
-        let record = self.view.resource(ChangeRequest::KIND.byte, id)?;
-        let record = record.filter(|it| it.is_readable(&self.grants) && it.id.home.as_ref() == Some(home));
-        let Some(record) = record else { return Ok(Outcome::Absent) };
-        let mut subject = self.subject(record);
+        let mut subject = self.find(home, id)?;
         let (actor, now, changed) = (&self.command.actor, self.effects.log_time, subject.change.draft.changed());
         let role = match step {
             Step::Reject if subject.change.author == *actor => Role::Writer,
@@ -114,20 +117,19 @@ impl<V: View> Transition<'_, V> {
             _ => Role::Writer,
         };
         if role != Role::Publisher || self.reviewed_part(&changed)?.is_empty() {
-            unless(require_all(&self.grants, role, &changed).err().map(|Missing(grant)| Denial::Forbidden(grant)))?;
+            self.must_have_role(role, &subject)?;
         }
-        let current = subject.source();
-        unless((!self.command.write.condition.holds(current)).then_some(Outcome::PreconditionFailed { current }))?;
-        self.notes.change = Some(id.clone());
+        self.must_meet_condition(&subject)?;
         let action = match step {
             Step::Create(_) => unreachable!("it has no record"),
             Step::Edit(draft) => {
                 subject.must_be(&[State::Draft, State::Scheduled])?;
                 let (base, change) = (self.base_of(draft, None)?, &mut subject.change);
                 change.edits += 1;
-                change.digest = ChangeRequest::digest_of(draft, &base, change.edits);
+                let plan = plan.unwrap_or(subject.annex.rollout.plan);
+                change.digest = ChangeRequest::digest_of(draft, &base, change.edits, plan.as_ref());
                 change.approvals.clear();
-                subject.terms.0.clear();
+                subject.annex = ChangeAnnex::with(plan);
                 change.writers.insert(actor.clone());
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
@@ -138,13 +140,14 @@ impl<V: View> Transition<'_, V> {
             Step::Approve(digest) => {
                 subject.must_be(&[State::Draft])?;
                 subject.must_have(digest)?;
-                self.approve(&mut subject, key)?;
+                self.approve(&mut subject, if let Some(Qualifier::Key(key)) = qualifier { Some(key) } else { None })?;
                 "change.approve"
             }
             Step::Publish(digest) => {
                 subject.must_be(&[State::Draft])?;
                 subject.must_have(digest)?;
                 self.may_publish(&subject)?;
+                self.choose_rollout(&mut subject, qualifier.as_ref())?;
                 match subject.change.draft.publish_at {
                     Some(due) if self.has_teams() && now > due.after(LATE_MAX) => {
                         let why = format!(
@@ -157,7 +160,7 @@ impl<V: View> Transition<'_, V> {
                         (change.state, change.timer, change.notice) = (State::Scheduled, Some(self.timer(due)), None);
                         "change.schedule"
                     }
-                    None => self.publish(&mut subject)?,
+                    None => self.roll_or_publish(&mut subject)?,
                 }
             }
             Step::Confirm => {
@@ -177,7 +180,7 @@ impl<V: View> Transition<'_, V> {
                     let ops = granted(self.kept_secrets(txn.ops(), subject.source())?)?.into_owned();
                     let txn = Txn::new(Vec::new(), ops).expect("the names are the same");
                     let draft = Draft { reason: format!("Revert {id}"), txn, publish_at: None, confirm_within: None };
-                    return self.create(home, &draft, Some(id.clone()), subject.source());
+                    return self.create(home, &draft, None, Some(&subject));
                 }
                 self.revert(&mut subject)?
             }
@@ -200,18 +203,35 @@ impl<V: View> Transition<'_, V> {
             Step::Fire(_) if subject.change.notice.is_some() => subject.change.notice.clone(),
             _ => None,
         };
+        if matches!(step, Step::Publish(_)) && subject.annex.rollout.is_skipped {
+            self.record_step(&subject, "change.no-rollout", None, &changed);
+        }
         // Those who followed the old draft learn that it has changed.
         Ok(self.conclude(&subject, action, detail, &(&changed | &subject.change.draft.changed()), false)?)
     }
 
+    /// The change request of a step.
+    fn find(&mut self, home: &Namespace, id: &str) -> Stepped<Subject, V> {
+        let record = self.view.resource(ChangeRequest::KIND.byte, id)?;
+        let record = record.filter(|it| it.is_readable(&self.grants) && it.id.home.as_ref() == Some(home));
+        self.notes.change = Some(id.to_owned());
+        record.map_or_else(|| refuse(Outcome::Absent), |record| Ok(self.subject(record)))
+    }
+
     fn subject(&self, record: Record) -> Subject {
-        let change = ChangeRequest::of(&record, self.view.restored());
-        Subject {
-            terms: record.annexed().1,
-            id: record.id,
-            stored: Some((record.revision, change.state.is_open())),
-            change,
-        }
+        let (change, annex) = (ChangeRequest::of(&record, self.view.restored()), record.annexed::<ChangeAnnex>().1);
+        let marked = annex.rollout.attempt.iter().flat_map(|attempt| attempt.canaries.keys().cloned()).collect();
+        Subject { id: record.id, stored: Some((record.revision, change.state.is_open())), change, annex, marked }
+    }
+
+    fn must_have_role(&self, role: Role, subject: &Subject) -> Stepped<(), V> {
+        let allowed = require_all(&self.grants, role, &subject.change.draft.changed());
+        unless(allowed.err().map(|Missing(grant)| Denial::Forbidden(grant)))
+    }
+
+    fn must_meet_condition(&self, subject: &Subject) -> Stepped<(), V> {
+        let current = subject.source();
+        unless((!self.command.write.condition.holds(current)).then_some(Outcome::PreconditionFailed { current }))
     }
 
     fn timer(&self, due: WallTime) -> Timer {
@@ -222,16 +242,17 @@ impl<V: View> Transition<'_, V> {
         &mut self,
         home: &Namespace,
         draft: &Draft,
-        reverts: Option<String>,
-        source: Option<LogId>,
+        plan: Option<RolloutPlan>,
+        reverted: Option<&Subject>,
     ) -> Stepped<Outcome, V> {
+        let (reverts, source) = (reverted.map(|it| it.id.name.clone()), reverted.and_then(Subject::source));
         let (base, author) = (self.base_of(draft, source)?, self.command.actor.clone());
         let open = self.view.resources(OpenChange::KIND.byte, OPEN_MAX)?;
         let own = open.iter().filter(|record| record.body::<OpenChange>().author == author).count();
         unless(too_many("open changes of one author", own, OPEN_OF_AUTHOR_MAX))?;
         unless(too_many("open changes in a group", open.len(), OPEN_MAX))?;
         let change = ChangeRequest {
-            digest: ChangeRequest::digest_of(draft, &base, 0),
+            digest: ChangeRequest::digest_of(draft, &base, 0, plan.as_ref()),
             draft: draft.clone(),
             base,
             state: ChangeState::Draft,
@@ -247,7 +268,7 @@ impl<V: View> Transition<'_, V> {
             notice: None,
         };
         let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
-        let subject = Subject { id, stored: None, change, terms: ApprovalTerms::default() };
+        let subject = Subject { id, stored: None, change, annex: ChangeAnnex::with(plan), marked: BTreeSet::new() };
         Ok(self.conclude(&subject, "change.create", None, &draft.changed(), true)?)
     }
 
@@ -288,7 +309,7 @@ impl<V: View> Transition<'_, V> {
 
     fn may_publish(&self, subject: &Subject) -> Stepped<(), V> {
         let change = &subject.change;
-        let lacking = subject.terms.shortfalls(self.view, change)?;
+        let lacking = subject.annex.terms.shortfalls(self.view, change)?;
         unless(lacking.first().map(|it| Denial::ApprovalMissing { has: it.has, needs: it.needs }))?;
         self.must_be_current(subject, change.recorded())?;
         unless(self.refused_ops(change.draft.txn.ops(), subject.source())?)
@@ -313,8 +334,7 @@ impl<V: View> Transition<'_, V> {
         Ok(None)
     }
 
-    fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
-        let (change, now) = (&mut subject.change, self.effects.log_time);
+    fn must_be_revertible(&self, change: &ChangeRequest) -> Stepped<(), V> {
         // Its revert would restore a value that nobody has confirmed, and that nothing reverts any more.
         if self.has_teams()
             && change.draft.confirm_within.is_some()
@@ -323,6 +343,12 @@ impl<V: View> Transition<'_, V> {
             let why = format!("the change {id} of the same entry is unconfirmed. Confirm or revert it first");
             return refuse(Denial::change_conflict(why));
         }
+        Ok(())
+    }
+
+    fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
+        let (change, now) = (&mut subject.change, self.effects.log_time);
+        self.must_be_revertible(change)?;
         self.perform(change.draft.txn.ops())?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         change.timer = change.draft.confirm_within.map(|within| self.timer(now.after(within)));
@@ -368,7 +394,7 @@ impl<V: View> Transition<'_, V> {
             "it was more than 15 minutes late".to_owned()
         } else {
             let done = match is_scheduled {
-                true => self.may_publish(subject).and_then(|()| self.publish(subject)),
+                true => self.may_publish(subject).and_then(|()| self.roll_or_publish(subject)),
                 false => self.revert(subject),
             };
             match done {
@@ -385,93 +411,6 @@ impl<V: View> Transition<'_, V> {
         let Some(mut subject) = subject.filter(is_due) else { return Ok(Outcome::None) };
         let action = subject.fail("one of its secrets was lost with the master key");
         self.conclude(&subject, action, subject.change.notice.clone(), &subject.change.draft.changed(), false)
-    }
-
-    /// Stores a change request, with an audit event in each of these namespaces.
-    fn conclude(
-        &mut self,
-        Subject { id, stored, change, terms }: &Subject,
-        action: &str,
-        detail: Option<String>,
-        namespaces: &BTreeSet<Namespace>,
-        created: bool,
-    ) -> Result<Outcome, V::Error> {
-        self.notes.change = Some(id.name.clone());
-        // Only who may read all its namespaces may read its texts.
-        let is_private = namespaces.len() > 1 || change.draft.namespaces().len() > 1;
-        if is_private && self.has_teams() && matches!(action, "change.create" | "change.edit") {
-            self.record_reason(&id.name, &change.draft);
-        }
-        self.notes.detail = match detail {
-            Some(notice) if action.ends_with("-failed") || action.ends_with("-void") => Some(notice),
-            _ if is_private => None,
-            detail => detail.or_else(|| Some(change.draft.reason.clone())),
-        };
-        for namespace in namespaces {
-            self.record(ChangeDetails {
-                action: ChangeRequest::KIND.action(action),
-                namespace: Some(namespace),
-                key: Key::parse(&id.name).ok().as_ref(),
-                old_digest: None,
-                new_digest: Some(change.digest),
-                old_revision: None,
-            });
-        }
-        let open = ResourceId { kind: OpenChange::KIND.byte, ..id.clone() };
-        let closed = |at: LogId| ResourceId {
-            kind: ClosedChange::KIND.byte,
-            name: format!("{:020}-{}", at.index.0, id.name),
-            home: id.home.clone(),
-        };
-        let earlier = stored.map(|(revision, was_open)| if was_open { open.clone() } else { closed(revision) });
-        let record = self.new_record(id.clone(), change.draft.namespaces(), encode_annexed(change, terms));
-        let index = if change.state.is_open() {
-            let keys = terms.0.values().filter_map(|terms| terms.key.clone()).filter(|_| change.state.is_pending());
-            let row = OpenChange { author: change.author.clone(), timer: change.timer };
-            self.new_record(open, change.draft.namespaces(), encode_annexed(&row, &ApprovingKeys(keys.collect())))
-        } else {
-            let bytes = ClosedBytes(if self.has_teams() { record.body.len() as u64 } else { 0 });
-            self.new_record(closed(self.at), BTreeSet::new(), encode_annexed(&ClosedChange(id.name.clone()), &bytes))
-        };
-        if action != "change.approval-void" {
-            self.mark_failed(id, action.ends_with("-failed"));
-        }
-        let shown = Box::new(ChangeView::during(self.view, &record, Some(self.at))?);
-        self.effects.changes.extend(earlier.map(Change::DeleteResource));
-        self.effects.changes.extend([index, record].map(Change::Resource));
-        Ok(Outcome::Reviewed { change: shown, created })
-    }
-
-    /// Records a reason for those who may read all namespaces of a draft: in the innermost one that contains them.
-    fn record_reason(&mut self, id: &str, draft: &Draft) {
-        let (all, routes) = (draft.namespaces(), &self.view.registry().routes);
-        let above = all.first().into_iter().flat_map(Namespace::with_parents);
-        let common = above.filter(|top| all.iter().all(|it| it.is_within(top))).max();
-        let common = common.filter(|common| routes.group_of(common) == self.view.group());
-        self.notes.detail = Some(draft.reason.clone());
-        let action = ChangeRequest::KIND.action("change.reason");
-        self.record(ChangeDetails::bare(action, common.as_ref(), Key::parse(id).ok().as_ref()));
-    }
-
-    fn mark_failed(&mut self, change: &ResourceId, has_failed: bool) {
-        let id = ResourceId { kind: FailedChange::KIND.byte, ..change.clone() };
-        let change = match has_failed {
-            true => Change::Resource(self.new_record(id, BTreeSet::new(), encode(&FailedChange))),
-            false => Change::DeleteResource(id),
-        };
-        self.effects.changes.extend(self.has_teams().then_some(change));
-    }
-
-    /// Removes the oldest change requests that were closed at or before the floor of the history.
-    pub(super) fn remove_closed_changes(&mut self, floor: LogId) -> Result<(), V::Error> {
-        let oldest = self.view.resources(ClosedChange::KIND.byte, REMOVED_MAX)?.into_iter();
-        for record in oldest.take_while(|record| record.revision.index <= floor.index) {
-            let (ClosedChange(name), home) = (record.body(), record.id.home.clone());
-            let change = ResourceId { kind: ChangeRequest::KIND.byte, name, home };
-            self.mark_failed(&change, false);
-            self.effects.changes.extend([change, record.id].map(Change::DeleteResource));
-        }
-        Ok(())
     }
 }
 

@@ -56,7 +56,7 @@ impl<V: View> Transition<'_, V> {
     /// The values of the command that its client has not sent.
     fn stored_values(&self) -> Result<Vec<(Namespace, Key, Content)>, V::Error> {
         let op = &self.command.write.op;
-        let Op::Review(review) = op else {
+        let Some(review) = op.review() else {
             return Ok(if matches!(op, Op::Rollback { .. }) {
                 NewValues::of(self.view, op)?.values
             } else {

@@ -34,7 +34,7 @@ impl Vault {
         write: &Arc<Write>,
         is_asked: bool,
     ) -> Result<Arc<Write>, Unsealed> {
-        if !matches!(write.op, Op::Set { .. } | Op::Txn(_) | Op::Rollback { .. } | Op::Review(_)) {
+        if !matches!(write.op, Op::Set { .. } | Op::Txn(_) | Op::Rollback { .. }) && write.op.review().is_none() {
             return Ok(write.clone());
         }
         let keys = self.keys().await?;
@@ -93,13 +93,14 @@ impl Vault {
         write: &mut Write,
         is_chosen: impl Fn(&(Namespace, Key)) -> bool,
     ) -> Result<(), Denial> {
-        let mut bytes = 0;
+        let (qualifier, mut bytes) = (write.op.take_qualifier(), 0);
         for (namespace, key, content) in write.op.contents_mut() {
             if !content.is_sealed && is_chosen(&(namespace.clone(), key.clone())) {
                 content.seal(self.seal_value(keys, (namespace, key), &content.value)?);
             }
             bytes += content.value.len();
         }
+        write.op = std::mem::replace(&mut write.op, Op::Tick).qualified(qualifier);
         if let Some(once) = &mut write.once {
             once.fingerprint = keys.keyed(once.fingerprint);
         }

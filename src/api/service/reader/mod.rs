@@ -10,8 +10,10 @@
 //!   marks the response as [`Disclosed`].
 //!
 //! `anywhere` has the reads that work on any node. `routed` has those for a request that was brought to a replica.
+//! `instances` has the only read that shows the overlay of a rolling change.
 
 mod anywhere;
+mod instances;
 mod routed;
 
 use std::borrow::Cow;
@@ -19,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) use self::anywhere::{ReadOptions, ResourceFilter};
+pub(crate) use self::instances::{InstancePage, Poll, Polled};
 use super::caller::{Caller, Credentials, Ended, Proof};
 use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Groups, Hidden, Keys, ReadError, Tree, Wanted};
 use crate::base::GroupId;

@@ -93,8 +93,7 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
             if !arguments.yes && !plan.is_empty() {
                 output::confirm(&format!("Make {summary}?"))?;
             }
-            let proposal =
-                Proposal { name: arguments.change.as_deref(), reason: review.propose.as_deref(), files: &names };
+            let proposal = Proposal { name: arguments.change.as_deref(), review, files: &names };
             execute((&client, &writer), &plan, route, proposal, &mut out).await
         };
         let printed = out.finish();
@@ -173,7 +172,7 @@ async fn execute(
         let (did, change) = proposal.submit(client, plan.transaction(&route.draft)).await?;
         out.result(&change::result_line(did, &change), "change", json!(change));
     }
-    if proposal.reason.is_some() && !plan.settings.is_empty() {
+    if proposal.review.propose.is_some() && !plan.settings.is_empty() {
         output::note("a change cannot hold descriptions and parents: write them with --settings-only");
     }
     let revision = write::execute(writer, plan, route.writes, |_| {}).await?.revision;

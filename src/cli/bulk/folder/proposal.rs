@@ -2,13 +2,14 @@
 
 use crate::cli::bulk::plan::notes::Files;
 use crate::cli::bulk::plan::write::refusal;
+use crate::cli::review::change::ReviewOptions;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeStep, Client};
-use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+use crate::wire::{ChangeDetails, ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
 
 pub(super) struct Proposal<'a> {
     pub name: Option<&'a str>,
-    pub reason: Option<&'a str>,
+    pub review: &'a ReviewOptions,
     pub files: &'a Files,
 }
 
@@ -47,16 +48,32 @@ impl Proposal<'_> {
     /// Makes the change hold this transaction. Returns what was done to it, and the change.
     pub async fn submit(&self, client: &Client, txn: TxnRequest) -> Result<(&'static str, ChangeRequest), Failure> {
         let open = self.open(client).await?;
-        if let Some(same) = open.iter().find(|change| holds(change, &txn)) {
-            return Ok(("kept", same.clone()));
+        for same in open.iter().filter(|change| holds(change, &txn)) {
+            if self.has_stages(client, &same.id).await? {
+                return Ok(("kept", same.clone()));
+            }
         }
-        let reason = format!("{} {}", self.title(), self.reason.unwrap_or("Make the cluster match the files"));
+        let client = &self.review.stages.client(client, None)?;
+        let reason = format!(
+            "{} {}",
+            self.title(),
+            self.review.propose.as_deref().unwrap_or("Make the cluster match the files")
+        );
         let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
         let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
             return Ok(("created", client.propose(&draft).await.map_err(refusal)?));
         };
         let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
         Ok(("edited", client.review(&old.id, ChangeStep::Edit(draft)).await.map_err(refusal)?))
+    }
+
+    /// Whether a change has all that the options say about stages.
+    async fn has_stages(&self, client: &Client, id: &str) -> Result<bool, Failure> {
+        if !self.review.stages.is_given() {
+            return Ok(true);
+        }
+        let old = client.resource::<ChangeDetails>(id).await?.and_then(|it| it.change.more.rollout).unwrap_or_default();
+        Ok(self.review.stages.over(old.clone()) == old)
     }
 
     /// Rejects the change of this name: publishing it would write what the files do not say.

@@ -80,8 +80,12 @@ pub(in crate::cli) async fn carry_out(
     }
     must_be_current(client, plan).await?;
     if !route.draft.is_empty() {
-        let draft =
-            change::propose(client, review.propose.as_deref().unwrap_or(reason), plan.transaction(&route.draft));
+        let draft = change::propose(
+            client,
+            review,
+            review.propose.as_deref().unwrap_or(reason),
+            plan.transaction(&route.draft),
+        );
         return Ok(Made::Proposed(Box::new(draft.await?)));
     }
     let done = write::execute(&writer, plan, route.writes, |_| {}).await?;

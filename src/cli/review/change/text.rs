@@ -1,14 +1,26 @@
 //! A change as text for people.
 
 use crate::cli::output::count;
+use crate::cli::review::stages;
 use crate::cli::terminal::diff;
 use crate::wire::{
     ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, ChangeState, DiffExtras, Entry, Extended, InheritedValue,
     Labels, ValueType,
 };
 
-pub(super) fn state(change: &ChangeRequest) -> String {
-    format!("{}{}", change.state.as_str(), if change.stale { " (stale)" } else { "" })
+pub(super) fn state(change: &ChangeRequest, more: &ChangeExtras) -> String {
+    let state = if more.progress.is_some() { "rolling" } else { change.state.as_str() };
+    format!("{state}{}", if change.stale { " (stale)" } else { "" })
+}
+
+/// The stage of a rolling change.
+pub(super) fn progress(more: &ChangeExtras) -> Option<String> {
+    let (progress, stages) = (more.progress.as_ref()?, more.rollout.as_ref()?.stages.len());
+    let canaries = count(progress.canaries as usize, "canary", "canaries");
+    let canaries = if progress.baking_since.is_some() { &canaries } else { "picking canaries" };
+    let end =
+        progress.deadline.as_ref().map_or("waits for `change advance`".to_owned(), |time| format!("deadline {time}"));
+    Some(format!("stage {} of {stages}, {end}, {canaries}", progress.stage))
 }
 
 /// The line that reports a step.
@@ -41,6 +53,8 @@ pub(super) fn result_with(did: &str, change: &ChangeRequest, more: &ChangeExtras
             facts.push(format!("{} of {} approvals{missing}", counted(change, more), change.approvals_needed));
             facts.push(format!("digest {}", change.digest));
         }
+        ChangeState::Scheduled if more.progress.is_some() => facts.extend(progress(more)),
+        ChangeState::Scheduled if more.rollout.is_some() => add("its rollout begins at", &change.publish_at),
         ChangeState::Scheduled => add("it is published at", &change.publish_at),
         ChangeState::Unconfirmed => {
             add("revision", &change.published_revision);
@@ -54,11 +68,15 @@ pub(super) fn result_with(did: &str, change: &ChangeRequest, more: &ChangeExtras
 }
 
 /// Everything that a reviewer needs.
-pub(super) fn describe(ChangeDetails { change: Extended { base: change, more }, diff }: &ChangeDetails) -> String {
+pub(super) fn describe(
+    ChangeDetails { change: Extended { base: change, more }, diff }: &ChangeDetails,
+    culprits: &[String],
+) -> String {
+    let source = if more.rollout_is_default { " (from a policy)" } else { "" };
     let missing = waits_for(change, more).unwrap_or_default();
     let approvals = format!("{} of {}{missing}", counted(change, more), change.approvals_needed);
     let mut text = field("change", &change.id);
-    text += &field("state", &state(change));
+    text += &field("state", &state(change, more));
     text += &field("reason", &change.reason);
     text += &field("author", &change.author);
     text += &field("digest", &change.digest);
@@ -70,6 +88,8 @@ pub(super) fn describe(ChangeDetails { change: Extended { base: change, more }, 
     text += &field("updated", &change.updated_at);
     for (name, value) in [
         ("publish at", &change.publish_at),
+        ("rollout", &more.rollout.as_ref().map(|plan| stages::describe(plan) + source)),
+        ("progress", &progress(more)),
         ("confirm within", &change.confirm_within),
         ("confirm by", &change.confirm_by),
         ("published", &change.published_at),
@@ -79,6 +99,7 @@ pub(super) fn describe(ChangeDetails { change: Extended { base: change, more }, 
     ] {
         text.extend(value.iter().map(|value| field(name, value)));
     }
+    text.extend(culprits.iter().map(|line| field("failed", line)));
     for it in &change.compare {
         let state = it.revision.as_ref().map_or("absent".to_owned(), |revision| format!("at revision {revision}"));
         text += &field("requires", &format!("{}/{} {state}", it.namespace, it.key));

@@ -8,9 +8,10 @@ use super::{HEADING, Whole, not_found, row, warn};
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::if_supported;
+use crate::cli::review::stages::RolloutOptions;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Screen};
-use crate::wire::{Extended, PolicyExtras, SetPolicyRequest};
+use crate::wire::{Extended, PolicyExtras, Rollout, SetPolicyRequest};
 
 #[derive(clap::Args)]
 pub(super) struct Set {
@@ -37,6 +38,8 @@ pub(super) struct Set {
     /// Do not ask on a terminal before the policy is weakened.
     #[arg(long, short)]
     yes: bool,
+    #[command(flatten)]
+    stages: RolloutOptions,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -65,6 +68,7 @@ struct Rules {
     base: SetPolicyRequest,
     checks_formats: bool,
     required: BTreeSet<String>,
+    rollout: Rollout,
 }
 
 impl Rules {
@@ -78,6 +82,7 @@ impl Rules {
             base,
             checks_formats: more.check_formats == Some(true),
             required: more.required.iter().flatten().cloned().collect(),
+            rollout: more.rollout.clone().flatten().unwrap_or_default(),
         }
     }
 
@@ -87,6 +92,7 @@ impl Rules {
         self.base.schemas.extend(schemas);
         self.checks_formats |= named.check_formats;
         self.required.extend(named.required.iter().cloned());
+        self.rollout = named.stages.over(std::mem::take(&mut self.rollout));
     }
 
     /// What is lost if these replace the old ones.
@@ -99,6 +105,12 @@ impl Rules {
         lost.extend(removed.map(|pattern| format!("removes the schema of {pattern}")));
         lost.extend((old.checks_formats && !self.checks_formats).then(|| "no longer checks formats".to_owned()));
         lost.extend(old.required.difference(&self.required).map(|key| format!("no longer requires {key}")));
+        let (before, after) = (&old.rollout, &self.rollout);
+        lost.extend(
+            (after.stages.is_empty() && !before.stages.is_empty()).then(|| "removes the default stages".to_owned()),
+        );
+        let admits_all = after.principals.is_empty() && !before.principals.is_empty();
+        lost.extend(admits_all.then(|| "lets any reader be a canary".to_owned()));
         lost
     }
 }
@@ -150,7 +162,8 @@ fn write(
     // Older nodes refuse these members.
     let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
     let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
-    let request = Extended::new(new.base, PolicyExtras { check_formats, required });
+    let rollout = (new.rollout != before.rollout).then_some(Some(new.rollout));
+    let request = Extended::new(new.base, PolicyExtras { check_formats, required, rollout });
     let policy = connection.run(async |client| {
         let revision = old.map(|old| old.revision.as_str());
         let policy =

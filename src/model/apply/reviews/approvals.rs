@@ -35,7 +35,7 @@ impl<V: View> Transition<'_, V> {
                 _ => key,
             };
             namespaces.retain(|namespace| self.grants.allow(Role::Publisher, namespace));
-            subject.terms.0.insert(actor.clone(), Terms { namespaces, key });
+            subject.annex.terms.0.insert(actor.clone(), Terms { namespaces, key });
         }
         Ok(())
     }
@@ -59,7 +59,7 @@ impl<V: View> Transition<'_, V> {
     ) -> Result<(), V::Error> {
         let subject = self.view.resource(ChangeRequest::KIND.byte, id)?.map(|record| self.subject(record));
         let Some(mut subject) = subject.filter(|subject| subject.change.state.is_pending()) else { return Ok(()) };
-        let Subject { change, terms, .. } = &mut subject;
+        let (change, terms) = (&mut subject.change, &mut subject.annex.terms);
         let is_revoked = |terms: &Terms| keys.iter().any(|key| terms.key.as_ref().is_some_and(|used| used.is(key)));
         let is_void = |approver: &String| terms.0.get(approver).map_or(Some(approver) == principal, is_revoked);
         let void = Vec::from_iter(change.approvals.extract_if(.., |it| is_void(&it.0)).map(|it| it.0));

@@ -1,0 +1,73 @@
+//! Results that many polls need at the same moment. One of them does the work, and the result is soon dropped.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use serde::Serialize;
+use tokio::sync::OnceCell;
+
+use crate::base::Monotonic;
+use crate::base::limits::limits;
+
+limits! {
+    /// Beyond this size, all older results are dropped.
+    BYTES_MAX: usize = 32 << 20;
+    /// A result can have the plain text of secrets.
+    KEPT_FOR: Duration = Duration::from_secs(2);
+}
+
+pub(in crate::api) struct Memo<T>(Mutex<Slots<T>>);
+
+struct Slots<T> {
+    by_key: BTreeMap<Vec<u8>, Slot<T>>,
+    bytes: usize,
+}
+
+struct Slot<T> {
+    result: Arc<OnceCell<Arc<T>>>,
+    since: Monotonic,
+    bytes: usize,
+}
+
+impl<T> Default for Memo<T> {
+    fn default() -> Memo<T> {
+        Memo(Mutex::new(Slots { by_key: BTreeMap::new(), bytes: 0 }))
+    }
+}
+
+impl<T> Memo<T> {
+    fn slots(&self) -> MutexGuard<'_, Slots<T>> {
+        self.0.lock().expect("no holder of this lock can panic")
+    }
+
+    /// The result for a key. `make` returns it with its size. An error is not kept.
+    pub async fn get<E, F: Future<Output = Result<(T, usize), E>>>(
+        &self,
+        key: &(impl Serialize + Sync),
+        now: Monotonic,
+        make: impl FnOnce() -> F,
+    ) -> Result<Arc<T>, E> {
+        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
+        let new = || Slot { result: Arc::default(), since: now, bytes: 0 };
+        let result = self.slots().by_key.entry(key.clone()).or_insert_with(new).result.clone();
+        let fill = || async {
+            let (made, bytes) = Box::pin(make()).await?;
+            let mut slots = self.slots();
+            if slots.bytes + bytes > BYTES_MAX.get() {
+                slots.by_key.retain(|other, _| *other == key);
+                slots.bytes = 0;
+            }
+            slots.by_key.entry(key.clone()).and_modify(|slot| slot.bytes = bytes);
+            slots.bytes += bytes;
+            Ok(Arc::new(made))
+        };
+        result.get_or_try_init(fill).await.cloned()
+    }
+
+    pub(super) fn expire(&self, now: Monotonic) {
+        let mut slots = self.slots();
+        slots.by_key.retain(|_, slot| now.since(slot.since) < KEPT_FOR.get());
+        slots.bytes = slots.by_key.values().map(|slot| slot.bytes).sum();
+    }
+}

@@ -1,0 +1,151 @@
+//! The polls of a feed that reports.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::{Either, select};
+use http::{Method, Response, StatusCode};
+
+use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update};
+use crate::client::call::{Call, Confirmation};
+use crate::client::exchange::X_CONFMAN_VERSION;
+use crate::client::operations::{found, json, parse};
+use crate::client::{Error, Refusal, path};
+use crate::host::until;
+use crate::wire::{InstanceReport, InstanceValues, Slug};
+
+/// How long a node may hold a poll. Only then can the client notice that the node is frozen.
+const LONG_POLL: Duration = Duration::from_secs(5);
+/// How often a feed tries again on a cluster that does not offer polls.
+const UNSUPPORTED_PAUSE: Duration = Duration::from_secs(30);
+
+enum Polled {
+    /// The cluster is too old, the entries are too large, or a proxy allows only GET.
+    Unsupported,
+    Unchanged {
+        is_stale: bool,
+    },
+    Changed(Box<Listing>),
+}
+
+pub(super) fn call(selection: &Selection, report: &InstanceReport, wait: Duration) -> Result<Call, Error> {
+    let (Selection { namespace, prefix, own, resolve }, time) = (selection, format!("{}ms", wait.as_millis()));
+    let flags = [("effective", !own), ("resolve", *resolve), ("required", true)].into_iter();
+    let mut query = vec![("wait", time.as_str()), ("prefix", prefix)];
+    query.extend(flags.filter_map(|(name, is_set)| is_set.then_some((name, "true"))));
+    query.retain(|(_, value)| !value.is_empty());
+    let read = Call::read_state(path::with_query(&path::below("instances", namespace)?, &query));
+    Ok(Call {
+        method: Method::POST,
+        body: json(report).into(),
+        long_poll: wait,
+        follows_session: report.seen.is_some(),
+        ..read
+    })
+}
+
+impl Feed {
+    /// The current entries. `None` if they have to be read as a list.
+    pub(super) async fn poll_at_once(&mut self, confirmation: Confirmation) -> Result<Option<Listing>, Error> {
+        let began = self.clock().now();
+        if self.polls_from.is_none_or(|from| began < from) {
+            return Ok(None);
+        }
+        if let Polled::Changed(listing) = self.poll(None, Duration::ZERO, confirmation).await? {
+            return Ok(Some(Listing { response_time: self.clock().now().since(began), ..*listing }));
+        }
+        self.polls_from = Some(began.after(UNSUPPORTED_PAUSE));
+        Ok(None)
+    }
+
+    /// Waits for a change, and then until none has followed for `quiet_period`. `None` if the feed has to read again.
+    pub(super) async fn poll_for_change(&self, seen: String, quiet_period: Duration) -> Result<Option<Listing>, Error> {
+        let mut newest = loop {
+            match self.poll(Some(&seen), LONG_POLL, Confirmation::BySession).await? {
+                Polled::Unchanged { is_stale: false } => {}
+                Polled::Changed(listing) if listing.staleness.is_none() => break listing,
+                _ => return Ok(None),
+            }
+        };
+        let (clock, deadline) = (self.clock(), self.clock().now().after(QUIET_PERIOD_WAIT_MAX));
+        while !quiet_period.is_zero() && clock.now() < deadline {
+            let next = self.poll(Some(&newest.update.mark.tag), quiet_period, Confirmation::BySession);
+            match until(clock, clock.now().after(2 * quiet_period), next).await {
+                Some(Ok(Polled::Changed(listing))) if listing.staleness.is_none() => newest = listing,
+                _ => break,
+            }
+        }
+        Ok(Some(Listing { response_time: Duration::from_millis(self.provenance.response_time_ms), ..*newest }))
+    }
+
+    async fn poll(&self, seen: Option<&str>, wait: Duration, confirmation: Confirmation) -> Result<Polled, Error> {
+        let end = self.clock().now().after(wait);
+        let response = loop {
+            let (report, outdated) = self.reporter.next_report();
+            let report = InstanceReport { seen: seen.map(str::to_owned), ..report };
+            // A report that keeps changing must not hold the feed at a frozen node.
+            let call = Call { confirmation, ..call(&self.selection, &report, end.since(self.clock().now()))? };
+            if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await {
+                break response;
+            }
+        };
+        let staleness = response.as_ref().ok().and_then(|response| response.extensions().get().cloned());
+        let revision = response.as_ref().ok().and_then(version).unwrap_or_default();
+        let listing = match response.and_then(found) {
+            Ok(response) if response.status() == StatusCode::NO_CONTENT => {
+                return Ok(Polled::Unchanged { is_stale: staleness.is_some() });
+            }
+            Ok(response) => self.listing_of(parse(&response, false)?).await?,
+            Err(Error::Refused(refusal)) if is_unsupported(&refusal) => return Ok(Polled::Unsupported),
+            Err(error) => self.unreadable(error, revision)?,
+        };
+        Ok(Polled::Changed(Box::new(Listing { staleness, ..listing })))
+    }
+
+    /// A refusal with a tag is about the entries, and the feed waits for their next change.
+    fn unreadable(&self, error: Error, revision: String) -> Result<Listing, Error> {
+        let Error::Refused(Refusal { problem: Some(problem), .. }) = &error else { return Err(error) };
+        let Some(tag) = problem.members.get("tag").and_then(|tag| tag.as_str()) else { return Err(error) };
+        let key = problem.members.get("keys").and_then(|keys| keys[0].as_str()).map(str::to_owned);
+        let update = Update { mark: Mark { tag: tag.to_owned(), revision, rollout: None, key }, ..Update::default() };
+        let is_missing = error.slug() == Some(Slug::NotFound);
+        let problem = if is_missing { LiveError::NotFound(self.selection.namespace.clone()) } else { error.into() };
+        Ok(Listing { update, problem: Some(problem), ..Listing::default() })
+    }
+
+    async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
+        let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag } = values;
+        let (key, incomplete) = (withheld.into_iter().next(), |key| format!("the secret {key} is withheld"));
+        let problem = match &key {
+            None => None,
+            Some(key) if rollout.is_some() => Some(LiveError::Incomplete(error.unwrap_or_else(|| incomplete(key)))),
+            // The node says which right is missing.
+            Some(key) => Some(match self.client.get_at(&self.selection.namespace, key, &revision).await {
+                Err(error) if error.is_outage() => return Err(error),
+                Err(error) => error.into(),
+                Ok(_) => LiveError::Incomplete(incomplete(key)),
+            }),
+        };
+        let published = published_tag.map(|tag| {
+            let mut all = BTreeMap::from_iter(items.iter().chain(published.iter().flatten()).map(|it| (&it.key, it)));
+            added.iter().flatten().for_each(|key| _ = all.remove(key));
+            let mark = Mark { tag, revision: revision.clone(), ..Mark::default() };
+            Box::new(Update { entries: all.into_values().cloned().collect(), mark, ..Update::default() })
+        });
+        let update = Update { entries: items, mark: Mark { tag, revision, rollout, key }, published, origin: None };
+        Ok(Listing { update, problem, ..Listing::default() })
+    }
+}
+
+fn version(response: &Response<Bytes>) -> Option<String> {
+    Some(response.headers().get(X_CONFMAN_VERSION)?.to_str().ok()?.to_owned())
+}
+
+fn is_unsupported(refusal: &Refusal) -> bool {
+    refusal.problem.as_ref().is_none_or(|problem| match problem.slug() {
+        Some(Slug::NotFound) => !problem.members.contains_key("tag"),
+        slug => matches!(slug, Some(Slug::UpgradeInProgress | Slug::PayloadTooLarge)),
+    })
+}
