@@ -4,6 +4,11 @@ export type paths = Record<string, never>;
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        /** @description Why a rollout is aborted. */
+        AbortRequest: {
+            /** @example The error rate has doubled */
+            reason: string;
+        };
         /** @description The node to add. */
         AddMemberRequest: {
             /** @description An id that was never used in this cluster. */
@@ -15,6 +20,11 @@ export interface components {
              */
             promote?: boolean;
             url: components["schemas"]["Url"];
+        };
+        /** @description The stage to pass, as `progress` names it. */
+        AdvanceRequest: {
+            rollout: components["schemas"]["Revision"];
+            stage: number;
         };
         /** @description A condition that needs an operator. */
         Alarm: {
@@ -64,6 +74,19 @@ export interface components {
              */
             secret: string;
         };
+        /** @description The values that a process runs. */
+        AppliedValues: {
+            /**
+             * @description How long the process has run that rollout, or else that tag. By default 0.
+             * @example 0
+             */
+            forMs?: number;
+            revision?: components["schemas"]["Revision"];
+            /** @description Only if they have an overlay. */
+            rollout?: components["schemas"]["Revision"];
+            /** @example 77e0 */
+            tag: string;
+        };
         /** @description Who has approved a change. */
         Approval: {
             principal: components["schemas"]["Principal"];
@@ -82,7 +105,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -210,12 +233,50 @@ export interface components {
             createdAt: components["schemas"]["Time"];
             /** @description One item for each operation. */
             diff: components["schemas"]["ChangeDiff"][];
-            /** @description Covers the operations, the recorded revisions and both times. Each edit changes it. */
+            /** @description Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it. */
             digest: components["schemas"]["Digest"];
             /** @example 19b7d5c1a2e4f09c */
             id: string;
-            /** @description Why it was not published or reverted at its time. */
+            /** @description How far its last rollout had got when it ended. */
+            lastProgress?: {
+                /**
+                 * Format: date-time
+                 * @description When the stage got its canaries. Absent while the leader looks for them.
+                 */
+                bakingSince?: string;
+                /** @description The number of canaries of this stage and the earlier ones. */
+                canaries: number;
+                /**
+                 * Format: date-time
+                 * @description When the rollout is aborted, unless the stage has passed. Absent if the stage waits for `advance`.
+                 */
+                deadline?: string;
+                /** @description The revision that has started this attempt. */
+                rollout: components["schemas"]["Revision"];
+                /** @description From 1. */
+                stage: number;
+            };
+            /** @description Why it was not published or reverted at its time, or why its rollout was aborted. */
             notice?: string;
+            /** @description Only while it is rolling out. */
+            progress?: {
+                /**
+                 * Format: date-time
+                 * @description When the stage got its canaries. Absent while the leader looks for them.
+                 */
+                bakingSince?: string;
+                /** @description The number of canaries of this stage and the earlier ones. */
+                canaries: number;
+                /**
+                 * Format: date-time
+                 * @description When the rollout is aborted, unless the stage has passed. Absent if the stage waits for `advance`.
+                 */
+                deadline?: string;
+                /** @description The revision that has started this attempt. */
+                rollout: components["schemas"]["Revision"];
+                /** @description From 1. */
+                stage: number;
+            };
             /** Format: date-time */
             publishAt?: string;
             /** Format: date-time */
@@ -231,6 +292,51 @@ export interface components {
             reverts?: string;
             /** @description Its last step. */
             revision: components["schemas"]["Revision"];
+            /** @description Its stages, with the defaults of its policies. */
+            rollout?: {
+                /** @description Only the instances of these principals can be canaries. By default those of the policies, or else all. */
+                principals?: string[];
+                /**
+                 * @description A change needs at least one.
+                 * @default []
+                 * @example [
+                 *       {
+                 *         "bake": "5m",
+                 *         "percent": 5
+                 *       }
+                 *     ]
+                 */
+                stages?: {
+                    /**
+                     * @description How long the canaries must run the change. Without it, the stage waits for `advance`.
+                     * @example 5m
+                     */
+                    bake?: string;
+                    /**
+                     * @description Only instances with all these labels.
+                     * @example {
+                     *       "zone": "a"
+                     *     }
+                     */
+                    labels?: {
+                        [key: string]: string;
+                    };
+                    /** @description The share of the instances of each namespace, rounded up. Earlier canaries count towards it. */
+                    percent: number;
+                }[];
+                /**
+                 * @description How long a stage may take beyond its `bake`. By default `5m`.
+                 * @example 5m
+                 */
+                timeout?: string;
+                /**
+                 * @description The share of the canaries that may be unhealthy when a stage passes. A rejection always aborts.
+                 * @default 0
+                 */
+                toleratePercent?: number;
+            };
+            /** @description Whether the stages are those of a policy. */
+            rolloutIsDefault?: boolean;
             /** @description Whether an entry has changed since it was written. It must be edited before it can be published. */
             stale: boolean;
             state: components["schemas"]["ChangeState"];
@@ -244,7 +350,7 @@ export interface components {
             revision?: components["schemas"]["Revision"];
         };
         /**
-         * @description Where a change is in its life. `draft`: It can be edited, approved and published. `scheduled`: It is published at `publishAt`. `unconfirmed`: It is published, and is reverted at `confirmBy`. `published`: It is published. `reverted`: What it had replaced was restored. `rejected`: It will not be published.
+         * @description Where a change is in its life. `draft`: It can be edited, approved and published. `scheduled`: It is published at `publishAt`. With `progress`, it is rolling out. `unconfirmed`: It is published, and is reverted at `confirmBy`. `published`: It is published. `reverted`: What it had replaced was restored. `rejected`: It will not be published.
          * @enum {string}
          */
         ChangeState: "draft" | "scheduled" | "unconfirmed" | "published" | "reverted" | "rejected";
@@ -449,6 +555,8 @@ export interface components {
              * @example Move to the new database
              */
             reason: string;
+            /** @description Its stages. An edit without this member keeps them, and `null` removes them. */
+            rollout?: null | components["schemas"]["Rollout"];
         };
         /** @description The new content of a change. It needs at least one item in `ops` or `keep`. */
         EditRequest: {
@@ -459,7 +567,7 @@ export interface components {
              * @example 10m
              */
             confirmWithin?: string;
-            /** @description The entries whose operations stay as they are, so that secrets need not be sent again. */
+            /** @description The entries whose operations remain unchanged, so that secrets need not be sent again. */
             keep?: components["schemas"]["EntryName"][];
             /** @description As in a transaction. The old and new values may have 4 MiB together. */
             ops?: components["schemas"]["TxnOp"][];
@@ -473,6 +581,8 @@ export interface components {
              * @example Move to the new database
              */
             reason: string;
+            /** @description Its stages. An edit without this member keeps them, and `null` removes them. */
+            rollout?: null | components["schemas"]["Rollout"];
         };
         /** @description One entry. */
         Entry: {
@@ -750,6 +860,102 @@ export interface components {
             issuer: string;
             /** @example openid profile email */
             scope: string;
+        };
+        /** @description The processes of a namespace that share a name and a principal. */
+        Instance: {
+            /** @description The time since its last report. Absent if no node has one. */
+            ageMs?: number;
+            /** @description Of a canary while its change rolls: whether it counts for the stage. */
+            healthy?: boolean;
+            labels: {
+                [key: string]: string;
+            };
+            /** @example shop-7f9c */
+            name: string;
+            namespace: components["schemas"]["NamespacePath"];
+            principal: components["schemas"]["Principal"];
+            /** @description How many of them report. */
+            processes: number;
+            rejected?: components["schemas"]["Rejection"];
+            /** @description The oldest revision that one of them runs. */
+            revision?: components["schemas"]["Revision"];
+            /** @description The rollout whose overlay it runs. */
+            rollout?: components["schemas"]["Revision"];
+            status: components["schemas"]["InstanceStatus"];
+        };
+        /** @description A page of instances, in the order of their namespaces and names. */
+        InstanceList: {
+            items: components["schemas"]["Instance"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description Of a change that is not published yet: the instances that can be its canaries. */
+            reporting?: components["schemas"]["ReportingInstances"];
+            /** @description The nodes that have not responded. The reports that only they have are missing. */
+            unreachable: number[];
+        };
+        /** @description All that one process has to say. Each poll repeats it, so that any node can continue. */
+        InstanceReport: {
+            applied?: components["schemas"]["AppliedValues"];
+            /** @description The process ends because of a failure. The response is 204, at once. */
+            crashed?: boolean;
+            /**
+             * @example {
+             *       "zone": "a"
+             *     }
+             */
+            labels?: {
+                [key: string]: string;
+            };
+            /** @description The process ends in good order. The response is 204, at once. */
+            leaving?: boolean;
+            /**
+             * @description Processes with the same name and principal are one instance, and get the same values.
+             * @example shop-7f9c
+             */
+            name: string;
+            /**
+             * @description Random, and new after each start.
+             * @example 9b1e44d0
+             */
+            process: string;
+            rejected?: components["schemas"]["Rejection"];
+            /** @description The tag of the last response. Without it, the node responds at once. */
+            seen?: string;
+            /**
+             * @description Greater with each report of the process. By default 0.
+             * @example 0
+             */
+            sequence?: number;
+        };
+        /**
+         * @description The state of an instance. `current`: All its processes run the values that they should. `outdated`: One of them runs other values, or none yet. `rejected`: One of them cannot use its values. `silent`: It has not reported for 30 seconds, or has crashed. `left`: It has said goodbye.
+         * @enum {string}
+         */
+        InstanceStatus: "current" | "outdated" | "rejected" | "silent" | "left";
+        /** @description The entries of an instance. */
+        InstanceValues: {
+            /** @description With an overlay: the keys that only it has. */
+            added?: string[];
+            /** @description Why the references of the overlay cannot be resolved. */
+            error?: string;
+            /** @description In the byte order of their keys. */
+            items: components["schemas"]["Entry"][];
+            /** @description With an overlay: the published entries that it replaces or deletes. */
+            published?: components["schemas"]["Entry"][];
+            /** @description With an overlay: the tag of the published entries. Absent if they are incomplete or cannot be read. */
+            publishedTag?: string;
+            revision: components["schemas"]["Revision"];
+            /** @description Only if `items` have the overlay of a rolling change: the revision that has started it. */
+            rollout?: components["schemas"]["Revision"];
+            /**
+             * @description Equal tags mean equal items.
+             * @example c41d
+             */
+            tag: string;
+            /**
+             * @description The keys that `items` lack, because they are secrets that the key may not read, or because of `error`. A client rejects such a response.
+             * @example []
+             */
+            withheld: string[];
         };
         /**
          * @description Up to 512 bytes of printable characters. No segment between its slashes is empty, `.` or `..`. A `/` is `%2F` in a URL.
@@ -1100,6 +1306,8 @@ export interface components {
             /** @description The keys that no namespace may lose. A request without it keeps what the policy has. */
             required?: string[];
             revision: components["schemas"]["Revision"];
+            /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
+            rollout?: null | components["schemas"]["Rollout"];
             schemas: {
                 [key: string]: unknown;
             };
@@ -1178,6 +1386,8 @@ export interface components {
             /** @description Of change-conflict: the state of the change. */
             state?: string;
             status: number;
+            /** @description Of a poll whose entries cannot be read: with it as `seen`, the next poll waits for a change. */
+            tag?: string;
             /** @description The same for every occurrence. */
             title: string;
             /**
@@ -1214,6 +1424,12 @@ export interface components {
             /** @description Absent from a secret. */
             value?: components["schemas"]["Value"];
         };
+        /** @description The version of a change to publish. */
+        PublishRequest: {
+            digest: components["schemas"]["Digest"];
+            /** @description Publish it without its stages. That requires the role publisher, and the audit log shows it. */
+            noRollout?: boolean;
+        };
         /** @description The quota of a namespace together with all namespaces below it, and how much of it is used. */
         Quota: {
             /** @description The size of all values together. */
@@ -1245,12 +1461,40 @@ export interface components {
             /** @constant */
             status: "ready";
         };
+        /** @description The values that a process cannot use. */
+        Rejection: {
+            /**
+             * @description All readers of the namespace see it, so it must quote no secret. The node keeps 512 characters. By default "".
+             * @example invalid value
+             */
+            error?: string;
+            /**
+             * @description The entry at fault, if it is known.
+             * @example pool.size
+             */
+            key?: string;
+            /** @description Only if they have an overlay. The rejection of a canary aborts that rollout. */
+            rollout?: components["schemas"]["Revision"];
+            /** @example c41d */
+            tag: string;
+        };
         /** @description The node that takes the place of another one. */
         ReplaceMemberRequest: {
             /** @description An id that was never used in this cluster. */
             id: components["schemas"]["NodeId"];
             peer: components["schemas"]["PeerAddress"];
             url: components["schemas"]["Url"];
+        };
+        /** @description How many instances report. */
+        ReportingInstances: {
+            names: number;
+            /**
+             * @example [
+             *       "shop"
+             *     ]
+             */
+            principals: string[];
+            processes: number;
         };
         /**
          * @description The `X-Request-ID` of the request.
@@ -1272,6 +1516,50 @@ export interface components {
         RollbackRequest: {
             /** @description A revision from the entry's history. */
             revision: components["schemas"]["Revision"];
+        };
+        /** @description How a change reaches its instances: some canaries first, and all others when the last stage has passed. */
+        Rollout: {
+            /** @description Only the instances of these principals can be canaries. By default those of the policies, or else all. */
+            principals?: string[];
+            /**
+             * @description A change needs at least one. By default [].
+             * @example [
+             *       {
+             *         "bake": "5m",
+             *         "percent": 5
+             *       }
+             *     ]
+             */
+            stages?: components["schemas"]["RolloutStage"][];
+            /**
+             * @description How long a stage may take beyond its `bake`. By default `5m`.
+             * @example 5m
+             */
+            timeout?: string;
+            /**
+             * @description The share of the canaries that may be unhealthy when a stage passes. A rejection always aborts. By default 0.
+             * @example 0
+             */
+            toleratePercent?: number;
+        };
+        /** @description A stage of a rollout. */
+        RolloutStage: {
+            /**
+             * @description How long the canaries must run the change. Without it, the stage waits for `advance`.
+             * @example 5m
+             */
+            bake?: string;
+            /**
+             * @description Only instances with all these labels.
+             * @example {
+             *       "zone": "a"
+             *     }
+             */
+            labels?: {
+                [key: string]: string;
+            };
+            /** @description The share of the instances of each namespace, rounded up. Earlier canaries count towards it. */
+            percent: number;
         };
         /** @description How to rotate an API key. */
         RotateApiKeyRequest: {
@@ -1361,6 +1649,8 @@ export interface components {
             checkFormats?: boolean;
             /** @description The keys that no namespace may lose. A request without it keeps what the policy has. */
             required?: string[];
+            /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
+            rollout?: null | components["schemas"]["Rollout"];
             /**
              * @description A JSON Schema for each pattern of keys. `*` matches any characters. By default {}.
              * @example {}

@@ -4,7 +4,8 @@ import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { ApiError, randomId, request } from "../api/client";
 import { reloadNamespaces } from "../api/namespaces";
-import { Button, Field } from "../ui/controls";
+import { RolloutFields, useRolloutForm } from "../rollout/fields";
+import { Button, Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
 import { Failure, Loading, useAction, useLoad } from "../ui/load";
@@ -25,7 +26,7 @@ interface Props {
   /** Shows the options of the plan. */
   options?: (plan: Plan) => ComponentChildren;
   onClose: () => void;
-  /** `change` is the id of a change, if a policy wants a review. */
+  /** `change` is the id of a change, if the edits were proposed. */
   onSaved: (result: { change?: string }) => void;
   /** An entry has changed since it was read. */
   onConflict?: () => void;
@@ -47,6 +48,10 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
   const { plan, shown } = planning;
   const [reason, setReason] = useState("");
   const [needsReview, setNeedsReview] = useState(false);
+  const [wantsChange, setWantsChange] = useState(false);
+  const mayChoose = !needsReview && (wantsChange || shown?.transactions.length === 1);
+  const proposes = needsReview || wantsChange;
+  const stages = useRolloutForm();
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
@@ -88,8 +93,8 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
     let change: string | undefined;
     try {
       for (const txn of transactions.slice(progress.done)) {
-        const options = needsReview ? { body: { ...txn, reason } } : { query, body: txn };
-        const path = needsReview ? "changes" : "txn";
+        const options = proposes ? { body: { ...txn, reason, rollout: stages.rollout } } : { query, body: txn };
+        const path = proposes ? "changes" : "txn";
         change = (await request<{ id?: string }>("POST", path, { ...options, idempotencyKey: progress.key })).id;
         Object.assign(progress, { done: progress.done + 1, key: randomId() });
       }
@@ -111,7 +116,9 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
   const [problems, leftOut] = [all.filter((it) => !isLeftOut(it)), [...skipped, ...all.filter(isLeftOut)]];
   const nothing = leftOut.length > 0 ? "All that differs is skipped." : "Nothing differs.";
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
-  const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : undefined;
+  const tooLarge = transactions.length > 1 ? "A change has at most 512 entries or 4 MiB." : undefined;
+  const invalid = proposes ? (tooLarge ?? stages.problem) : undefined;
+  const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
   const summary = [
     steps.length > 0 && `${count(steps.length, "edit")} in ${wanted.namespace}`,
     unchanged > 0 && count(unchanged, "unchanged", "unchanged"),
@@ -130,7 +137,7 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
           </span>
           <Button onClick={onClose}>Back</Button>
           <Button submit kind="primary" whyNot={whyNot} busy={action.busy || !(check.data || hasFailed)}>
-            {needsReview ? "Propose change" : "Save"}
+            {proposes ? "Propose change" : "Save"}
           </Button>
         </>
       }
@@ -139,8 +146,20 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
       <Failure error={check.error} retry={planning.reload} />
       <Failure error={action.error} />
       <Notes tone="danger" notes={problems} />
-      {needsReview && (
-        <Field label="Reason" value={reason} onInput={setReason} required hint="A policy wants a review of this." />
+      {mayChoose && (
+        <Checkbox label="Propose a change, for a review or a rollout" checked={wantsChange} onInput={setWantsChange} />
+      )}
+      {proposes && (
+        <>
+          <Field
+            label="Reason"
+            value={reason}
+            onInput={setReason}
+            required
+            hint={needsReview ? "A policy wants a review of this." : undefined}
+          />
+          <RolloutFields of={stages} />
+        </>
       )}
       {transactions.length > 1 && (
         <Notice tone="warning">

@@ -13,6 +13,7 @@ import { Connect } from "../screens/connect";
 import { Entries } from "../screens/entries";
 import { History } from "../screens/history";
 import { Hooks } from "../screens/hooks";
+import { Instances } from "../screens/instances";
 import { Keys } from "../screens/keys";
 import { Policies } from "../screens/policies";
 import { Quotas } from "../screens/quotas";
@@ -48,6 +49,7 @@ const ADMINISTRATION: Item[] = [
 const OF_NAMESPACE = new Map([
   ["entries", Entries],
   ["history", History],
+  ["instances", Instances],
   ["connect", Connect],
 ]);
 

@@ -182,3 +182,13 @@ export async function retype(editor, text) {
   await editor.press("ControlOrMeta+a");
   await editor.page().keyboard.insertText(text);
 }
+
+/** Fails if the page or a dialog is wider than the window. */
+export async function fitsPhone(page) {
+  const wide = await page.evaluate(() =>
+    [...document.querySelectorAll("html, .screen, .content, dialog, dialog .body")]
+      .filter((it) => it.scrollWidth > it.clientWidth || it.getBoundingClientRect().right > innerWidth)
+      .map((it) => `${it.tagName}.${it.className}`),
+  );
+  assert.deepEqual(wide, []);
+}

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterForTests, eventually, inspect, MARKUP } from "./harness.mjs";
+import { clusterForTests, eventually, fitsPhone, inspect, MARKUP } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 const alice = await cluster.key("alice", ["writer:pay", "writer:prod", "reader:staging"]);
@@ -20,15 +20,6 @@ const draft = (reason, namespace, key, value, more) => ({ reason, ops: [{ set: {
 async function refuses(page, name, why) {
   await eventually(async () => assert.match((await button(page, name).getAttribute("title")) ?? "", why));
   assert.equal(await button(page, name).getAttribute("aria-disabled"), "true");
-}
-
-async function fitsPhone(page) {
-  const wide = await page.evaluate(() =>
-    [...document.querySelectorAll("html, .screen, .content, dialog, dialog .body")]
-      .filter((it) => it.scrollWidth > it.clientWidth || it.getBoundingClientRect().right > innerWidth)
-      .map((it) => `${it.tagName}.${it.className}`),
-  );
-  assert.deepEqual(wide, []);
 }
 
 test("environments are compared, and selected keys are promoted", async () => {

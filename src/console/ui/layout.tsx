@@ -56,7 +56,7 @@ export function Tabs({
 /** The screens of one namespace. */
 export function NamespaceTabs({ namespace }: { namespace: string }): VNode {
   const { screen } = route.use();
-  const tabs = ["Entries", "History", "Connect"].map((title) => {
+  const tabs = ["Entries", "History", "Instances", "Connect"].map((title) => {
     const name = title.toLowerCase();
     return { title, href: link(name, { ns: namespace }), current: screen === name };
   });

@@ -5,6 +5,11 @@ import { Code, Notice } from "../../ui/layout";
 import { link } from "../../ui/route";
 import { type AuditEvent, timeText } from "./log";
 
+/** The detail of `change.no-rollout` is only the reason of the change. */
+export function detailOf({ action, detail }: AuditEvent): string | undefined {
+  return action === "change.no-rollout" ? `its stages were skipped${detail ? `: ${detail}` : ""}` : detail;
+}
+
 export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: () => void }): VNode {
   const { namespace: ns, key, revision, change } = event;
   const isEntry = event.action.startsWith("config.");
@@ -21,7 +26,7 @@ export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: ()
     ["Key", code(key)],
     ["Revision", isEntry ? <a href={link("history", { ns, at: revision })}>{revision}</a> : revision],
     ["Change", change && <a href={link("changes", { id: change })}>{change}</a>],
-    ["Detail", event.detail],
+    ["Detail", detailOf(event)],
     ["Request ID", code(event.requestId)],
     ["Old digest", code(event.oldDigest)],
     ["New digest", code(event.newDigest)],

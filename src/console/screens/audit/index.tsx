@@ -2,19 +2,25 @@ import type { VNode } from "preact";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Field, NamespaceField } from "../../ui/controls";
-import { Badge, count, Empty, Notice, Screen } from "../../ui/layout";
+import { Badge, count, Empty, Notice, Screen, type Tone } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { Chain } from "./chain";
-import { EventDialog } from "./event";
+import { detailOf, EventDialog } from "./event";
 import { type AuditEvent, Progress, timeText, useLog } from "./log";
 import "./style.css";
 
 const FILTERS = ["actor", "action", "key", "since", "until"];
-const ACTIONS = "config config.set config.delete change namespace key policy quota hook keyring group override".split(
-  " ",
-);
+const ACTIONS =
+  "config config.set config.delete change change.abort change.no-rollout namespace key policy quota hook keyring group override".split(
+    " ",
+  );
+
+function toneOf(action: AuditEvent["action"]): Tone | undefined {
+  if (action === "change.no-rollout") return "warning";
+  return /delete|revoke|failed|reject|abort/.test(action) ? "danger" : undefined;
+}
 
 const COLUMNS: Column<AuditEvent>[] = [
   {
@@ -25,23 +31,21 @@ const COLUMNS: Column<AuditEvent>[] = [
   { title: "Actor", width: "11%", optional: true, cell: ({ actor }) => actor },
   {
     title: "Action",
-    width: "135px",
-    cell: ({ action }) => (
-      <Badge tone={/delete|revoke|failed|reject/.test(action) ? "danger" : undefined}>{action}</Badge>
-    ),
+    width: "140px",
+    cell: ({ action }) => <Badge tone={toneOf(action)}>{action}</Badge>,
   },
   { title: "Namespace", width: "13%", optional: true, cell: ({ namespace }) => namespace },
   { title: "Key", width: "17%", cell: ({ key }) => <code>{key}</code> },
   {
     title: "Detail",
     optional: true,
-    cell: ({ override, detail, newValue }) =>
-      override !== undefined ? (
+    cell: (event) =>
+      event.override !== undefined ? (
         <>
-          <Badge tone="warning">override</Badge> {override}
+          <Badge tone="warning">override</Badge> {event.override}
         </>
       ) : (
-        <span class="muted">{detail?.slice(0, 200) ?? <code>{newValue?.slice(0, 200)}</code>}</span>
+        <span class="muted">{detailOf(event)?.slice(0, 200) ?? <code>{event.newValue?.slice(0, 200)}</code>}</span>
       ),
   },
 ];

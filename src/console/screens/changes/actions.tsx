@@ -4,9 +4,11 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Button } from "../../ui/controls";
 import { Age, Notice } from "../../ui/layout";
-import { Failure, useAction } from "../../ui/load";
+import { Failure, messageOf, useAction } from "../../ui/load";
 import { Countdown, localTime } from "./clock";
 import { Rebase, Reject, Revert, Schedule, type StepProps } from "./dialogs";
+import { RolloutCard } from "./rollout/card";
+import { Abort, Advance, EditStages, Publish } from "./rollout/dialogs";
 import {
   type Change,
   isMine,
@@ -26,8 +28,14 @@ interface Props {
   onDone: (change: Change) => void;
 }
 
+/** A notice is a sentence, or begins like "not published". The reason of an abort may have its own full stop. */
+function noticeText(notice: string): string {
+  const text = notice.startsWith("not ") ? `The change was ${notice}` : messageOf(notice);
+  return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
 export function Actions({ change, policies, onDone }: Props): VNode {
-  const { state, stale, digest, publishAt, confirmBy, confirmWithin } = change;
+  const { state, stale, digest, publishAt, confirmBy, confirmWithin, rollout, progress } = change;
   const [read, setRead] = useState(digest);
   const [dialog, setDialog] = useState<{ Step: (props: StepProps) => VNode; change: Change }>();
   const { run, busy, error } = useAction();
@@ -38,16 +46,17 @@ export function Actions({ change, policies, onDone }: Props): VNode {
   const open = (Step: (props: StepProps) => VNode) => () => setDialog({ Step, change });
   const finish = (result: Change): void => {
     setDialog(undefined);
-    if (dialog?.Step === Schedule || dialog?.Step === Rebase) setRead(result.digest);
+    if (dialog && [Schedule, Rebase, EditStages].includes(dialog.Step)) setRead(result.digest);
     onDone(result);
   };
   const unread = state === "draft" && read !== digest ? "The change was edited. Read it again first." : undefined;
   const [notWriter, notEditable, isReady] = [lacksFor("writer", change), whyNotEdit(change), !missingApprovals(change)];
   const [noApproval, noPublishing] = [whyNotApprove(change, policies), whyNotPublish(change)];
+  const noEdit = unread ?? notEditable ?? (stale ? "It is stale. Rebase it first." : undefined);
   const isPending = state === "draft" || state === "scheduled";
   return (
     <>
-      {change.notice && <Notice tone="warning">The change was {change.notice}.</Notice>}
+      {change.notice && <Notice tone="warning">{noticeText(change.notice)}</Notice>}
       {unread && (
         <div class="notice warning" role="alert">
           <p class="changes-say">This change was edited after you opened it. The new version is below.</p>
@@ -65,10 +74,11 @@ export function Actions({ change, policies, onDone }: Props): VNode {
           </Button>
         </Notice>
       )}
-      {state === "scheduled" && publishAt && (
+      {state === "scheduled" && !progress && publishAt && (
         <Notice tone="accent">
           <p>
-            It is published <Countdown to={publishAt} />, on {localTime(publishAt)}.
+            {rollout ? "Its rollout starts" : "It is published"} <Countdown to={publishAt} />, on {localTime(publishAt)}
+            .
           </p>
         </Notice>
       )}
@@ -91,7 +101,7 @@ export function Actions({ change, policies, onDone }: Props): VNode {
           </Button>
         </Notice>
       )}
-      {isPending && (
+      {isPending && !progress && (
         <div class="row">
           {state === "draft" && (
             <>
@@ -106,25 +116,31 @@ export function Actions({ change, policies, onDone }: Props): VNode {
               <Button
                 kind={noPublishing ? undefined : "primary"}
                 whyNot={unread ?? noPublishing}
-                {...step("publish", { digest: read })}
+                {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
               >
                 {publishAt ? "Publish on schedule" : "Publish"}
+                {rollout && "…"}
               </Button>
             </>
           )}
-          <Button
-            icon="history"
-            whyNot={unread ?? notEditable ?? (stale ? "It is stale. Rebase it first." : undefined)}
-            onClick={open(Schedule)}
-          >
+          <Button icon="history" whyNot={noEdit} onClick={open(Schedule)}>
             Schedule…
           </Button>
+          {!change.reverts && (
+            <Button whyNot={noEdit} onClick={open(EditStages)}>
+              Stages…
+            </Button>
+          )}
           <Button kind="danger" whyNot={isMine(change) ? notWriter : lacksPublisher(change)} onClick={open(Reject)}>
             Reject…
           </Button>
         </div>
       )}
-      {state === "draft" && publishAt && <p>Once it is published, it goes live on {localTime(publishAt)}.</p>}
+      {state === "draft" && publishAt && (
+        <p>
+          Once it is published, {rollout ? "its rollout starts" : "it goes live"} on {localTime(publishAt)}.
+        </p>
+      )}
       {isPending && confirmWithin && (
         <p>It is reverted unless somebody confirms it within {confirmWithin} of going live.</p>
       )}
@@ -139,6 +155,14 @@ export function Actions({ change, policies, onDone }: Props): VNode {
         </Notice>
       )}
       <Failure error={error} />
+      <RolloutCard change={change}>
+        <Button icon="right" whyNot={lacksFor("publisher", change)} onClick={open(Advance)}>
+          Advance…
+        </Button>
+        <Button kind="danger" icon="close" whyNot={notWriter} onClick={open(Abort)}>
+          Abort…
+        </Button>
+      </RolloutCard>
       {dialog && <dialog.Step change={dialog.change} onClose={() => setDialog(undefined)} onDone={finish} />}
     </>
   );

@@ -28,7 +28,7 @@ interface FrameProps extends StepProps {
   children: ComponentChildren;
 }
 
-function Frame({ title, action, work, whyNot, danger, wide, children, onClose, onDone }: FrameProps): VNode {
+export function Frame({ title, action, work, whyNot, danger, wide, children, onClose, onDone }: FrameProps): VNode {
   const { run, busy, error } = useAction();
   const actions = (
     <>
@@ -46,7 +46,7 @@ function Frame({ title, action, work, whyNot, danger, wide, children, onClose, o
   );
 }
 
-function EditWarning({ change }: { change: Change }): VNode {
+export function EditWarning({ change }: { change: Change }): VNode {
   const { approvals, state } = change;
   return (
     <Notice tone={approvals.length > 0 ? "warning" : undefined}>
@@ -67,6 +67,11 @@ function pin(namespace: string, key: string, entry?: Entry): Schemas["Compare"] 
   return { namespace, key, revision: entry?.revision ?? null };
 }
 
+/** Without these comparisons, an edit would also rebase the change. */
+export function recordedRevisions(change: Change): Schemas["Compare"][] {
+  return [...change.diff.map((it) => pin(it.namespace, it.key, it.base)), ...conditionsOf(change)];
+}
+
 function inputTime(time: string): string {
   const date = new Date(time);
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
@@ -83,9 +88,7 @@ export function Schedule(props: StepProps): VNode {
   const work = (): Promise<Change> => {
     // The field has no seconds.
     const publishAt = at === initial.at ? change.publishAt : at ? new Date(at).toISOString() : undefined;
-    // Without these, the edit would also rebase the change.
-    const compare = [...change.diff.map((it) => pin(it.namespace, it.key, it.base)), ...conditionsOf(change)];
-    return rewrite(change, compare, { publishAt, confirmWithin: within || undefined });
+    return rewrite(change, recordedRevisions(change), { publishAt, confirmWithin: within || undefined });
   };
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   return (
@@ -135,7 +138,7 @@ export function Rebase(props: StepProps): VNode {
     const compare = [...all.map((it) => pin(it.namespace, it.key, it.before)), ...others.map((it) => it.compare)];
     return { compare, items: all.filter((it) => it.stale), conditions: others.filter((it) => it.stale) };
   }, []);
-  const work = (): Promise<Change> => rewrite(change, current.data?.compare ?? [], change);
+  const work = (): Promise<Change> => rewrite(change, current.data?.compare ?? []);
   const whyNot = current.data ? undefined : "The current entries are not loaded.";
   return (
     <Frame {...props} wide title="Rebase" action="Rebase" work={work} whyNot={whyNot}>

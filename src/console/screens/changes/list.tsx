@@ -95,6 +95,11 @@ function Item({ change }: { change: Change }): VNode {
             {countedApprovals(change)} of {count(approvalsNeeded, "approval")}
           </span>
         )}
+        {change.progress && (
+          <span class="muted optional">
+            stage {change.progress.stage} of {change.rollout?.stages?.length}
+          </span>
+        )}
         <Status change={change} />
       </a>
     </li>

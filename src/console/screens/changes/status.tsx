@@ -12,7 +12,8 @@ const TONES: Partial<Record<Change["state"], Tone>> = {
 export function Status({ change }: { change: Change }): VNode {
   return (
     <>
-      <Badge tone={TONES[change.state]}>{change.state}</Badge>
+      <Badge tone={TONES[change.state]}>{change.progress ? "rolling" : change.state}</Badge>
+      {change.state === "draft" && change.lastProgress && <Badge tone="warning">aborted</Badge>}
       {change.stale && <Badge tone="danger">stale</Badge>}
     </>
   );

@@ -81,7 +81,7 @@ export function takeStep(change: Change, step: string, body?: object): Promise<C
 export async function rewrite(
   change: Change,
   compare: Schemas["Compare"][],
-  { publishAt, confirmWithin }: Pick<Change, "publishAt" | "confirmWithin">,
+  edited: Pick<Change, "publishAt" | "confirmWithin"> & { rollout?: Schemas["Rollout"] | null } = {},
 ): Promise<Change> {
   const path = `changes/${change.id}`;
   // An edit takes no digest, and would undo the edit of somebody else.
@@ -94,6 +94,8 @@ export async function rewrite(
     .map(({ namespace, key, proposed }) =>
       proposed ? { set: { namespace, key, ...proposed } } : { delete: { namespace, key } },
     );
-  const body = { reason: change.reason, ops, keep, compare, publishAt, confirmWithin };
+  // The node keeps the stages. `change.rollout` has the defaults of policies, and sending it would pin them.
+  const { reason, publishAt, confirmWithin } = change;
+  const body = { reason, ops, keep, compare, publishAt, confirmWithin, ...edited };
   return request("PUT", path, { body, idempotencyKey: randomId() });
 }

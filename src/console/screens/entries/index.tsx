@@ -121,7 +121,8 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
       </div>
       {proposed && (
         <Notice tone="accent">
-          Your edits wait for a review. <a href={link("changes", { id: proposed })}>Open the change</a>
+          {rules?.approvals ? "Your edits wait for a review." : "Your edits are proposed, and not published yet."}{" "}
+          <a href={link("changes", { id: proposed })}>Open the change</a>
         </Notice>
       )}
       {isFatal && <Failure error={error} retry={() => reload()} />}

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { get, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
+import { termsText, Track } from "../../rollout/track";
 import { Button } from "../../ui/controls";
 import { Age, count, Empty, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
@@ -14,6 +15,21 @@ export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approva
   return approvals === 0
     ? "None required"
     : `${approvals} required, ${selfApproval ? "authors count" : "not from authors"}`;
+}
+
+function DefaultRollout({ rollout }: { rollout: Schemas["Rollout"] }): VNode {
+  return (
+    <>
+      <h2>Rollouts</h2>
+      {Boolean(rollout.stages?.length) && (
+        <>
+          <p>A change without stages of its own gets these. A direct write has none.</p>
+          <Track rollout={rollout} />
+        </>
+      )}
+      <p>{termsText(rollout, "This policy does not limit the principals of canaries.")}</p>
+    </>
+  );
 }
 
 function Check({ prefix }: { prefix: string }): VNode {
@@ -82,6 +98,7 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
     <>
       <h2>Approvals</h2>
       <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
+      {policy.rollout && <DefaultRollout rollout={policy.rollout} />}
       <Check key={policy.revision} prefix={prefix} />
       {policy.schemas.map(({ pattern, text }) => (
         <section class="card stack">

@@ -87,6 +87,11 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
         checked={selfApproval}
         onInput={(selfApproval) => set({ selfApproval })}
       />
+      {of?.rollout && (
+        <p class="muted">
+          Its settings for rollouts are kept. Change them with <code>confman policy update</code>.
+        </p>
+      )}
       {schemas.map(({ id, pattern, text }, at) => (
         <div key={id} class="card stack">
           <div class="row policies-pattern">
@@ -148,7 +153,7 @@ export function DeletePolicy(props: { prefix: string; onClose: () => void; onDel
   };
   return (
     <Prompt danger title={`Delete the policy of ${prefix}?`} action="Delete policy" work={remove} onClose={onClose}>
-      <p>Writes then skip its approvals and schemas. Entries, changes and other policies remain.</p>
+      <p>Writes then skip its approvals, schemas and default stages. Entries, changes and other policies remain.</p>
     </Prompt>
   );
 }

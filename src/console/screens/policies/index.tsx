@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { getAll, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
+import { stagesText } from "../../rollout/syntax";
 import { Button } from "../../ui/controls";
 import { Age, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
@@ -12,8 +13,9 @@ import { SetPolicy } from "./form";
 import "./style.css";
 
 const COLUMNS: Column<Schemas["Policy"]>[] = [
-  { title: "Namespace", width: "28%", cell: ({ prefix }) => <a href={link("policies", { prefix })}>{prefix}</a> },
+  { title: "Namespace", width: "24%", cell: ({ prefix }) => <a href={link("policies", { prefix })}>{prefix}</a> },
   { title: "Approvals", width: "25%", cell: approvalsText },
+  { title: "Default stages", optional: true, cell: ({ rollout }) => stagesText(rollout?.stages) },
   { title: "Schemas for", cell: ({ schemas }) => <code>{Object.keys(schemas).join(", ")}</code> },
   {
     title: "Changed",

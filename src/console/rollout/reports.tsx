@@ -1,0 +1,90 @@
+// What a list of instances amounts to.
+
+import type { VNode } from "preact";
+import type { Instance } from "../api/instances";
+import { count, Notice, type Tone } from "../ui/layout";
+import "./style.css";
+
+const REJECTIONS_MAX = 3;
+const NAMES_MAX = 3;
+
+/** The states of instances and canaries. Those that need attention are first. */
+export const TONES = {
+  rejected: "danger",
+  silent: "warning",
+  outdated: "warning",
+  baking: undefined,
+  current: "success",
+  healthy: "success",
+  left: undefined,
+} satisfies Record<string, Tone | undefined>;
+
+type State = keyof typeof TONES;
+const STATES = Object.keys(TONES) as State[];
+
+/** Only the canaries of a rolling change are baking or healthy. */
+export function stateOf({ status, healthy }: Instance): State {
+  return healthy ? "healthy" : healthy === false && status === "current" ? "baking" : status;
+}
+
+export function worstFirst(items: Instance[]): Instance[] {
+  return STATES.flatMap((state) => items.filter((it) => stateOf(it) === state));
+}
+
+/** A bar with the share of each state. */
+export function Tally({ items }: { items: Instance[] }): VNode {
+  const parts = STATES.map((state) => ({ state, size: items.filter((it) => stateOf(it) === state).length }))
+    .filter(({ size }) => size > 0)
+    .reverse();
+  return (
+    <div class="rollout-tally">
+      <div>
+        {parts.map(({ state, size }) => (
+          <span key={state} data-state={state} style={{ flexGrow: size }} />
+        ))}
+      </div>
+      <p class="row" role="status">
+        {parts.map(({ state, size }) => (
+          <span data-state={state}>{count(size, state, state)}</span>
+        ))}
+      </p>
+    </div>
+  );
+}
+
+/** Who rejected what. Instances with the same key and error share a notice. */
+export function Rejections({ items }: { items: Instance[] }): VNode {
+  const groups = new Map<string, { key?: string; error?: string; names: string[] }>();
+  for (const { name, rejected } of items) {
+    if (!rejected) continue;
+    const id = JSON.stringify([rejected.key, rejected.error]);
+    if (!groups.has(id)) groups.set(id, { ...rejected, names: [] });
+    groups.get(id)?.names.push(name);
+  }
+  const largest = [...groups.values()].sort((a, b) => b.names.length - a.names.length).slice(0, REJECTIONS_MAX);
+  return (
+    <>
+      {largest.map(({ key, error, names }) => (
+        <div class="rollout-rejection">
+          <p>
+            {names.slice(0, NAMES_MAX).map((name, at) => [at > 0 && ", ", <bdi>{name}</bdi>])}
+            {names.length > NAMES_MAX && ` and ${count(names.length - NAMES_MAX, "other")}`} rejected{" "}
+            {key ? <code>{key}</code> : "the values"}
+          </p>
+          {error && <p class="mono">{error}</p>}
+        </div>
+      ))}
+      {groups.size > REJECTIONS_MAX && <p class="muted">And {count(groups.size - REJECTIONS_MAX, "other error")}.</p>}
+    </>
+  );
+}
+
+export function Unreachable({ nodes }: { nodes: number[] }): VNode | null {
+  if (nodes.length === 0) return null;
+  return (
+    <Notice tone="warning">
+      {nodes.length > 1 ? `Nodes ${nodes.join(", ")} do` : `Node ${nodes.join()} does`} not respond. Instances that
+      report there are missing or silent until they move to another node.
+    </Notice>
+  );
+}
