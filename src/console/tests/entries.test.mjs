@@ -140,6 +140,25 @@ test("many edits survive a reload, and are saved at one revision", async () => {
   assert.doesNotMatch(await storage(page), /draft/);
 });
 
+test("an override keeps the place of the inherited entry in nested files", async () => {
+  const [keys, labels] = [["a.in.place", "a.new.entry", "a.typed.text"], { "nested.joined": "2" }];
+  await cluster.set("joined/base", Object.fromEntries(keys.map((key) => [key, { value: "old", labels }])));
+  await cluster.api("PUT namespaces/joined/app/-", { parents: ["joined/base"] });
+  const page = await cluster.open("entries?ns=joined/app");
+  await shows(page, "3 entries");
+  await button(page, "Edit as text").click();
+  await retype(field(page, "Text"), "confman: namespace/v1\nentries:\n  a.typed.text: new\n");
+  await shows(page.getByRole("dialog"), "1 changed");
+  await button(page, "Apply").click();
+  await type(page, "a.in.place", "new");
+  await button(page, "Add entry").click();
+  await field(page, "Key").fill("a.new.entry");
+  await button(page, "Apply").click();
+  await save(page);
+  const saved = await stored("joined/app");
+  for (const key of keys) assert.deepEqual(saved.get(key).labels, labels, key);
+});
+
 test("if somebody else was faster, the user sees both versions and chooses", async () => {
   await cluster.set("race", { a: "old", b: "old", c: "old", d: "old" });
   const page = await cluster.open("entries?ns=race");

@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
 import { Editor } from "../../editor/editor";
-import { type Content, own } from "../../save/edit";
+import { type Content, keepingPlace, own } from "../../save/edit";
 import { Button, Checkbox, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
@@ -58,7 +58,7 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   const whyNot = whyNotWrite ?? (row ? undefined : nameProblem) ?? labelProblem ?? problem;
   const apply = (): void => {
     if (whyNot) return;
-    drafts.put([{ key, before, after }]);
+    drafts.put([{ key, before, after: row ? after : keepingPlace(after, current) }]);
     if (!row) go(linkWith({ key, filter: null }), true);
     onClose();
   };
