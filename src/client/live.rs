@@ -1,5 +1,7 @@
 //! The live view: a namespace as a value of the caller's type, which follows each change.
 
+mod shape;
+
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::sync::Arc;
@@ -8,13 +10,12 @@ use std::time::Duration;
 
 use futures_util::future::{Either, select};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use tokio::sync::watch;
 
+use self::shape::Shape;
 use super::feed::{Feed, LiveError, Reporter, Selection, Source, Start, Update};
 use super::{Client, Error};
 use crate::host::{CacheFile, InstanceName};
-use crate::wire::{Entry, ValueType};
 
 /// The pause after an update. The changes during it cause one more.
 const UPDATE_PAUSE: Duration = Duration::from_millis(50);
@@ -47,6 +48,7 @@ impl Client {
             selection,
             cache: None,
             caches_secrets: false,
+            shape: Shape::Flat,
             instance: InstanceName::default(),
             value: PhantomData,
         }
@@ -60,6 +62,7 @@ pub struct LiveBuilder<T> {
     selection: Selection,
     cache: Option<Arc<dyn CacheFile>>,
     caches_secrets: bool,
+    shape: Shape,
     instance: InstanceName,
     value: PhantomData<fn() -> T>,
 }
@@ -75,6 +78,12 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
     pub fn own(mut self) -> Self {
         self.selection.own = true;
         self
+    }
+
+    /// Nests the keys like `confman render --nested`: `pool.size` is the field `size` of the field `pool`. The key `a`
+    /// beside `a.b` then fits no type.
+    pub fn nested(self) -> Self {
+        LiveBuilder { shape: Shape::Nested, ..self }
     }
 
     /// Keeps the last good entries in a [file](crate::real::cache_file). The view starts from it if no current node
@@ -106,7 +115,7 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
     pub async fn start(self) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
         let feed = Feed::new(&self.client, self.selection, self.cache, self.caches_secrets).reporting(self.instance)?;
         let reporter = feed.reporter().clone();
-        let error = match LiveUpdates::start(feed).await {
+        let error = match LiveUpdates::start(feed, self.shape).await {
             Ok(started) => return Ok(started),
             Err(error) => error,
         };
@@ -174,34 +183,35 @@ pub struct LiveUpdates<T> {
     feed: Feed,
     sender: watch::Sender<Arc<T>>,
     shared: Arc<Shared>,
+    shape: Shape,
     /// The JSON of the current value.
-    current: String,
+    current: Option<String>,
     /// The warnings of the start.
     warnings: Vec<LiveError>,
 }
 
 impl<T: DeserializeOwned> LiveUpdates<T> {
-    async fn start(mut feed: Feed) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
+    async fn start(mut feed: Feed, shape: Shape) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
         let (Start { mut update, source }, reporter) = (feed.start().await?, feed.reporter().clone());
         let mut warnings = Vec::from_iter(match source {
             Source::CurrentNode => None,
             Source::StaleNode(staleness) => Some(LiveError::Client(Error::Unavailable { why: staleness.to_string() })),
             Source::Cache { age } => Some(LiveError::StartedFromCache { age }),
         });
-        let (sender, receiver) = watch::channel(Arc::new(match (fit(&reporter, &update), update.published()) {
+        let (sender, receiver) = watch::channel(Arc::new(match (fit(&reporter, &update, shape), update.published()) {
             (Err(misfit), Some(published)) if update.mark.is_overlay() => {
                 warnings.push(misfit);
                 update = published.clone();
-                fit(&reporter, &update)?
+                fit(&reporter, &update, shape)?
             }
             (value, _) => value?,
         }));
         reporter.starts(&update.mark);
         reporter.judges(Ok(()));
-        warnings.extend(keep::<T>(&reporter, &update, true).await.err());
+        warnings.extend(keep::<T>(&reporter, &update, shape, true).await.err());
         let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into(), has_panicked: false.into() });
         let live = Live(Handle(shared.clone()), receiver);
-        Ok((live, LiveUpdates { feed, sender, shared, current: as_json(&update.entries), warnings }))
+        Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update.entries), warnings }))
     }
 
     /// Updates the view until all its clones are dropped, and then says goodbye to the cluster. After an error, it calls
@@ -216,7 +226,11 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
             let shown = next.as_ref().map_err(Clone::clone).and_then(|update| self.show(update));
             let Shared { reporter, is_current, .. } = &*self.shared;
             is_current.store(shown.is_ok() && self.feed.is_current() && !reporter.is_stuck(), Ordering::Relaxed);
-            let kept = if let Ok(update) = &next { keep::<T>(reporter, update, shown.is_ok()).await } else { Ok(()) };
+            let kept = if let Ok(update) = &next {
+                keep::<T>(reporter, update, self.shape, shown.is_ok()).await
+            } else {
+                Ok(())
+            };
             shown.err().into_iter().chain(kept.err()).for_each(&mut report);
             self.feed.pause(UPDATE_PAUSE);
         }
@@ -224,12 +238,12 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
     }
 
     fn show(&mut self, update: &Update) -> Result<(), LiveError> {
-        let (json, reporter) = (as_json(&update.entries), &self.shared.reporter);
+        let (json, reporter) = (self.shape.json(&update.entries), &self.shared.reporter);
         if json == self.current {
             reporter.continues(&update.mark);
             return Ok(());
         }
-        let value = Arc::new(fit(reporter, update)?);
+        let value = Arc::new(fit(reporter, update, self.shape)?);
         reporter.starts(&update.mark);
         reporter.judges(Ok(()));
         self.sender.send_replace(value);
@@ -239,43 +253,23 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
 }
 
 /// Keeps the published part of an update, if that fits the type.
-async fn keep<T: DeserializeOwned>(reporter: &Reporter, update: &Update, fits: bool) -> Result<(), LiveError> {
-    let is_usable = |it: &&Update| if update.mark.is_overlay() { deserialize::<T>(&it.entries).is_ok() } else { fits };
+async fn keep<T: DeserializeOwned>(
+    reporter: &Reporter,
+    update: &Update,
+    shape: Shape,
+    fits: bool,
+) -> Result<(), LiveError> {
+    let is_usable =
+        |it: &&Update| if update.mark.is_overlay() { shape.deserialize::<T>(&it.entries).is_ok() } else { fits };
     let Some(published) = update.published().filter(is_usable) else { return Ok(()) };
     reporter.keep(published).await
 }
 
 /// The value of an update. If it does not fit, the update is rejected.
-fn fit<T: DeserializeOwned>(reporter: &Reporter, update: &Update) -> Result<T, LiveError> {
-    deserialize(&update.entries).map_err(|(key, why)| {
+fn fit<T: DeserializeOwned>(reporter: &Reporter, update: &Update, shape: Shape) -> Result<T, LiveError> {
+    shape.deserialize(&update.entries).map_err(|(key, why)| {
         // The text of serde can quote a value of a draft, which not every reader of the namespace may see.
         reporter.rejects(&update.mark, key, if why.starts_with("missing field") { &why } else { "invalid value" });
         LiveError::Misfit(key.map_or_else(|| why.clone(), |key| format!("{key}: {why}")))
-    })
-}
-
-/// A JSON object with one entry on each line, from line 2 on.
-fn as_json(entries: &[Entry]) -> String {
-    let member = |Entry { key, value, value_type, .. }: &Entry| {
-        let value = match value_type {
-            // In JSON, a line break can only be white space.
-            ValueType::Number | ValueType::Boolean | ValueType::Json => value.replace('\n', " "),
-            ValueType::String | ValueType::Yaml => Value::from(value.as_str()).to_string(),
-        };
-        format!("{}:{value}", Value::from(key.as_str()))
-    };
-    format!("{{\n{}\n}}", Vec::from_iter(entries.iter().map(member)).join(",\n"))
-}
-
-/// The error has the key, if it is known.
-fn deserialize<T: DeserializeOwned>(entries: &[Entry]) -> Result<T, (Option<&str>, String)> {
-    serde_json::from_str(&as_json(entries)).map_err(|error| {
-        let text = error.to_string();
-        let why = text.rsplit_once(" at line ").map_or(text.as_str(), |(why, _)| why);
-        let entry = error.line().checked_sub(2).and_then(|index| entries.get(index));
-        // serde quotes values. An error without an entry can quote any of them.
-        let is_secret = entry.map_or_else(|| entries.iter().any(|entry| entry.secret), |entry| entry.secret);
-        let why = if is_secret && !why.starts_with("missing field") { "invalid value" } else { why };
-        (entry.map(|entry| entry.key.as_str()), why.to_owned())
     })
 }

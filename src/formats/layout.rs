@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::keys::{self, Group};
 use super::nested::{self, Style};
-use super::{Dialect, json, nesting, toml};
-use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType};
+use super::{Dialect, json, toml};
+use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, nesting};
 
 /// A format, and how the keys appear in it. The nested ones have the separator of the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl Layout {
             Layout::Indexed => return indexed(entries, bytes_max),
             Layout::Json(separator) | Layout::Yaml(separator) | Layout::Toml(separator) => separator,
         };
-        let divided = divided(entries, separator)?;
+        let divided = nesting::divided(entries, separator)?;
         let root = divided.iter().map(|(names, entry)| (&names[..], (entry.value_type, entry.value.as_str())));
         let (root, mut text) = (Group::divided(root.collect()), String::new());
         let written = match self {
@@ -87,22 +87,6 @@ impl Layout {
             .err()
             .map(|why| Unsayable { keys: vec![key.clone()], why: format!("the value of the key {key:?} {why}") })
     }
-}
-
-/// Each entry with its names. Fails if one would be a value and a mapping.
-fn divided<'a>(entries: &'a [Entry], separator: &str) -> Result<Vec<(Vec<&'a str>, &'a Entry)>, Unsayable> {
-    let mut all = Vec::from_iter(entries.iter().map(|it| (nesting::names(&it.key, separator, it.labels.as_ref()), it)));
-    all.sort_by(|one, other| one.0.cmp(&other.0));
-    let Some([(_, outer), (_, inner)]) = all.windows(2).find(|pair| pair[1].0.starts_with(&pair[0].0)) else {
-        return Ok(all);
-    };
-    let (outer, inner) = (outer.key.clone(), inner.key.clone());
-    let label = format!("{}:{}", nesting::LABEL, outer.matches(separator).count() + 1);
-    let why = format!(
-        "the key {outer:?} has a value, so {inner:?} cannot be nested in it. Rename one, or give the second one the \
-         label {label}, which keeps it beside the first one"
-    );
-    Err(Unsayable { keys: vec![outer, inner], why })
 }
 
 fn indexed(entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {

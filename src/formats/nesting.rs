@@ -1,29 +1,8 @@
-//! Which separators of a key divide it into the names of a document.
-//!
-//! Normally all do. If a name has a separator itself, like `prometheus.io/scrape`, its entry has the label
-//! [`LABEL`], which lists the separators that are within names: `2` for the second one, `2,3`, or `0` for none.
+//! Gives entries the label that keeps their nesting. `wire::nesting` reads it.
 
 use crate::model::{LABEL_VALUE_CHARS_MAX, LABELS_MAX};
 use crate::wire::Labels;
-
-pub(crate) const LABEL: &str = "nested.joined";
-
-/// The names of a key. Without a label, no name is empty, and brackets like `m[a.b]` stay together.
-pub(crate) fn names<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> Vec<&'a str> {
-    let joined = labels.and_then(|labels| labels.get(LABEL));
-    let joined = joined.map(|all| Vec::from_iter(all.split(',').filter_map(|n| n.trim().parse::<usize>().ok())));
-    let (mut names, mut start) = (Vec::new(), 0);
-    for (n, (at, _)) in (1..).zip(key.match_indices(separator)) {
-        let end = at + separator.len();
-        let is_in_brackets = key[..at].rfind('[') > key[..at].rfind(']') && key[end..].contains(']');
-        if joined.as_ref().map_or(start < at && end < key.len() && !is_in_brackets, |joined| !joined.contains(&n)) {
-            names.push(&key[start..at]);
-            start = end;
-        }
-    }
-    names.push(&key[start..]);
-    names
-}
+pub(crate) use crate::wire::nesting::{LABEL, names};
 
 /// The label of a key whose names end at these offsets. Separators before `start`, in a prefix, always divide.
 pub(super) fn label(key: &str, separator: &str, start: usize, ends: &[usize]) -> Result<Option<Labels>, &'static str> {

@@ -22,6 +22,7 @@ mod keyring;
 mod list;
 mod members;
 mod namespace;
+pub(crate) mod nesting;
 mod object;
 mod op;
 mod plan;
