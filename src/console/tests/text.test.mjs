@@ -179,6 +179,9 @@ test("the lines of Connect work in a shell", async (t) => {
   await page.getByRole("heading", { name: "Create a key" }).waitFor();
   await inspect(page);
   assert.ok(!(await page.content()).includes(cluster.adminKey));
+  const [python, typescript] = await page.locator(".connect-recipe").allTextContents();
+  assert.ok(python.includes('confman.live("shop/prod", parse=Settings.model_validate, cache="shop.cache")'), python);
+  assert.ok(typescript.includes('await live("shop/prod", { parse: Settings.parse, cache: "shop.cache" })'), typescript);
   const lines = await page.locator("[data-kind=shell] pre").allTextContents();
   // The last one is a watch, which runs until it is stopped.
   const script = [...lines.slice(0, -1), `exec ${lines.at(-1)}`].join("\n");

@@ -6,7 +6,7 @@ export interface Recipe {
   title: string;
   text: string;
   /** The tests run those of the kind `shell`, from top to bottom. */
-  kind: "shell" | "rust";
+  kind: "shell" | "python" | "typescript" | "rust";
   lines: string[];
 }
 
@@ -23,7 +23,32 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
     .slice(0, 56)}-reader`;
   const curl = (path: string): string =>
     `curl -fsS -H "X-API-Key: $CONFMAN_KEY" -o config.yaml \\\n  ${word(`${base}api/v1/${path}`)}`;
+  const cache = `${namespace.split("/")[0]}.cache`;
   return [
+    {
+      title: "Python",
+      text: "Live, typed values that take part in rollouts. Settings is your pydantic model. The address and the key come from the variables below.",
+      kind: "python",
+      lines: [
+        "# With the wheel of a release: pip install ./confman-*.whl",
+        "import confman",
+        "",
+        `config = confman.live("${namespace}", parse=Settings.model_validate, cache="${cache}")`,
+        "config.get().pool.size",
+      ],
+    },
+    {
+      title: "TypeScript",
+      text: "The same for Node. Settings is your zod schema.",
+      kind: "typescript",
+      lines: [
+        "// With the archive of a release: npm install ./confman-VERSION.tgz",
+        'import { live } from "confman";',
+        "",
+        `const config = await live("${namespace}", { parse: Settings.parse, cache: "${cache}" });`,
+        "config.get().pool.size;",
+      ],
+    },
     {
       title: "Create a key",
       text: `Run this with the key of an admin in CONFMAN_KEY. The new key replaces it, and can only read. If the namespace has secrets, add --secrets ${namespace}.`,
