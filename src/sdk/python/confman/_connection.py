@@ -1,0 +1,141 @@
+"""Finds the cluster and the credentials, in the same order as the commands."""
+
+import json
+import os
+import re
+import ssl
+import tomllib
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from ._errors import ConfmanError
+from ._options import File, Options, variable
+
+
+@dataclass(repr=False)
+class Target:
+    addresses: str | Sequence[str]
+    key: str | None = None
+    tls: dict[str, str] = field(default_factory=dict)
+    is_profile: bool = False
+
+
+class Connection:
+    def __init__(self, options: Options) -> None:
+        target = choose(options)
+        given = target.addresses.split(",") if isinstance(target.addresses, str) else target.addresses
+        self.addresses = list(dict.fromkeys(base_url(address.strip()) for address in given))
+        self._ca = absolute(options.get("ca") or variable("CA") or target.tls.get("ca"))
+        certificate = options.get("client_cert") or variable("CLIENT_CERT")
+        private_key = None if certificate else target.tls.get("client_key")
+        self._certificate = absolute(certificate or target.tls.get("client_cert"))
+        self._private_key = absolute(options.get("client_key") or variable("CLIENT_KEY") or private_key)
+        key, file = options.get("key"), options.get("key_file")
+        # The variables may belong to another cluster than the profile.
+        if not key and not file and not target.is_profile:
+            key, file = variable("KEY"), variable("KEY_FILE")
+        self._key_file = None if key else absolute(file)
+        key = read_text(self._key_file) if self._key_file else key or target.key
+        if key is None and not self._certificate:
+            advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`"
+            raise ConfmanError("invalid", f"no API key for {', '.join(self.addresses)}: {advice}")
+        self.key = None if key is None else self._checked(key)
+        self.tls = self._load_tls()
+
+    def renew(self) -> None:
+        """Reads the files again. One that is being replaced keeps its last content."""
+        with suppress(ConfmanError, OSError):
+            # A pipe cannot be read again.
+            if self._key_file and self._key_file.is_file():
+                self.key = self._checked(read_text(self._key_file))
+            if self._ca or self._certificate:
+                self.tls = self._load_tls()
+
+    def _checked(self, key: str) -> str:
+        # http.client would quote an invalid header.
+        if not re.fullmatch(r"[ -~]+", key.strip()):
+            where = f" in {self._key_file}" if self._key_file else ""
+            raise ConfmanError("invalid", f"invalid API key{where}: expected one line of ASCII")
+        return key.strip()
+
+    def _load_tls(self) -> ssl.SSLContext | None:
+        if not any(address.startswith("https:") for address in self.addresses):
+            return None
+        file = self._ca
+        try:
+            authorities = read_text(file).encode("ascii", "ignore").decode() + "\n" if file else None
+            context = ssl.create_default_context(cadata=authorities)
+            if file := self._certificate:
+                # Without a password, OpenSSL would ask for one on the terminal.
+                context.load_cert_chain(file, self._private_key, password="")
+        except OSError as error:
+            raise ConfmanError("invalid", f"cannot use {file}: {error}") from None
+        return context
+
+
+def choose(options: Options) -> Target:
+    for address, dev, profile in [
+        (options.get("address"), options.get("dev"), options.get("profile")),
+        (variable("ADDRESS"), variable("DEV"), variable("PROFILE")),
+    ]:
+        if address:
+            return Target(address)
+        if dev:
+            return of_dev(Path(dev))
+        if profile:
+            return of_profile(profile)
+    return of_dev(Path("confman-data")) if os.path.exists("confman-data/dev.json") else of_profile(None)
+
+
+def of_dev(folder: Path) -> Target:
+    with suppress(LookupError, TypeError):
+        dev, addresses = read_document(folder / "dev.json", json.loads), []
+        for node in range(1, dev["nodes"] + 1):
+            members = read_document(folder / f"node-{node}/node.toml", tomllib.loads)["members"]
+            addresses += [member["url"] for member in members if member["id"] == node]
+        authority = folder / "tls/authority.pem"
+        if dev["format"] == 1 and addresses:
+            return Target(addresses, dev["adminKey"], {"ca": str(authority)} if authority.exists() else {})
+    raise ConfmanError("invalid", f"the `confman dev` cluster in {folder} has an unknown format")
+
+
+def of_profile(name: str | None) -> Target:
+    folder = os.environ.get("XDG_CONFIG_HOME", "")
+    file = Path(folder if os.path.isabs(folder) else os.path.expanduser("~/.config"), "confman/profiles.toml")
+    saved = read_document(file, tomllib.loads) if os.path.exists(file) else {}
+    if profile := saved.get("profiles", {}).get(name or saved.get("current")):
+        return Target(profile.get("addresses") or "", profile.get("key"), profile.get("tls", {}), is_profile=True)
+    if name:
+        raise ConfmanError("invalid", f"profile not found: {name}")
+    return Target("http://127.0.0.1:7400")
+
+
+def base_url(address: str) -> str:
+    found = re.fullmatch(r"(https?://)?(\[[\da-fA-F:.]+\]|[\w.-]+)(?::(\d+))?/?", address, re.ASCII)
+    if not found or not (found[1] or found[3]) or int(found[3] or 0) > 65535:
+        shown = re.sub(r".*@", "...@", address)
+        raise ConfmanError("invalid", f"invalid address {shown!r}: expected one like http://10.0.0.1:7400")
+    return ("" if found[1] else "http://") + address.removesuffix("/")
+
+
+def absolute(file: File | None) -> Path | None:
+    """The application may change its working directory later."""
+    return Path(file).absolute() if file else None
+
+
+def read_text(file: Path) -> str:
+    try:
+        data = file.read_bytes()
+    except OSError as error:
+        raise ConfmanError("invalid", f"cannot read {file}: {error.strerror}") from None
+    return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "replace")
+
+
+def read_document(file: Path, parse: Callable[[str], Any]) -> Any:
+    # The error of a parser holds the text, and so the key.
+    with suppress(ValueError):
+        return parse(read_text(file))
+    raise ConfmanError("invalid", f"cannot read {file}: invalid syntax")

@@ -1,0 +1,30 @@
+"""The one error of this package."""
+
+from typing import Literal
+
+Kind = Literal[
+    "invalid", "unavailable", "refused", "unsupported", "not-found", "incomplete", "misfit", "cache", "callback"
+]
+
+
+class ConfmanError(Exception):
+    """Why there are no values, or why they are not up to date. It never contains a secret.
+
+    `kind` names the cause, and `key` the entry at fault, if that is known.
+    """
+
+    def __init__(self, kind: Kind, message: str, key: str | None = None) -> None:
+        super().__init__(kind, message, key)
+        self.kind: Kind = kind
+        self.key = key
+
+    def __str__(self) -> str:
+        return str(self.args[1])
+
+
+def foreign(kind: Kind, what: str, cause: BaseException, has_secrets: bool, key: str | None = None) -> ConfmanError:
+    """Wraps an error of the application. Its text can quote any value, so it is dropped if there are secrets."""
+    text = "its text is hidden, because it may quote a secret" if has_secrets else str(cause)
+    error = ConfmanError(kind, f"{what}: {type(cause).__name__}: {text}", key)
+    error.__cause__ = None if has_secrets else cause
+    return error

@@ -1,0 +1,219 @@
+"""The live view, and the thread that keeps it up to date."""
+
+import asyncio
+import itertools
+import os
+import threading
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Generic, Self, TypeVar
+
+from . import _process
+from ._callbacks import Callbacks
+from ._errors import ConfmanError, foreign
+from ._link import Link
+from ._nodes import BACKOFF_MAX_S, LAST_REPORT_S, Nodes, jitter
+from ._protocol import Query, Source, Update, poll
+from ._reader import Reader
+from ._state import State
+
+T = TypeVar("T")
+# A node holds a poll for the first time, and counts as frozen after the second.
+LONG_POLL_S, FROZEN_S = 5, 7
+# The changes during this pause cause only one more update.
+UPDATE_PAUSE_S = 0.05
+
+
+@dataclass(frozen=True)
+class Status:
+    current: bool
+    """Whether the value follows the cluster."""
+    source: Source
+    revision: str
+    rollout: str | None
+    """Set while the value is that of a canary."""
+    error: ConfmanError | None
+    """What keeps the value from being current."""
+
+
+class Live(Generic[T]):
+    """The last good value of a namespace. Any thread may use it. `confman.live` creates it."""
+
+    _value: T
+
+    def __init__(self, reader: Reader, identity: dict[str, object]) -> None:
+        self._reader, self._identity = reader, identity
+        self._state: State[T] = State(reader.build)
+        self._callbacks = Callbacks(self.get, self._callback_failed)
+        self._outage: ConfmanError | None = None
+        self._is_connected = self._is_closed = False
+        self._begin_process()
+
+    def get(self) -> T:
+        """The current value, which shows one revision. It never waits."""
+        if not self._fork_mark[0]:
+            self._follow_fork()
+        return self._value
+
+    def on_change(self, callback: Callable[[T], object]) -> Callable[[], None]:
+        """Calls `callback` with the newest value after a change. Returns a function that ends this.
+
+        It runs in the event loop of the caller, or else in a thread of the view. It may be async.
+        """
+        self._follow_fork()
+        return self._callbacks.add(callback)
+
+    def status(self) -> Status:
+        """Where the value is from, and whether it is up to date. It never waits."""
+        self._follow_fork()
+        update, error = self._shown, self._outage or self._rejection
+        current = self._is_connected and not self._is_closed and not error
+        return Status(current, update.source, update.revision, update.rollout, error)
+
+    def reject(self, reason: str, value: T | None = None) -> None:
+        """Reports that the application cannot work with the current value. All readers can see `reason`.
+
+        A rollout is aborted, and the view returns to the published value. A published value stays. With `value`,
+        nothing happens unless that is still the current one.
+        """
+        self._follow_fork()
+        with self._lock:
+            if not self._is_closed and (value is None or value is self._value) and self._state.reject(str(reason)):
+                self._show()
+                self._reader.nodes.wake()
+
+    def close(self, *, failed: bool | None = None) -> None:
+        """Stops the updates, and says goodbye. It reports a crash if `failed`, by default during an exception."""
+        self._follow_fork()
+        if self._is_closed:
+            return
+        self._is_closed = True
+        _process.views.discard(self)
+        self._callbacks.stop()
+        self._reader.nodes.close()
+        # The exit would interrupt a write of the cache.
+        if self._lock.acquire(timeout=LAST_REPORT_S):
+            self._lock.release()
+        if self._state.seen.tag:
+            end = "crashed" if (_process.is_failing() if failed is None else failed) else "leaving"
+            report = {**self._report(), "seen": self._state.seen.tag, end: True}
+            self._reader.nodes.send_last(lambda link, idle_s: poll(link, self._reader.selection, {}, report, idle_s))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_error: object) -> None:
+        self.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_error: object) -> None:
+        await asyncio.to_thread(self.close, failed=_process.is_failing())
+
+    def __repr__(self) -> str:
+        return f"<confman.Live {self._reader.selection.namespace}>"
+
+    def _start(self) -> Self:
+        try:
+            self._receive(self._reader.first(self._read, 1 / 5))
+        except BaseException:
+            self.close()
+            raise
+        if not self._is_closed:
+            self._start_threads(self._is_connected)
+            _process.register(self)
+        return self
+
+    def _begin_process(self) -> None:
+        self._lock = threading.RLock()
+        self._process, self._sequence = os.urandom(8).hex(), itertools.count(1)
+        self._state.held_since = time.monotonic()
+        self._pid, self._fork_mark = os.getpid(), _process.fork_mark()
+        self._fork_locks: dict[int, threading.Lock] = {}
+
+    def _follow_fork(self) -> None:
+        """A child is a process of its own, with its own threads, locks and sockets."""
+        if (pid := os.getpid()) == self._pid:
+            return
+        with self._fork_locks.setdefault(pid, threading.Lock()):
+            if pid != self._pid:
+                self._reader.nodes.abandon()
+                self._reader.nodes = Nodes(self._reader.nodes.connection)
+                self._begin_process()
+                if not self._is_closed:
+                    # The fork may have interrupted an update, so the child reads again.
+                    self._start_threads(has_node=False)
+
+    def _start_threads(self, has_node: bool) -> None:
+        self._callbacks.start()
+        threading.Thread(target=self._run, args=[self._reader.nodes, has_node], name="confman", daemon=True).start()
+
+    def _run(self, nodes: Nodes, has_node: bool) -> None:
+        nodes.pause(UPDATE_PAUSE_S)
+        while not nodes.is_closed:
+            try:
+                if has_node:
+                    update = nodes.ask(self._wait, FROZEN_S)
+                else:
+                    nodes.connection.renew()
+                    update = nodes.search(self._read, self._reader.timeout_s, takes_stale=False, insists=True)
+                if update and not nodes.is_closed:
+                    self._receive(update)
+                has_node, pause_s = True, UPDATE_PAUSE_S
+            except Exception as error:  # noqa: BLE001 - a lack of threads or memory must not end the updates
+                if nodes.is_closed:
+                    break
+                self._is_connected = False
+                # The failure of one node is not worth a warning.
+                has_node, pause_s = False, nodes.backoff_s() if has_node else self._search_failed(error)
+            nodes.pause(pause_s)
+        nodes.close()
+
+    def _search_failed(self, cause: Exception) -> float:
+        """Warns once of an error that lasts. Returns the pause before the next search."""
+        error = cause if isinstance(cause, ConfmanError) else foreign("unavailable", "cannot read", cause, True)
+        before, self._outage = self._outage, error
+        if not before or before.kind != error.kind:
+            self._reader.warn(error)
+        return self._reader.nodes.backoff_s() if error.kind == "unavailable" else jitter(1, BACKOFF_MAX_S)
+
+    def _read(self, link: Link, query: Query) -> Update | None:
+        return poll(link, self._reader.selection, query, self._report(), self._reader.timeout_s)
+
+    def _wait(self, link: Link) -> Update | None:
+        seen = self._state.seen
+        query = {"wait": f"{LONG_POLL_S}s", "minVersion": seen.revision}
+        return poll(link, self._reader.selection, query, {**self._report(), "seen": seen.tag}, FROZEN_S)
+
+    def _report(self) -> dict[str, object]:
+        return {**self._identity, "process": self._process, "sequence": next(self._sequence), **self._state.report()}
+
+    def _receive(self, update: Update) -> None:
+        state = self._state
+        with self._lock:
+            usable, is_new = state.usable, update.tag != state.seen.tag
+            state.receive(update)
+            error = state.error
+            if error and not state.held:
+                raise error
+            self._is_connected, self._outage = update.source == "cluster", None
+            self._show()
+            if state.usable and state.usable is not usable:
+                self._reader.keep(state.usable.update)
+        if error and is_new:
+            self._reader.warn(error)
+
+    def _show(self) -> None:
+        held = self._state.held
+        assert held, "a view starts only with a value"
+        before = getattr(self, "_value", held.value)
+        self._shown: Update = held.update
+        self._rejection: ConfmanError | None = self._state.error
+        self._value = held.value
+        if before is not held.value:
+            self._callbacks.notify()
+
+    def _callback_failed(self, error: BaseException) -> None:
+        self._reader.warn(foreign("callback", "a callback failed", error, self._state.has_seen_secrets))

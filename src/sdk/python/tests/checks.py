@@ -1,0 +1,141 @@
+"""What only Python has. `scripts/sdk test language` provides the cluster and the variables."""
+
+import asyncio
+import copy
+import ctypes
+import itertools
+import json
+import multiprocessing
+import os
+import pickle
+import pprint
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any, assert_type
+
+from pydantic import BaseModel, Field
+from pydantic_settings import BaseSettings
+
+import confman
+from confman.pydantic import ConfmanSource
+
+NAMESPACE, SECRET = os.environ["NAMESPACE"], os.environ["SECRET"]
+sizes = itertools.count(2)
+
+
+def command(*words: str) -> Any:
+    return json.loads(subprocess.check_output([os.environ["PROGRAM"], *words, "--output", "json"]))
+
+
+def resize() -> int:
+    command("set", NAMESPACE, "pool.size", str(size := next(sizes)))
+    return size
+
+
+def wait(look: Callable[[], object], wanted: object) -> None:
+    deadline = time.monotonic() + 100
+    while (seen := look()) != wanted:
+        assert time.monotonic() < deadline, f"wanted {wanted}, and last saw {seen}"
+        time.sleep(0.1)
+
+
+def instance(name: str) -> Any:
+    return next(it for it in command("instances", NAMESPACE)["items"] if it["name"] == name)
+
+
+class Checks(unittest.TestCase):
+    def test_a_snapshot_is_immutable_and_hides_secrets(self) -> None:
+        with confman.live(NAMESPACE) as view:
+            value = assert_type(view.get(), confman.Snapshot)
+            self.assertIs(value, view.get())
+            self.assertRaises(TypeError, value["db"]["tokens"][0].update, token="other")
+            self.assertIn(SECRET, json.dumps(value))
+            view.reject(f"cannot sign in with {SECRET}")
+            copies = [copy.deepcopy(value), pickle.loads(pickle.dumps(value))]
+            self.assertEqual(copies, [value, value])
+            self.assertNotIn(SECRET, pprint.pformat([view, vars(view), view.status(), copies, value["db"]["tokens"]]))
+
+    def test_numbers_keep_their_digits(self) -> None:
+        command("set", f"{NAMESPACE}/numbers", "all", "[0.1, 1e3, 0.12345678901234567890]", "--type", "json")
+        self.assertEqual(confman.load(f"{NAMESPACE}/numbers")["all"], (0.1, 1000.0, Decimal("0.1234567890123456789")))
+
+    def test_an_error_of_pydantic_names_the_key(self) -> None:
+        class Settings(BaseModel):
+            db: dict[str, int]
+
+        with self.assertRaises(confman.ConfmanError) as caught:
+            assert_type(confman.load(NAMESPACE, parse=Settings.model_validate), Settings)
+        self.assertEqual(pickle.loads(pickle.dumps(caught.exception)).key, "db.password")
+
+    def test_the_source_fills_the_fields_that_exist(self) -> None:
+        class Settings(BaseSettings):
+            connections: dict[str, int] = Field(default={}, validation_alias="POOL")
+
+            @classmethod
+            def settings_customise_sources(cls, *_given: Any, **sources: Any) -> tuple[Any, ...]:
+                return sources["env_settings"], ConfmanSource(cls, NAMESPACE)
+
+        self.assertEqual({"size": resize()}, Settings().connections)
+
+    def test_callbacks_run_in_the_event_loop(self) -> None:
+        async def main() -> None:
+            changes: asyncio.Queue[confman.Snapshot] = asyncio.Queue()
+            async with await confman.live_async(NAMESPACE) as view:
+                view.on_change(changes.put)
+                view.on_change(changes.put_nowait)
+                await asyncio.to_thread(resize)
+                self.assertEqual([await changes.get(), await changes.get()], [await confman.load_async(NAMESPACE)] * 2)
+
+        asyncio.run(main(), debug=True)
+
+    def test_a_blocked_callback_delays_no_update_and_close_ends_all_threads(self) -> None:
+        release = threading.Event()
+        with confman.live(NAMESPACE) as view:
+            view.on_change(lambda _: release.wait())
+            for _ in range(2):
+                wait(lambda: view.get()["pool"]["size"], resize())
+            release.set()
+        wait(threading.active_count, 1)
+
+    def test_a_child_gets_callbacks_and_says_goodbye(self) -> None:
+        context = multiprocessing.get_context("fork")
+        changed: list[int] = []
+        with confman.live(NAMESPACE, instance="forks") as view:
+            view.on_change(lambda _: changed.append(os.getpid()))
+            child = context.Process(target=lambda: wait(lambda: changed, [os.getpid()]))
+            child.start()
+            wait(lambda: instance("forks")["processes"], 2)
+            resize()
+            child.join()
+            self.assertEqual(child.exitcode, 0)
+            wait(lambda: view.get()["pool"]["size"], resize())
+        wait(lambda: instance("forks")["status"], "left")
+
+    def test_get_notices_a_fork_without_hooks(self) -> None:
+        # Python itself can hang after such a fork if a thread was waiting to run. So the view is closed before.
+        with confman.live(NAMESPACE) as view:
+            parent = view._process
+        wait(threading.active_count, 1)
+        if (child := ctypes.PyDLL(None).fork()) == 0:
+            view.get()
+            os._exit(view._process == parent)
+        self.assertEqual(os.waitpid(child, 0)[1], 0)
+
+    def test_only_a_failure_counts_as_a_crash(self) -> None:
+        for name, code, status in [
+            ("interrupted", "raise KeyboardInterrupt", "left"),
+            ("failed", "with view: raise SystemExit(1)", "silent"),
+            ("finally", "try: 1 / 0\nfinally: view.close()", "silent"),
+        ]:
+            script = f"import confman\nview = confman.live({NAMESPACE!r}, instance={name!r})\n{code}"
+            env = dict(os.environ, PYTHONPATH=sys.path[0])
+            subprocess.run([sys.executable, "-c", script], env=env, capture_output=True, check=False)
+            wait(lambda: instance(name)["status"], status)  # noqa: B023 - it is called at once
+
+
+unittest.main()
