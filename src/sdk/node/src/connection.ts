@@ -1,0 +1,165 @@
+/** Finds the cluster and the credentials, in the same order as the commands. */
+
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { isAbsolute, join, resolve } from "node:path";
+import { createSecureContext, rootCertificates } from "node:tls";
+import { ConfmanError, messageOf } from "./errors.js";
+import { variable } from "./options.js";
+import { parseToml } from "./toml.js";
+import type { Options } from "./types.js";
+
+interface Target {
+  addresses: string | readonly string[];
+  key?: string;
+  tls?: { ca?: string; client_cert?: string; client_key?: string };
+  isProfile?: boolean;
+}
+
+type Tls = Partial<Record<"ca" | "cert" | "key", string>>;
+
+const SYSTEM_AUTHORITIES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/cert.pem",
+];
+
+export class Connection {
+  readonly addresses: string[];
+  key: string | undefined;
+  /** The contents of the files. */
+  tls: Tls;
+  readonly #keyFile: string | undefined;
+  readonly #tlsFiles: Tls;
+
+  constructor(options: Options<unknown>) {
+    const { addresses, tls = {}, ...target } = choose(options);
+    const given = typeof addresses === "string" ? addresses.split(",") : addresses;
+    this.addresses = [...new Set(given.map((address) => baseUrl(address.trim())))];
+    const cert = options.clientCert || variable("CLIENT_CERT");
+    this.#tlsFiles = {
+      ca: absolute(options.ca || variable("CA") || tls.ca),
+      cert: absolute(cert || tls.client_cert),
+      key: absolute(options.clientKey || variable("CLIENT_KEY") || cert || tls.client_key || tls.client_cert),
+    };
+    let { key, keyFile } = options;
+    // The variables may belong to another cluster than the profile.
+    if (!key && !keyFile && !target.isProfile) [key, keyFile] = [variable("KEY"), variable("KEY_FILE")];
+    this.#keyFile = key ? undefined : absolute(keyFile);
+    key = this.#keyFile ? readText(this.#keyFile) : key || target.key;
+    if (key === undefined && !this.#tlsFiles.cert) {
+      const advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`";
+      throw new ConfmanError("invalid", `no API key for ${this.addresses.join(", ")}: ${advice}`);
+    }
+    this.key = key === undefined ? key : this.#checked(key);
+    this.tls = this.#loadTls();
+  }
+
+  /** Reads the files again. */
+  renew(): void {
+    try {
+      // A pipe cannot be read again.
+      if (this.#keyFile && statSync(this.#keyFile).isFile()) this.key = this.#checked(readText(this.#keyFile));
+      this.tls = this.#loadTls();
+    } catch {
+      // A file that is being replaced keeps its last content.
+    }
+  }
+
+  #checked(key: string): string {
+    if (/^[ -~]+$/.test(key.trim())) return key.trim();
+    const where = this.#keyFile ? ` in ${this.#keyFile}` : "";
+    throw new ConfmanError("invalid", `invalid API key${where}: expected one line of ASCII`);
+  }
+
+  #loadTls(): Tls {
+    if (!this.addresses.some((address) => address.startsWith("https:"))) return {};
+    const files = this.#tlsFiles;
+    const ca = files.ca ? readText(files.ca) : systemAuthorities();
+    // Node ignores invalid authorities.
+    if (!ca.includes("CERTIFICATE-----")) throw new ConfmanError("invalid", `cannot use ${files.ca}: no certificate`);
+    const [cert, key] = [files.cert, files.key].map((file) => file && readText(file));
+    try {
+      if (cert) createSecureContext({ ca, cert, key });
+    } catch (error) {
+      throw new ConfmanError("invalid", `cannot use ${files.cert}: ${messageOf(error)}`);
+    }
+    return { ca, cert, key };
+  }
+}
+
+/** By itself, Node would not trust what an administrator has added to the system. */
+function systemAuthorities(): string {
+  const read = (files: (string | undefined)[]): string | undefined => {
+    const found = files.find((file) => file && existsSync(file));
+    return found && readText(found);
+  };
+  const system = read([process.env.SSL_CERT_FILE, ...SYSTEM_AUTHORITIES]) || rootCertificates.join("\n");
+  return [system, read([process.env.NODE_EXTRA_CA_CERTS])].join("\n");
+}
+
+function choose(options: Options<unknown>): Target {
+  const variables = { address: variable("ADDRESS"), dev: variable("DEV"), profile: variable("PROFILE") };
+  for (const { address, dev, profile } of [options, variables]) {
+    if (address?.length) return { addresses: address };
+    if (dev) return ofDev(dev);
+    if (profile) return ofProfile(profile);
+  }
+  return existsSync("confman-data/dev.json") ? ofDev("confman-data") : ofProfile();
+}
+
+function ofDev(folder: string): Target {
+  const dev = readDocument<{ format: number; nodes: number; adminKey: string }>(join(folder, "dev.json"), JSON.parse);
+  const addresses = Array.from({ length: dev.nodes ?? 0 }, (_, index) => {
+    const file = join(folder, `node-${index + 1}/node.toml`);
+    const { members } = readDocument<{ members: { id: string; url: string }[] }>(file, parseToml);
+    return members?.find(({ id }) => Number(id) === index + 1)?.url ?? "";
+  });
+  const ca = join(folder, "tls/authority.pem");
+  if (dev.format === 1 && addresses.length) return { addresses, key: dev.adminKey, tls: existsSync(ca) ? { ca } : {} };
+  throw new ConfmanError("invalid", `the \`confman dev\` cluster in ${folder} has an unknown format`);
+}
+
+function ofProfile(name?: string): Target {
+  const { XDG_CONFIG_HOME = "", HOME = "" } = process.env;
+  const folder = [XDG_CONFIG_HOME, join(HOME, ".config")].find((path) => isAbsolute(path));
+  const file = folder ? join(folder, "confman/profiles.toml") : "";
+  type Saved = { current: string; profiles: Record<string, Partial<Target>> };
+  const saved = existsSync(file) ? readDocument<Saved>(file, parseToml) : {};
+  const profile = saved.profiles?.[name ?? saved.current ?? ""];
+  if (profile) return { addresses: "", ...profile, isProfile: true };
+  if (name) throw new ConfmanError("invalid", `profile not found: ${name}`);
+  return { addresses: "http://127.0.0.1:7400" };
+}
+
+function baseUrl(address: string): string {
+  const [, scheme, port] = /^(https?:\/\/)?(?:\[[\da-fA-F:.]+\]|[\w.-]+)(:\d+)?\/?$/.exec(address) ?? [];
+  const url = (scheme ? "" : "http://") + address.replace(/\/$/, "");
+  if ((scheme || port) && URL.canParse(url)) return url;
+  const shown = address.replace(/.*@/, "...@");
+  throw new ConfmanError("invalid", `invalid address "${shown}": expected one like http://10.0.0.1:7400`);
+}
+
+/** The application may change its working directory later. */
+export function absolute(file: string | undefined): string | undefined {
+  return file ? resolve(file) : undefined;
+}
+
+function readText(file: string): string {
+  try {
+    const data = readFileSync(file);
+    if (data[0] === 0xfe) data.swap16();
+    return data.toString(data[0] === 0xff ? "utf16le" : "utf8").replace(/^\uFEFF/, "");
+  } catch (error) {
+    throw new ConfmanError("invalid", `cannot read ${file}: ${messageOf(error)}`);
+  }
+}
+
+function readDocument<D>(file: string, parse: (text: string) => unknown): Partial<D> {
+  const text = readText(file);
+  try {
+    return Object(parse(text)) as Partial<D>;
+  } catch {
+    // The error of a parser can quote the key.
+    throw new ConfmanError("invalid", `cannot read ${file}: invalid syntax`);
+  }
+}

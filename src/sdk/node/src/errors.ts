@@ -1,0 +1,42 @@
+/** The one error of this package. */
+
+export type ErrorKind =
+  "invalid" | "unavailable" | "refused" | "unsupported" | "not-found" | "incomplete" | "misfit" | "cache" | "callback";
+
+/** Why there are no values, or why they are not up to date. It never contains a secret. */
+export class ConfmanError extends Error {
+  override name = "ConfmanError";
+
+  constructor(
+    readonly kind: ErrorKind,
+    message: string,
+    /** The entry at fault, if it is known. */
+    public key?: string,
+  ) {
+    super(message);
+  }
+}
+
+/** Wraps an error of the application. Its text can quote any value, so it is dropped if there are secrets. */
+export function foreign(
+  kind: ErrorKind,
+  what: string,
+  cause: unknown,
+  hasSecrets: boolean,
+  key?: string,
+): ConfmanError {
+  const name = cause instanceof Error ? cause.name : "error";
+  const text = hasSecrets ? "its text is hidden, because it may quote a secret" : messageOf(cause);
+  return Object.assign(new ConfmanError(kind, `${what}: ${name}: ${text}`, key), hasSecrets ? {} : { cause });
+}
+
+export function messageOf(error: unknown): string {
+  // A host with several addresses fails with a code, and without a message.
+  const { message, code } = Object(error) as Record<string, unknown>;
+  return [error, message, code].find((it): it is string => typeof it === "string" && it !== "") ?? "unknown";
+}
+
+/** Runs a function of the application. Neither an exception nor a rejected promise ends the process. */
+export function guarded(work: () => unknown, fail: (error: unknown) => void): void {
+  new Promise((resolve) => resolve(work())).catch(fail);
+}

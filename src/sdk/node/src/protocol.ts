@@ -1,0 +1,117 @@
+/** The two ways to read, the poll and the list, and what their responses mean. */
+
+import { ConfmanError } from "./errors.js";
+import type { Link, Response } from "./link.js";
+import type { Selection } from "./options.js";
+import type { Source } from "./types.js";
+
+export type Query = Record<string, string>;
+
+export interface Entry {
+  key: string;
+  value: string;
+  type: string;
+  secret?: boolean;
+  labels?: Record<string, string>;
+}
+
+/** All entries at one revision, or the problem that only a change can end. */
+export interface Update {
+  entries: Entry[];
+  revision: string;
+  source: Source;
+  tag?: string;
+  rollout?: string;
+  /** Of an overlay: the same without it, if that is complete. */
+  published?: Update;
+  problem?: ConfmanError;
+}
+
+/** The members of polls, pages and problems. */
+type Body = Partial<
+  Record<"revision" | "tag" | "rollout" | "publishedTag" | "error" | "type" | "detail", string> &
+    Record<"withheld" | "added" | "keys", string[]> &
+    Record<"items" | "published", Entry[]> & { pagination: { nextCursor?: string } }
+>;
+
+const PROBLEM_BASE = "https://confman/errors/";
+
+export function isNewer(one: Update, other: Update): boolean {
+  const rank = ({ revision }: Update): string => revision.replace(/\d+/g, (digits) => digits.padStart(20, "0"));
+  return rank(one) > rank(other);
+}
+
+/** Returns nothing if nothing has changed. */
+export async function poll(
+  link: Link,
+  selection: Selection,
+  query: Query,
+  report: object,
+): Promise<Update | undefined> {
+  const response = await link.request(pathOf("instances", selection, query), report);
+  if (response.headers["x-confman-stale-ms"] && query.minVersion) {
+    throw new ConfmanError("unavailable", `${link.address}: its data is stale`);
+  }
+  if (response.status === 204) return undefined;
+  const body = bodyOf(response);
+  const update = { ...updateOf(link, selection, response, body, "tag" in body), tag: body.tag, rollout: body.rollout };
+  if (body.publishedTag) {
+    const all = new Map([...update.entries, ...(body.published ?? [])].map((entry) => [entry.key, entry]));
+    body.added?.forEach((key) => all.delete(key));
+    const entries = [...all.values()].sort((one, other) => Buffer.from(one.key).compare(Buffer.from(other.key)));
+    update.published = { entries, revision: update.revision, source: "cluster", tag: body.publishedTag };
+  }
+  return update;
+}
+
+/** Reads the published entries, and reports nothing. All pages have the revision of the first one. */
+export async function readList(link: Link, selection: Selection, query: Query): Promise<Update> {
+  for (const entries = []; ;) {
+    const response = await link.request(pathOf("config", selection, { ...query, limit: "1000" }));
+    const body = bodyOf(response);
+    const page = updateOf(link, selection, response, body, true);
+    entries.push(...page.entries);
+    if (page.problem || !body.pagination?.nextCursor) return { ...page, entries };
+    query = { cursor: body.pagination.nextCursor };
+  }
+}
+
+export function pathOf(route: string, { namespace, prefix, own, resolve }: Selection, query: Query): string {
+  const all = { ...query, prefix, effective: !own, resolve, required: true };
+  const pairs = Object.entries(all).flatMap(([name, value]) => (value ? `${name}=${encodeURIComponent(value)}` : []));
+  return `/api/v1/${route}/${namespace.split("/").map(encodeURIComponent).join("/")}/-?${pairs.join("&")}`;
+}
+
+function bodyOf({ text }: Response): Body {
+  try {
+    return Object(JSON.parse(text)) as Body;
+  } catch {
+    return {};
+  }
+}
+
+function updateOf(link: Link, selection: Selection, response: Response, body: Body, isAboutEntries: boolean): Update {
+  const [{ status, headers }, { items, withheld, type, detail = "" }] = [response, body];
+  const revision = body.revision ?? String(headers["x-confman-version"]);
+  const update = (problem?: ConfmanError): Update => ({ entries: items ?? [], revision, source: "cluster", problem });
+  if (status === 200 && Array.isArray(items) && body.revision) {
+    if (!withheld?.length) return update();
+    const why = body.error ?? `the secret ${withheld[0]} is withheld: the API key needs the right to read it`;
+    return update(new ConfmanError("incomplete", why, withheld[0]));
+  }
+  if (!type?.startsWith(PROBLEM_BASE)) {
+    const why = `${link.address}: status ${status}, not from a Confman node`;
+    throw new ConfmanError(status === 401 || status === 403 ? "refused" : "unavailable", why);
+  }
+  if (isAboutEntries && status === 404) {
+    return update(new ConfmanError("not-found", `namespace not found: ${selection.namespace}`));
+  }
+  if (isAboutEntries && status === 422) return update(new ConfmanError("incomplete", detail, body.keys?.[0]));
+  const slug = type.slice(PROBLEM_BASE.length);
+  if (status === 404 || slug === "upgrade-in-progress" || (status === 400 && detail.includes('"required"'))) {
+    throw new ConfmanError("unsupported", `${link.address}: the cluster is too old: finish its upgrade to 0.4.0`);
+  }
+  const why = `${link.address}: ${status} ${slug}: ${detail}`;
+  if (status >= 500 || [408, 409, 410, 429].includes(status)) throw new ConfmanError("unavailable", why);
+  throw new ConfmanError(status === 413 ? "unsupported" : "refused", why);
+}

@@ -1,0 +1,112 @@
+/** Decides which values a process runs, and what it reports. It does no I/O. */
+
+import { ConfmanError } from "./errors.js";
+import type { Entry, Update } from "./protocol.js";
+import { JOINED } from "./values.js";
+
+const ERROR_CHARS_MAX = 512;
+
+export interface Fitted<T> {
+  update: Update;
+  value: T;
+}
+
+type Rejection = Pick<Update, "tag" | "rollout"> & { key?: string; error: string };
+
+export class State<T> {
+  seen: Update = { entries: [], revision: "", source: "cluster" };
+  held: Fitted<T> | undefined;
+  /** The last published entries that have fitted. */
+  usable: Fitted<T> | undefined;
+  /** Why the last update is rejected. */
+  error: ConfmanError | undefined;
+  hasSeenSecrets = false;
+  #heldSince = 0;
+  /** Why the application rejects the value that it holds. */
+  #complaint: string | undefined;
+  #rejectedPublished: Rejection | undefined;
+  /** It is repeated after the abort, so that people can see it. */
+  #rejectedOverlay: Rejection | undefined;
+
+  constructor(readonly build: (entries: Entry[]) => T) {}
+
+  receive(update: Update): void {
+    const isUnwanted = update.rollout && update.rollout === this.#rejectedOverlay?.rollout;
+    [this.seen, this.#rejectedPublished] = [update, undefined];
+    if (!isUnwanted) this.error = undefined;
+    const published = update.rollout ? update.published : update;
+    this.usable = (published && this.#fit(published)) ?? this.usable;
+    this.#hold((update.rollout && !isUnwanted && this.#fit(update)) || this.usable);
+    if (this.#complaint !== undefined) this.#applyComplaint(this.#complaint);
+  }
+
+  /** Returns whether that is news. */
+  reject(reason: string): boolean {
+    if (!this.held || this.#complaint !== undefined) return false;
+    const secrets = this.held.update.entries.flatMap((entry) => (entry.secret && entry.value.trim()) || []);
+    secrets.sort((one, other) => other.length - one.length);
+    this.#complaint = secrets.reduce((text, secret) => text.replaceAll(secret, "(secret)"), reason);
+    this.#applyComplaint(this.#complaint);
+    return true;
+  }
+
+  report(): object {
+    const { tag, revision, rollout } = this.held?.update ?? {};
+    const forMs = this.#complaint === undefined ? Math.floor(performance.now() - this.#heldSince) : 0;
+    const rejected = this.#rejectedPublished ?? this.#rejectedOverlay;
+    return { ...(tag && { applied: { tag, revision, rollout, forMs } }), ...(rejected?.tag && { rejected }) };
+  }
+
+  #applyComplaint(reason: string): void {
+    // The rejection of newer entries must not give way to that of older ones.
+    if (this.held?.update !== this.seen) return;
+    this.#reject(new ConfmanError("misfit", `the application rejects the values: ${reason}`), reason);
+    this.#hold(this.usable);
+  }
+
+  #fit(update: Update): Fitted<T> | undefined {
+    this.hasSeenSecrets ||= update.entries.some((entry) => entry.secret);
+    try {
+      if (update.problem) throw update.problem;
+      const known = [this.held, this.usable].find((it) => it && !changedKeys(it.update, update).length);
+      return { update, value: known ? known.value : this.build(update.entries) };
+    } catch (error) {
+      if (!(error instanceof ConfmanError)) throw error;
+      // The text of a misfit can quote a draft, which not every reader of the namespace may see.
+      if (update === this.seen) this.#reject(error, update.problem?.message ?? "invalid value");
+      return undefined;
+    }
+  }
+
+  #hold(fitted: Fitted<T> | undefined): void {
+    if (!fitted) return;
+    const [before, after] = [this.held?.update, fitted.update];
+    // An overlay stays the same one while other entries change.
+    if ((before?.rollout ?? before?.tag) !== (after.rollout ?? after.tag)) this.#heldSince = performance.now();
+    if (this.#complaint !== undefined && before && changedKeys(before, after).length) this.#complaint = undefined;
+    this.held = fitted;
+  }
+
+  #reject(error: ConfmanError, text: string): void {
+    const { tag, rollout, problem } = this.seen;
+    const changed = this.usable && !problem ? changedKeys(this.usable.update, this.seen) : [];
+    if (changed.length === 1) error.key ??= changed[0];
+    const rejection = { tag, rollout, key: error.key, error: text.slice(0, ERROR_CHARS_MAX).toWellFormed() };
+    this.error = error;
+    if (rollout) this.#rejectedOverlay = rejection;
+    else this.#rejectedPublished = rejection;
+  }
+}
+
+/** Compares all that a value depends on. */
+function changedKeys(before: Update, after: Update): string[] {
+  const rest = new Map(before.entries.map((entry) => [entry.key, entry]));
+  const changed = after.entries.filter(({ key, value, type, secret, labels }) => {
+    const old = rest.get(key);
+    rest.delete(key);
+    return (
+      old?.value !== value || old.type !== type || old.secret !== secret || old.labels?.[JOINED] !== labels?.[JOINED]
+    );
+  });
+  return [...changed.map((entry) => entry.key), ...rest.keys()];
+}

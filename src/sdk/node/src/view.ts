@@ -1,0 +1,153 @@
+/** The live view, and the loop that keeps it up to date. */
+
+import { randomUUID } from "node:crypto";
+import { ConfmanError, foreign, guarded, messageOf } from "./errors.js";
+import { atExit, type LastReport, send } from "./goodbye.js";
+import type { Link } from "./link.js";
+import { BACKOFF_MAX_MS, jitter, type Read } from "./nodes.js";
+import { identityOf } from "./options.js";
+import { pathOf, poll, type Update } from "./protocol.js";
+import type { Reader } from "./reader.js";
+import { type Fitted, State } from "./state.js";
+import type { Immutable, Live, Options, Status } from "./types.js";
+
+/** A node holds a poll for the first time, and counts as frozen after the second. */
+const [LONG_POLL_MS, FROZEN_MS] = [5000, 7000];
+/** The changes during this pause cause only one more update. */
+const UPDATE_PAUSE_MS = 50;
+
+export class View<T> implements Live<T> {
+  readonly #reader: Reader<T>;
+  readonly #state: State<Immutable<T>>;
+  readonly #identity: object;
+  readonly #listeners = new Set<() => unknown>();
+  /** `start` sets it. */
+  #shown!: Fitted<Immutable<T>>;
+  #sequence = 0;
+  #isConnected = false;
+  #outage: ConfmanError | undefined;
+  #cancelAtExit: (() => void) | undefined;
+  #closing: Promise<void> | undefined;
+  #hasFailed = false;
+
+  constructor(reader: Reader<T>, options: Options<T>) {
+    this.#reader = reader;
+    this.#state = new State(reader.build);
+    this.#identity = { ...identityOf(options), process: randomUUID() };
+  }
+
+  async start(): Promise<Live<T>> {
+    try {
+      this.#receive(await this.#reader.first(this.#read, 1 / 5));
+    } catch (error) {
+      await this.close({ failed: true });
+      throw error;
+    }
+    this.#cancelAtExit = atExit((failed) => this.#lastReport(failed));
+    void this.#run();
+    return this;
+  }
+
+  get(): Immutable<T> {
+    return this.#shown.value;
+  }
+
+  onChange(callback: (value: Immutable<T>) => unknown): () => void {
+    let last = this.get();
+    // An earlier callback may have rejected the value.
+    const listener = (): unknown => last !== this.get() && callback((last = this.get()));
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  status(): Status {
+    const [{ source, revision, rollout }, error] = [this.#shown.update, this.#outage ?? this.#state.error];
+    return { current: this.#isConnected && !this.#closing && !error, source, revision, rollout, error };
+  }
+
+  reject(reason: string, value = this.get()): void {
+    if (this.#closing || value !== this.get() || !this.#state.reject(messageOf(reason))) return;
+    this.#show();
+    this.#reader.nodes.wake();
+  }
+
+  close({ failed = Boolean(Number(process.exitCode)) } = {}): Promise<void> {
+    return (this.#closing ??= this.#leave(failed));
+  }
+
+  async #leave(failed: boolean): Promise<void> {
+    this.#listeners.clear();
+    this.#reader.nodes.close();
+    const report = this.#lastReport(failed);
+    if (report) await send(report);
+    // Only now, since the application may exit without awaiting this.
+    this.#cancelAtExit?.();
+  }
+
+  async #run(): Promise<void> {
+    const { nodes, timeoutMs } = this.#reader;
+    await nodes.pause(UPDATE_PAUSE_MS);
+    while (!nodes.isClosed) {
+      let pauseMs = UPDATE_PAUSE_MS;
+      try {
+        if (!this.#isConnected) nodes.connection.renew();
+        const update = await (this.#isConnected
+          ? nodes.ask(this.#wait, FROZEN_MS)
+          : nodes.search(this.#read, timeoutMs));
+        if (update && !nodes.isClosed) this.#receive(update);
+      } catch (error) {
+        if (nodes.isClosed) return;
+        // The failure of one node is not worth a warning.
+        pauseMs = this.#isConnected ? nodes.backoffMs() : this.#searchFailed(error);
+        this.#isConnected = false;
+      }
+      await nodes.pause(pauseMs);
+    }
+  }
+
+  /** Warns once of an error that lasts. Returns the pause before the next search. */
+  #searchFailed(cause: unknown): number {
+    const before = this.#outage;
+    this.#outage = cause instanceof ConfmanError ? cause : foreign("unavailable", "cannot read", cause, true);
+    if (before?.kind !== this.#outage.kind) this.#reader.warn(this.#outage);
+    return this.#outage.kind === "unavailable" ? this.#reader.nodes.backoffMs() : jitter(BACKOFF_MAX_MS);
+  }
+
+  readonly #read: Read = (link, query) => poll(link, this.#reader.selection, query, this.#report());
+
+  readonly #wait = (link: Link): Promise<Update | undefined> => {
+    const { tag: seen, revision: minVersion } = this.#state.seen;
+    return poll(link, this.#reader.selection, { wait: `${LONG_POLL_MS}ms`, minVersion }, { ...this.#report(), seen });
+  };
+
+  #report(): object {
+    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report() };
+  }
+
+  #lastReport(failed: boolean): LastReport | undefined {
+    const [{ nodes, selection }, seen] = [this.#reader, this.#state.seen.tag];
+    if (!seen) return undefined;
+    this.#hasFailed ||= failed;
+    const body = { ...this.#report(), seen, [this.#hasFailed ? "crashed" : "leaving"]: true };
+    return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), body };
+  }
+
+  #receive(update: Update): void {
+    const { usable: before, seen } = this.#state;
+    this.#state.receive(update);
+    const { usable, held, error } = this.#state;
+    if (error && !held) throw error;
+    [this.#isConnected, this.#outage] = [update.source === "cluster", undefined];
+    this.#show();
+    if (usable && usable !== before) this.#reader.keep(usable.update);
+    if (error && update.tag !== seen.tag) this.#reader.warn(error);
+  }
+
+  #show(): void {
+    this.#shown = this.#state.held ?? this.#shown;
+    const fail = (error: unknown): void =>
+      this.#reader.warn(foreign("callback", "a callback failed", error, this.#state.hasSeenSecrets));
+    // A callback that calls `reject` must end before it runs again.
+    queueMicrotask(() => this.#listeners.forEach((listener) => guarded(listener, fail)));
+  }
+}
