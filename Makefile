@@ -44,7 +44,7 @@ test: ## All that CI runs: check, all tests, black-box tests of the release bina
 deny: ## Licences, sources, yanked versions and known vulnerabilities of all that is built in (needs cargo-deny)
 	@scripts/deny
 
-dist: ## The release in target/dist: program, static program, Debian package, containers, Kubernetes, SBOMs, checksums
+dist: ## The release in target/dist: program, static program, Debian package, containers, Kubernetes, SDKs, SBOMs, checksums
 	@scripts/dist $(ARGS)
 
 contract: ## A live cluster against its own OpenAPI document, with Schemathesis (scripts/contract --install gets it)

@@ -1,0 +1,72 @@
+"""A proxy for one node, which damages responses on request."""
+
+import asyncio
+from asyncio import StreamReader, StreamWriter
+from contextlib import closing, suppress
+from typing import Literal
+
+from .cluster import PORT
+
+# Bytes are a response to send instead.
+Fault = Literal["hang", "cut", "lag", "down"] | bytes | None
+LAG_S = 0.4
+
+
+class Proxy:
+    def __init__(self, host: str) -> None:
+        self.host = host
+        self.fault: Fault = None
+        self.faults = 0
+        """How often a fault has hit."""
+        self.requests = b""
+        self._writers: set[StreamWriter] = set()
+
+    async def listen(self) -> None:
+        self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
+        self.url = f"http://127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
+
+    def set(self, fault: Fault) -> None:
+        self.fault = fault
+        if fault == "down":
+            for writer in self._writers:
+                writer.close()
+
+    def close(self) -> None:
+        self._server.close()
+        self.set("down")
+
+    async def _serve(self, reader: StreamReader, writer: StreamWriter) -> None:
+        self._writers.add(writer)
+        with suppress(OSError, asyncio.CancelledError), closing(writer):
+            if self.fault == "down":
+                self.faults += 1
+                return
+            from_node, to_node = await asyncio.open_connection(self.host, PORT)
+            await asyncio.gather(self._forward(reader, to_node), self._respond(from_node, writer))
+
+    async def _forward(self, reader: StreamReader, writer: StreamWriter) -> None:
+        with suppress(OSError), closing(writer):
+            while data := await reader.read(2**20):
+                self.requests += data
+                writer.write(data)
+                if b'"leaving"' in data or b'"crashed"' in data:
+                    # A client waits only briefly for this response. A slow node must still get the report.
+                    await writer.wait_closed()
+
+    async def _respond(self, reader: StreamReader, writer: StreamWriter) -> None:
+        with suppress(OSError), closing(writer):
+            while data := await reader.read(2**20):
+                fault = self.fault
+                self.faults += fault is not None
+                if fault == "hang":
+                    await reader.read()
+                    return
+                if fault == "cut" or isinstance(fault, bytes):
+                    writer.write(fault if isinstance(fault, bytes) else data[:-10])
+                    return
+                if fault == "lag":
+                    # The pause is within a character, if there is one of several bytes.
+                    middle = data.find(b"\xc3") + 1
+                    writer.write(data[:middle])
+                    data = await asyncio.sleep(LAG_S, data[middle:])
+                writer.write(data)

@@ -1,0 +1,93 @@
+"""Keys, certificates, and how a client finds its cluster."""
+
+import json
+import secrets
+
+from ..cluster import PORT, READER, Cluster
+from ..processes import ended, read_line
+from ..trial import SECRET, Trial, scenario, size_of
+
+
+@scenario()
+async def a_start_fails_with_its_cause(t: Trial) -> None:
+    # No retry may use up this timeout, and the cache must hide nothing.
+    t.env["CONFMAN_TIMEOUT"] = "3600s"
+    await (await t.start_current(cache="cache")).end()
+    await t.fails("not-found", "mistyped", namespace="mistyped")
+    await t.set("password", SECRET, secret=True)
+    await t.fails("incomplete refused", "secret", cache="cache")
+    t.use_key(SECRET)
+    await t.fails("refused", "API key", cache="cache")
+
+
+@scenario("sdk")
+async def an_old_cluster_fails_the_start(t: Trial) -> None:
+    for status, slug in [(404, "not-found"), (409, "upgrade-in-progress")]:
+        body = json.dumps({"type": f"https://confman/errors/{slug}", "title": slug, "status": status, "detail": ""})
+        t.fault(f"HTTP/1.1 {status} No\r\nContent-Type: application/problem+json\r\n\r\n{body}".encode())
+        await t.fails("unsupported", "too old")
+
+
+@scenario()
+async def it_reads_a_rotated_key_from_its_file(t: Trial) -> None:
+    t.use_key((await t.cluster.command("key", "create", t.adapter.name, "--grant", "reader"))["secret"])
+    await t.cluster.converge()
+    client = await t.start_current()
+    rotated = await t.cluster.command("key", "rotate", t.adapter.name)
+    await t.cluster.converge()
+    await t.resize(2)
+    assert not (await client.warns("refused"))["current"]
+    t.use_key(rotated["secret"])
+    await client.has(2)
+
+
+@scenario("sdk")
+async def a_key_file_may_come_from_windows(t: Trial) -> None:
+    for encoding in ["utf-8", "utf-16-le", "utf-16-be"]:
+        (t.path / "key").write_bytes(f"\ufeff{READER}\r\n".encode(encoding))
+        await t.value()
+    t.use_key(f"{SECRET}\nsecond line")
+    await t.fails("invalid", "key")
+    t.env["CONFMAN_KEY"] = f"{READER}\r"
+    await t.value()
+
+
+@scenario("sdk")
+async def it_finds_a_dev_cluster_and_a_profile(t: Trial) -> None:
+    port = 20000 + secrets.randbelow(9000)
+    dev = await t.folder.spawn(t.cluster.binary, "dev", "--nodes", 1, "--tls", "--port", port, "--json")
+    try:
+        ready = json.loads(await read_line(dev))
+        t.env = {"CONFMAN_TIMEOUT": "60s"}
+        await t.confman("set", t.namespace, "from", "dev")
+        assert await t.value() == {"from": "dev"}
+        t.use_key(ready["readerKey"])
+        options = ["--address", ready["nodes"][0]["url"], "--key-file", "key", "--ca", "confman-data/tls/authority.pem"]
+        await t.confman("login", "eu.prod", *options)
+        (t.path / "confman-data/dev.json").unlink()
+        t.env["CONFMAN_KEY"] = "of another cluster"
+        assert await t.value() == {"from": "dev"}
+        t.env["CONFMAN_PROFILE"] = "mistyped"
+        await t.fails("invalid", "mistyped")
+    finally:
+        dev.terminate()
+        await ended(dev)
+
+
+@scenario("sdk")
+async def it_verifies_and_shows_certificates(t: Trial) -> None:
+    t.cluster = Cluster(t.cluster.binary, t.folder, 1)
+    [host] = t.cluster.hosts
+    await t.confman("tls", "new", "--authority", ".", "--host", host, "--client", "shop")
+    await t.cluster.create(f"""
+        http.tls = {{mode="optional", certificate="{host}.pem", key="{host}.key", clientAuthority="authority.pem"}}
+        auth.clientCertificates = [{{subject="shop", principal="shop", role="reader"}}]""")
+    await t.connect()
+    t.env |= {"CONFMAN_KEY_FILE": "", "CONFMAN_CLIENT_CERT": "shop.pem", "CONFMAN_CLIENT_KEY": "shop.key"}
+    t.env["CONFMAN_ADDRESS"] = f"https://{host}:{PORT}"
+    await t.fails("unavailable", timeout="1s")
+    t.env["CONFMAN_CA"] = "authority.pem"
+    assert size_of(await t.value()) == 1
+    # The certificate lacks the address of the proxy.
+    t.env["CONFMAN_ADDRESS"] = t.proxies[0].url.replace("http", "https")
+    await t.fails("unavailable", timeout="1s")

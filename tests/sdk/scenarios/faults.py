@@ -1,0 +1,106 @@
+"""Nodes and links that fail."""
+
+import shutil
+import time
+
+from ..processes import until
+from ..trial import Trial, scenario, size_of
+
+
+@scenario()
+async def it_leaves_a_node_that_hangs(t: Trial) -> None:
+    t.fault("hang")
+    t.proxies[1].set(None)
+    client = await t.start_current(timeout="30s")
+    t.fault(None)
+    t.proxies[1].set("hang")
+    await t.resize(2)
+    await client.has(2)
+
+
+@scenario()
+async def a_damaged_response_is_never_a_value(t: Trial) -> None:
+    client = await t.start_current()
+    t.fault("cut")
+    await t.resize(2)
+    await until("cut bodies", t.faults, lambda count: count >= 3)
+    t.fault(b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 6\r\n\r\n<html>")
+    before = await t.faults()
+    await until("pages of a gateway", t.faults, lambda count: count >= before + 3)
+    assert not (await client.has(1, current=None))["changes"]
+    t.proxies[2].set(None)
+    await client.has(2)
+
+
+@scenario()
+async def lagging_nodes_never_take_it_back(t: Trial) -> None:
+    await t.set("text", "ä")
+    t.fault("lag")
+    client = await t.start()
+    for size in range(2, 6):
+        await t.resize(size)
+        t.proxies[size % 3].set("down")
+        await client.has(size)
+        t.fault("lag")
+    state = await client.ask()
+    sizes = [str(size_of(value)) for value in state["changes"]]
+    assert sizes == sorted(set(sizes)) and state["value"]["text"] == "ä", state
+    assert any(b"minversion" in proxy.requests.lower().replace(b"-", b"") for proxy in t.proxies)
+
+
+@scenario()
+async def it_backs_off_in_an_outage(t: Trial) -> None:
+    client = await t.start_current()
+    began = time.monotonic()
+    t.fault("down")
+    await until("retries", t.faults, lambda count: count >= 15)
+    # A slow machine only makes this longer.
+    assert time.monotonic() - began > 0.2
+    await t.resize(2)
+    t.fault(None)
+    await client.has(2)
+
+
+@scenario()
+async def it_survives_the_leader_and_the_quorum(t: Trial) -> None:
+    await t.own_cluster(3)
+    leader, second, _ = (proxy.host for proxy in t.proxies)
+    client = await t.start_current()
+    await t.cluster.kill(leader)
+    await t.resize(2)
+    await client.has(2)
+    await t.cluster.converge()
+    await t.cluster.kill(second)
+    late = await t.start(timeout="20s")
+    assert size_of(late.first["value"]) == 2 and not late.first["current"], late.first
+    await t.cluster.start(second)
+    await t.resize(3)
+    await client.has(3)
+    await late.has(3)
+
+
+@scenario()
+async def it_prefers_a_current_node_to_a_stale_one(t: Trial) -> None:
+    current = t.cluster
+    await t.resize(2)
+    # What remains of another cluster stands for a node that is cut off.
+    await t.own_cluster(2)
+    await t.cluster.kill(t.proxies[1].host)
+    t.proxies[1].host = current.hosts[0]
+    assert size_of(await t.value()) == 2
+
+
+@scenario()
+async def it_follows_a_restore_back_in_time(t: Trial) -> None:
+    await t.own_cluster(1)
+    [host] = t.cluster.hosts
+    await t.cluster.command("backup", "backup")
+    await t.resize(2)
+    client = await t.start_current(cache="cache")
+    await t.cluster.kill(host)
+    shutil.rmtree(t.path / host)
+    await t.folder.run(t.cluster.binary, "restore", "backup", "--data", host)
+    await t.cluster.start(host)
+    await client.has(1)
+    await t.resize(3)
+    await client.has(3)

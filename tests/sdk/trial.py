@@ -1,0 +1,152 @@
+"""What a scenario works with: one adapter, and a namespace, a folder and proxies of its own."""
+
+import json
+from asyncio.subprocess import Process
+from collections.abc import Awaitable, Callable
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from .adapters import Adapter
+from .cluster import READER, Cluster
+from .processes import Folder, ended, read_line, until
+from .proxy import Fault, Proxy
+
+Scenario = Callable[["Trial"], Awaitable[None]]
+SCENARIOS: list[tuple[Scenario, set[str]]] = []
+SECRET = "hunter2-of-the-shop"
+
+
+def scenario(*traits: str) -> Callable[[Scenario], None]:
+    """Registers a scenario for the adapters with these traits."""
+    return lambda run: SCENARIOS.append((run, set(traits)))
+
+
+def size_of(value: Any) -> object:
+    return value["pool"]["size"]
+
+
+class Client:
+    """A running adapter. `first` is its state right after the start."""
+
+    def __init__(self, process: Process, first: Any) -> None:
+        self.process, self.first = process, first
+
+    def send(self, do: str, **more: object) -> None:
+        assert self.process.stdin
+        self.process.stdin.write(json.dumps({"do": do, **more}).encode() + b"\n")
+
+    async def ask(self, do: str = "get", **more: object) -> Any:
+        self.send(do, **more)
+        return json.loads(await read_line(self.process))
+
+    async def has(self, size: int, current: bool | None = True) -> Any:
+        return await until(
+            f"the size {size}, with current={current}",
+            self.ask,
+            lambda it: size_of(it["value"]) == size and current in (None, it["current"]),
+        )
+
+    async def warns(self, kind: str) -> Any:
+        return await until(kind, self.ask, lambda it: any(error["kind"] == kind for error in it["errors"]))
+
+    async def end(self, how: str = "close") -> int:
+        self.send(how)
+        return await ended(self.process)
+
+
+class Trial:
+    def __init__(self, adapter: Adapter, name: str, cluster: Cluster, path: Path) -> None:
+        self.adapter, self.cluster, self.folder, self.path = adapter, cluster, Folder(path), path
+        self.namespace = f"{adapter.name}/{name.replace('_', '-')}"
+        self.proxies: list[Proxy] = []
+        self.env = {"CONFMAN_KEY_FILE": "key", "CONFMAN_TIMEOUT": "60s", "CONFMAN_INSTANCE": "one"}
+        self.use_key(READER)
+
+    async def connect(self) -> None:
+        """The leader gets the first address. The namespace begins with `pool.size` 1."""
+        for proxy in self.proxies:
+            proxy.close()
+        leader = await self.cluster.leader()
+        self.proxies = [Proxy(host) for host in sorted(self.cluster.hosts, key=lambda host: host != leader)]
+        for proxy in self.proxies:
+            await proxy.listen()
+        self.env["CONFMAN_ADDRESS"] = ",".join(proxy.url for proxy in self.proxies)
+        await self.resize(1)
+
+    async def own_cluster(self, count: int) -> None:
+        self.cluster = Cluster(self.cluster.binary, self.folder, count)
+        await self.cluster.create()
+        await self.connect()
+
+    async def close(self) -> None:
+        await self.folder.close()
+        for proxy in self.proxies:
+            proxy.close()
+
+    def use_key(self, key: str) -> None:
+        (self.path / "key").write_text(f"{key}\n")
+
+    def fault(self, fault: Fault) -> None:
+        for proxy in self.proxies:
+            proxy.set(fault)
+
+    async def faults(self) -> int:
+        return sum(proxy.faults for proxy in self.proxies)
+
+    async def set(self, key: str, value: str, kind: str = "string", suffix: str = "", **more: object) -> None:
+        path = f"config/{self.namespace}{suffix}/-/{quote(key, safe='')}"
+        await self.cluster.call("PUT", path, {"value": value, "type": kind, **more})
+
+    async def resize(self, size: int) -> None:
+        await self.set("pool.size", str(size), "number")
+
+    async def confman(self, *words: object) -> str:
+        """Runs a command with the variables of the clients."""
+        return await self.folder.run(self.cluster.binary, *words, env=self.env)
+
+    async def launch(self, timeout: str | None = None, **options: object) -> Client:
+        env = {**self.env, **({"CONFMAN_TIMEOUT": timeout} if timeout else {})}
+        process = await self.folder.spawn(
+            *self.adapter.command, json.dumps({"namespace": self.namespace, **options}), env=env
+        )
+        return Client(process, json.loads(await read_line(process)))
+
+    async def start(self, **options: Any) -> Client:
+        client = await self.launch(**options)
+        assert "value" in client.first, client.first
+        return client
+
+    async def start_current(self, **options: Any) -> Client:
+        """Also waits until the client and the cluster agree that it is current."""
+        client = await self.start(**options)
+        await until("a current view", client.ask, lambda it: it["current"])
+        await self.instance(status="current")
+        return client
+
+    async def value(self, **options: Any) -> Any:
+        client = await self.start(**options)
+        assert await client.end() == 0
+        return client.first["value"]
+
+    async def fails(self, kinds: str, *texts: str, **options: Any) -> None:
+        client = await self.launch(**options)
+        error = client.first.get("error")
+        assert error and error["kind"] in kinds.split() and all(it in error["message"] for it in texts), client.first
+        assert SECRET not in error["message"], error
+        await ended(client.process)
+
+    async def instance(self, **wanted: object) -> Any:
+        async def look() -> Any:
+            items = (await self.cluster.call("GET", f"instances/{self.namespace}/-"))["items"]
+            return next((it for it in items if it["name"] == self.env["CONFMAN_INSTANCE"]), {})
+
+        return await until(f"an instance with {wanted}", look, lambda it: wanted.items() <= it.items())
+
+    async def roll_out(self, value: object, stages: str = "100%", key: str = "pool.size") -> str:
+        change = await self.cluster.command("set", self.namespace, key, value, "--propose", "Test", "--rollout", stages)
+        await self.cluster.call("POST", f"changes/{change['id']}/publish", {"digest": change["digest"]})
+        return str(change["id"])
+
+    async def change_is(self, change: str, state: str) -> None:
+        await until(state, lambda: self.cluster.call("GET", f"changes/{change}"), lambda it: it["state"] == state)
