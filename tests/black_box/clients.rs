@@ -1,4 +1,5 @@
 //! Clients for Consul and Spring Cloud Config from PyPI and npm, and the recipes of `src/docs/connect.md`.
+//! `tests/sdk` runs the recipes of the SDKs.
 
 use std::fs::{self, File};
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -193,6 +194,50 @@ fn the_recipe_for_rust_follows_changes_through_a_failover() {
     });
 }
 
+/// These two move to the next node after an error.
+const PY_WATCHER: &str = r#"
+import itertools, logging, os, time, urllib.parse
+import consul
+
+def watch(prefix, apply):
+    index = None
+    for address in itertools.cycle(os.environ["CONFMAN_ADDRESS"].split(",")):
+        url = urllib.parse.urlsplit(address)
+        kv = consul.Consul(url.hostname, url.port, os.environ["CONFMAN_KEY"], url.scheme).kv
+        try:
+            while True:
+                newest, entries = kv.get(prefix, recurse=True, index=index, wait="30s")
+                if newest != index:
+                    index = newest
+                    apply({e["Key"].removeprefix(prefix): (e["Value"] or b"").decode() for e in entries or []})
+        except (consul.ConsulException, OSError) as error:
+            logging.warning("%s: %s", address, error)
+            time.sleep(1)
+
+watch("shop/", lambda settings: print(settings["greeting"], flush=True))
+"#;
+
+const NPM_WATCHER: &str = r#"
+const Consul = require("consul");
+const addresses = process.env.CONFMAN_ADDRESS.split(",");
+
+function watch(prefix, apply, attempt = 0) {
+  const baseUrl = `${addresses[attempt % addresses.length]}/v1`;
+  const consul = new Consul({ baseUrl, defaults: { token: process.env.CONFMAN_KEY } });
+  const watcher = consul.watch({ method: consul.kv.get, options: { key: prefix, recurse: true } });
+  watcher.on("change", (entries) => {
+    apply(Object.fromEntries((entries ?? []).map((e) => [e.Key.slice(prefix.length), e.Value ?? ""])));
+  });
+  watcher.on("error", (error) => {
+    console.warn(`${baseUrl}: ${error.message}`);
+    watcher.end();
+    setTimeout(watch, 1000, prefix, apply, attempt + 1);
+  });
+}
+
+watch("shop/", (settings) => console.log(settings.greeting));
+"#;
+
 /// It has one address, and leaves the retries to the library.
 const PLAIN_WATCHER: &str = r#"
 const consul = new (require("consul"))({ baseUrl: `${process.env.CONFMAN_ADDRESS}/v1` });
@@ -202,16 +247,16 @@ watcher.on("change", (entry) => console.log(entry.Value)).on("error", console.wa
 "#;
 
 #[test]
-fn the_recipes_for_python_and_node_follow_changes_through_a_failover() {
-    if !has_clients("the recipes for Python and Node") {
+fn the_clients_for_consul_follow_changes_through_a_failover() {
+    if !has_clients("the watches of the clients for Consul") {
         return;
     }
     let folder = tempfile::tempdir().expect("a temporary folder");
     let (mut cluster, leader) = shop();
     let all = addresses_from(&cluster, leader);
     let watchers = [
-        ("python", python(blocks("python")[0]), all.as_str()),
-        ("node", javascript(blocks("js")[0]), all.as_str()),
+        ("python", python(PY_WATCHER), all.as_str()),
+        ("node", javascript(NPM_WATCHER), all.as_str()),
         ("follower", javascript(PLAIN_WATCHER), cluster.url(leader % 3 + 1)),
     ]
     .map(|(name, command, addresses)| Watcher::start(connected(command, addresses, READER), folder.path(), name));
