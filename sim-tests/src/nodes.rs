@@ -8,7 +8,7 @@ use axum::Router;
 use bytes::Bytes;
 use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
-use confman::config::{ApiKey, NodeConfig};
+use confman::config::{ApiKey, Interfaces, NodeConfig};
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
 use confman::http::Entrance;
 use confman::keys::{Space, StateView, changes, namespace_changes, resources};
@@ -29,7 +29,7 @@ use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::Frames;
 use crate::laws::votes::VoteTap;
-use crate::laws::{plain_text, sizes};
+use crate::laws::{plain_text, rollouts, sizes};
 use crate::runtime::MadRuntime;
 use crate::schedule::Point;
 
@@ -57,7 +57,9 @@ impl NodeFactory for RealNodes {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
-            let startup = startup.with_receivers(receivers);
+            let mut interfaces = Interfaces::default();
+            (interfaces.rollouts.leader, interfaces.rollouts.node) = (rollouts::WAIT, rollouts::WAIT);
+            let startup = startup.with_receivers(receivers).with_interfaces(interfaces);
             let startup = startup.with_master_keys(master_keys(&[0]));
             entrance.send(startup.service()).ok();
             let node =

@@ -1,26 +1,29 @@
 //! An application that follows its configuration: with the live view, the feed of `run` and `render`, or Consul's
-//! blocking queries. Its process crashes now and then, and only its cache file remains.
+//! blocking queries. Its process crashes now and then, and only its cache file remains. In a run with rollouts, a feed is
+//! an instance too, and some values of an overlay kill it.
 
 use std::cmp::Reverse;
 use std::io;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::client::{Client, ClientConfig, Feed, LiveError, Selection, Source, Start};
-use confman::host::{BoxFuture, CacheFile};
-use futures_util::future::{join, select};
+use confman::client::{Client, ClientConfig, Feed, LiveError, Selection, Source, Start, Update};
+use confman::host::{BoxFuture, CacheFile, InstanceName};
+use futures_util::future::{Either, join, select};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
+use tokio::sync::Notify;
 
-use super::library_host::client_host;
+use super::library_host::{Wire, client_host};
 use super::{Plain, Scan, Team};
 use crate::cluster::{ADMIN_KEY, url};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model::{Followed, Life, fits};
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::{elapsed, sleep, within};
 use crate::schedule::{Application, NAMESPACES};
 
 const FIRST_PLACE: Place = FIRST_CLIENT + 600;
@@ -28,11 +31,18 @@ const PATIENCE: Duration = Duration::from_secs(2);
 /// How long a blocking query waits. That is much longer than a change may take.
 const WAIT: Duration = Duration::from_secs(4);
 const PAUSE: Duration = Duration::from_millis(100);
+/// On an overlay with this value, a feed dies without a word after a moment. It rejects one with the other.
+pub const FATAL: &str = "7";
+pub const REFUSED: &str = "25";
 
 /// See the module.
 pub struct Program {
     pub name: String,
     pub kind: Application,
+    /// The name in its reports. Some applications share one.
+    instance: Option<String>,
+    /// Whether only values kill it, and its polls are as long as in production.
+    is_steady: bool,
     team: Arc<Team>,
     place: Place,
     follows: Followed,
@@ -40,6 +50,7 @@ pub struct Program {
     tree: String,
     caches_secrets: bool,
     state: Mutex<State>,
+    dismissed: Notify,
 }
 
 #[derive(Default)]
@@ -79,13 +90,15 @@ impl CacheFile for Program {
 }
 
 impl Program {
-    pub fn new(number: u64, kind: Application, team: &Arc<Team>) -> Arc<Program> {
+    pub fn new(number: u64, kind: Application, team: &Arc<Team>) -> Program {
         let (name, rng) = (format!("application {number} ({kind:?})"), &mut team.rng(&format!("application/{number}")));
         // The first namespaces have the most ancestors.
         let namespace = NAMESPACES[rng.random_range(0..team.workload.namespaces.min(2))];
         let (prefix, is_effective) = (if rng.random_bool(0.2) { "k" } else { "" }, rng.random_bool(0.85));
         let end = ["?recurse", "?recurse", "/?recurse", "/k?recurse", "/k0"].choose(rng).expect("there are choices");
-        Arc::new(Program {
+        Program {
+            instance: team.workload.has_rollouts().then(|| format!("app{}", number % 5)),
+            is_steady: false,
             name,
             kind,
             team: team.clone(),
@@ -94,7 +107,19 @@ impl Program {
             tree: format!("/v1/kv/{namespace}{end}"),
             caches_secrets: rng.random_bool(0.7),
             state: Mutex::default(),
-        })
+            dismissed: Notify::new(),
+        }
+    }
+
+    /// A feed of a whole namespace that only values kill.
+    pub fn steady(number: u64, namespace: &'static str, team: &Arc<Team>) -> Program {
+        let follows = Followed { namespace, prefix: "", is_effective: true, is_typed: false };
+        Program { follows, is_steady: true, ..Program::new(number, Application::Feed, team) }
+    }
+
+    /// Makes the process of a feed say goodbye. A steady one does not return.
+    pub fn dismiss(&self) {
+        self.dismissed.notify_one();
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -146,6 +171,10 @@ impl Program {
                 if self.team.is_over() && !is_confined {
                     std::future::pending().await
                 }
+                if self.instance.is_some() && !self.follows.is_typed && life.as_millis().is_multiple_of(2) {
+                    self.dismiss();
+                    sleep(PAUSE).await;
+                }
             });
             self.begins();
             let process = Box::pin(async {
@@ -170,7 +199,8 @@ impl Program {
         // A cache belongs to the clients that share an address with it. Nothing listens at this one.
         let config = ClientConfig::new(nodes.into_iter().map(url).chain(["http://nowhere.test".to_owned()]))
             .expect("these are addresses");
-        let host = client_host(cluster, self.place, (cluster.world().seed, self.name.clone()), Arc::default());
+        let wire = Mutex::new(Wire { hurries: self.instance.is_some() && !self.is_steady, ..Wire::default() });
+        let host = client_host(cluster, self.place, (cluster.world().seed, self.name.clone()), Arc::new(wire));
         Client::new(config.with_key(ADMIN_KEY).with_timeout(PATIENCE), host)
     }
 
@@ -178,8 +208,13 @@ impl Program {
         self.suffers("it starts");
         let mut state = self.state();
         let values = Vec::from_iter(state.cache.as_ref().and_then(|file| self.cached(file)));
-        let names = [self.name.clone(), format!("the cache of {}", self.name)];
-        state.lives.push(names.map(|name| Life { name, follows: self.follows, values: values.clone() }));
+        let names = [(self.name.clone(), self.instance.clone()), (format!("the cache of {}", self.name), None)];
+        state.lives.push(names.map(|(name, instance)| Life {
+            name,
+            instance,
+            follows: self.follows,
+            values: values.clone(),
+        }));
     }
 
     /// The value in a cache file, unless it lacks a secret.
@@ -202,6 +237,7 @@ impl Program {
     async fn views(self: &Arc<Self>, client: Client) -> Result<(), LiveError> {
         let builder = client.live(self.follows.namespace).with_prefix(self.follows.prefix).with_cache(self.clone());
         let builder = if self.follows.is_effective { builder } else { builder.own() };
+        let builder = builder.with_instance(self.instance.as_ref().unwrap_or(&self.name)).with_label("zone", "a");
         let (mut live, updates) =
             if self.caches_secrets { builder.with_cached_secrets() } else { builder }.start().await?;
         let reads = async {
@@ -224,22 +260,49 @@ impl Program {
             resolve: false,
         };
         let mut feed = Feed::new(&client, selection, Some(self.clone()), self.caches_secrets);
-        let Start { entries, source } = feed.start().await?;
-        let (mut next, mut is_cached) = (Ok(entries), matches!(source, Source::Cache { .. }));
-        loop {
-            match next {
-                Ok(entries) => {
-                    self.holds(self.follows.value(json!(entries).as_array().into_iter().flatten()));
-                    if std::mem::take(&mut is_cached) {
-                        self.team.cluster.world().trace.count("feeds started from their cache");
-                    } else {
-                        // It only warns of secrets that the cache lacks.
-                        let _ = feed.keep(&entries).await;
-                    }
-                }
-                Err(error) => self.suffers(error),
+        if self.instance.is_some() {
+            let mut own = InstanceName::default();
+            own.name.clone_from(&self.instance);
+            feed = feed.reporting(own)?;
+        }
+        let (Start { update, source }, reporter) = (feed.start().await?, feed.reporter().clone());
+        if matches!(source, Source::Cache { .. }) {
+            self.team.cluster.world().trace.count("feeds started from their cache");
+        }
+        let is_dismissed = matches!(
+            select(Box::pin(self.follows_feed(feed, update)), pin!(self.dismissed.notified())).await,
+            Either::Right(_)
+        );
+        if is_dismissed {
+            reporter.ends(true).await;
+            if self.is_steady {
+                std::future::pending().await
             }
-            next = feed.next(PAUSE / 10).await;
+        }
+        Ok(())
+    }
+
+    /// Returns when a value has killed the process.
+    async fn follows_feed(&self, mut feed: Feed, mut update: Update) {
+        loop {
+            let (Update { entries, mark, .. }, reporter) = (&update, feed.reporter());
+            let has = |value| entries.iter().any(|it| it.value == value && Some(&it.revision) == mark.rollout.as_ref());
+            self.holds(self.follows.value(json!(entries).as_array().into_iter().flatten()));
+            if let Some(published) = update.published() {
+                // It only warns of secrets that the cache lacks.
+                let _ = reporter.keep(published).await;
+            }
+            reporter.starts(mark);
+            reporter.judges(if has(REFUSED) { Err("refused") } else { Ok(()) });
+            if has(FATAL) {
+                return drop(within(PAUSE, feed.next(Duration::ZERO)).await);
+            }
+            update = loop {
+                match feed.next(PAUSE / 10).await {
+                    Ok(next) => break next,
+                    Err(error) => self.suffers(error),
+                }
+            };
         }
     }
 

@@ -32,6 +32,8 @@ pub(super) struct Wire {
     pub last_of: BTreeMap<u64, Response<Bytes>>,
     /// The versions that the next reads must include.
     pub seen: BTreeMap<GroupId, LogId>,
+    /// Whether the polls of an instance wait less than it asks for, so that a stage fits into a dense run.
+    pub hurries: bool,
 }
 
 /// A client of an operator, which asks the nodes in a random order.
@@ -86,6 +88,12 @@ impl Connection for SimConnection {
     fn send(&mut self, mut request: HttpRequest<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, SendError>> {
         let seen = self.wire.lock().expect("no panic under this lock").seen.values().copied().collect();
         request.extensions_mut().insert(Seen(seen));
+        if self.wire.lock().expect("no panic under this lock").hurries {
+            let uri = request.uri().to_string();
+            let waits = uri.split(['?', '&']).find(|it| it.starts_with("wait=") && it.len() > "wait=999ms".len());
+            *request.uri_mut() =
+                waits.map_or(uri.clone(), |it| uri.replace(it, "wait=300ms")).parse().expect("it is a URI");
+        }
         Box::pin(async move {
             match call(&self.cluster, self.place, self.node, request).await {
                 Reply::Answer(answer) => {

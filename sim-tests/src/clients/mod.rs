@@ -16,7 +16,7 @@ mod scan;
 mod transport;
 mod watcher;
 
-pub use application::Program;
+pub use application::{FATAL, Program, REFUSED};
 pub use auditor::verify_audits;
 pub use client::{Client, Team};
 pub use library_host::admin_client;

@@ -1,8 +1,8 @@
 use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover,
     handover, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum,
-    read_index, renames, reports, rest, restored, rows, secrets, served, sessions, sizes, state, stopped, storage,
-    strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
+    read_index, renames, reports, rest, restored, rollouts, rows, secrets, served, sessions, sizes, state, stopped,
+    storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -51,6 +51,9 @@ pub fn expected(law: &'static str) -> &'static str {
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",
         rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
+        rollouts::EVIDENCE => "The leader passes a stage only if enough canaries have run its overlay for its time.",
+        rollouts::ENDS => "A good change reaches all instances. A bad one is aborted, and reaches only its canaries.",
+        rollouts::QUIET => "Reports that say nothing new change nothing. A restored cluster gives nobody an overlay.",
         served::NAME => "All members serve requests again within 30 s after the faults.",
         sessions::NAME => "A session continues after the version that it has seen is lost.",
         sizes::NAME => "Pages and appends keep their limits, and the pages of a list have all its items.",

@@ -10,7 +10,7 @@ use confman::model::Registry;
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
-use super::{Laws, Violation, applications, clients, hooks, restored};
+use super::{Laws, Violation, applications, clients, hooks, restored, rollouts};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
@@ -96,6 +96,7 @@ impl Laws {
             note(hooks::NAME, None, hooks::check_senders(&ending.messages));
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
+            note(rollouts::EVIDENCE, None, model.judge_passes(&exchanges, || trace.count("stages passed on evidence")));
             coverage::of_reviews(trace, model.actions(), &ending.messages);
             model.situations(&exchanges).for_each(|situation| trace.reach(coverage::number_of(situation)));
             let (lives, late) = history.applications();

@@ -38,6 +38,7 @@ pub mod reports;
 pub mod rest;
 pub mod restored;
 pub mod retention;
+pub mod rollouts;
 pub mod rows;
 pub mod secrets;
 pub mod served;

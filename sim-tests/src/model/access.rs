@@ -13,7 +13,7 @@ use crate::history::{Answered, Exchange};
 use crate::host::receivers::is_allowed;
 
 /// The principal of [`Credential::Admin`].
-const ADMIN: &str = "simulated@client";
+pub const ADMIN: &str = "simulated@client";
 /// The number of old secrets that an API key can have.
 const SECRETS_KEPT: usize = 31;
 

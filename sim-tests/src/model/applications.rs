@@ -1,12 +1,13 @@
-//! What an application may hold: the effective state of some revision, and never an older one than before.
+//! What an application may hold: the effective state of some revision, and never an older one than before. A canary may
+//! hold its overlay in between.
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use super::pattern::brief;
-use super::state::text;
-use super::{Model, files};
+use super::state::{Cut, text};
+use super::{ADMIN, Model, files};
 
 /// The live view refuses a state with a number from this one on.
 const MISFIT: u64 = 25;
@@ -15,6 +16,8 @@ const MISFIT: u64 = 25;
 #[derive(Clone, Debug)]
 pub struct Life {
     pub name: String,
+    /// The name in its reports. A cache has none.
+    pub instance: Option<String>,
     pub follows: Followed,
     pub values: Vec<(Duration, Value)>,
 }
@@ -50,16 +53,24 @@ pub fn fits(value: &Value) -> bool {
 
 impl Model {
     /// Fails with the time of the first wrong value.
-    pub fn judge_life(&self, Life { name, follows, values }: &Life) -> Result<(), (Duration, String)> {
+    pub fn judge_life(&self, Life { name, instance, follows, values }: &Life) -> Result<(), (Duration, String)> {
         let (Model { state, logs, .. }, namespace) = (self, follows.namespace);
         let (group, mut least) = (logs.owner(namespace), 0);
+        let sources =
+            |cut: &Cut| if follows.is_effective { state.sources(namespace, cut) } else { vec![namespace.to_owned()] };
+        let canary = json!([namespace, instance, ADMIN]);
         for (at, value) in values {
+            let states = |from| state.states(logs, group, from, *at).into_iter();
+            let mut overlays =
+                states(least).filter_map(|cut| state.overlay(&canary, &sources(&cut), follows.prefix, &cut));
+            let is_overlay =
+                instance.is_some() && fits(value) && overlays.any(|it| follows.value(it.1.values()) == *value);
+            if is_overlay {
+                continue;
+            }
             let first_from = |index| {
-                let found = state.states(logs, group, index, *at).into_iter().find(|cut| {
-                    let sources =
-                        if follows.is_effective { state.sources(namespace, cut) } else { vec![namespace.to_owned()] };
-                    follows.value(state.winners(&sources, cut).into_values().flatten()) == *value
-                });
+                let found = states(index)
+                    .find(|cut| follows.value(state.winners(&sources(cut), cut).into_values().flatten()) == *value);
                 found.map(|cut| cut.index(group))
             };
             least = first_from(least).filter(|_| fits(value)).ok_or_else(|| {

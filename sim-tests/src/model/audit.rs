@@ -114,7 +114,9 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
         Id::Namespace(_) => format!("{} {} {}", row["description"], row["owner"], row["parents"]),
         Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
         Id::Key(_) | Id::Group(_) | Id::Keyring | Id::Event(_) => describe(row),
-        Id::Policy(_) => format!("{} {} {} {}", row["required"], row["approvals"], row["selfApproval"], row["schemas"]),
+        Id::Policy(_) => {
+            json!(["required", "approvals", "selfApproval", "schemas", "rollout"].map(|it| &row[it])).to_string()
+        }
         Id::Hook(_) => {
             format!("{} {} {} {} {}", row["effective"], row["namespace"], row["actions"], row["format"], row["values"])
         }

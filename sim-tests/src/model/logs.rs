@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use confman::base::{GroupId, LogId, WallTime};
-use confman::model::{Namespace, Registry};
+use confman::model::{Namespace, Registry, RolloutStep};
 
 use super::request::{Content, Name};
 use super::state::Cut;
@@ -23,6 +24,8 @@ pub struct Logged {
     pub sealed: Vec<Name>,
     /// The first content of a transaction, without its value. For a write of Consul, a node has chosen it.
     pub form: Option<Box<Content>>,
+    /// The node of a publishing has found no instance.
+    pub lacks_instances: bool,
 }
 
 /// What the leader says that it has checked against schemas. The model finds the violations itself.
@@ -57,6 +60,13 @@ pub enum Does {
         change: String,
         keys: Vec<String>,
         request: String,
+    },
+    /// A decision of the leader about a rollout, with the time of the run at which it was first on a disk.
+    Roll {
+        change: String,
+        step: RolloutStep,
+        request: String,
+        seen: Duration,
     },
     /// The leader fires the timer of a change request, because the clocks of a majority have passed `agreed`.
     Fire {
@@ -147,10 +157,9 @@ impl Logs {
         is_start || entries.binary_search_by_key(&id, |(id, _)| *id).is_ok()
     }
 
-    /// See [`Logged::sealed`].
-    pub(super) fn sealed(&self, at: LogId) -> &[Name] {
+    pub(super) fn entry(&self, at: LogId) -> Option<&Logged> {
         let entries = &self.entries[&at.group()];
-        entries.binary_search_by_key(&at, |(id, _)| *id).map_or(&[], |found| &entries[found].1.sealed)
+        entries.binary_search_by_key(&at, |(id, _)| *id).ok().map(|found| &entries[found].1)
     }
 
     /// The lineage of a group up to an index.

@@ -18,7 +18,7 @@
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `causes.rs` | the writes on which a response depends |
-//! | `reviews/` | change requests, policies and hooks |
+//! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;
 mod applications;
@@ -52,6 +52,7 @@ use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::mem::discriminant;
 
+pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
@@ -98,6 +99,8 @@ struct Learned {
     trees: Lookup<String, Vec<tree::ReadTree>>,
     /// The audit events whose hashes were checked.
     hashed: BTreeSet<usize>,
+    /// The items of each tag of a poll.
+    tagged: Lookup<String, Value>,
 }
 
 /// What a cluster shows that was restored from a backup.

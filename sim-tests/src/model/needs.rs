@@ -88,7 +88,10 @@ impl Model {
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
         let Op::Read(read) = &request.op else {
-            let is_done = !told.status.is_server_error() && request.consul.is_none();
+            // After its entry, a policy with approvals looks for the sources of Spring in all groups.
+            let reads_others = scope.born.len() > 1
+                && matches!(&request.op, Op::Write(Write::SetPolicy { policy, .. }) if policy["approvals"] != 0);
+            let is_done = !told.status.is_server_error() && request.consul.is_none() && !reads_others;
             let proposed = last.filter(|last| is_done && told.version.is_some_and(|it| it.group() == last.group()));
             if proposed.is_some() {
                 needs = Needs { proposed, asks_once: true, ..Needs::default() };
@@ -197,7 +200,8 @@ fn has_many_steps(op: &Op, is_logged: bool) -> bool {
         // A check of current values asks the leader again for each namespace.
         Op::Read(Read::Violations(_)) => true,
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
-        _ => false,
+        // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
+        _ => op.is_of_instances(),
     }
 }
 

@@ -48,6 +48,12 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     let parts = Vec::from_iter(parts.iter().map(String::as_str));
     let op = match request.method().as_str() {
         "GET" | "HEAD" => Op::Read(http.read(resource, &parts)?),
+        "POST" if resource == "instances" => Op::Read(Read::Poll {
+            namespace: (*parts.first()?).to_owned(),
+            prefix: http.parameter("prefix").unwrap_or_default().to_owned(),
+            is_required: http.parameter("required") == Some("true"),
+            report: http.body.clone(),
+        }),
         method => Op::Write(http.write(method, resource, &parts)?),
     };
     let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")))?;
@@ -95,7 +101,14 @@ impl Http<'_> {
         let ops = || all("ops").map(op).collect();
         let draft = || {
             let (publish_at, confirm_within) = (string("publishAt"), string("confirmWithin"));
-            Some(Draft { reason: string("reason")?, compare: compare(), ops: ops(), publish_at, confirm_within })
+            Some(Draft {
+                reason: string("reason")?,
+                compare: compare(),
+                ops: ops(),
+                publish_at,
+                confirm_within,
+                rollout: body.get("rollout").cloned(),
+            })
         };
         let or = |member: &str, default: Value| body.get(member).cloned().unwrap_or(default);
         Some(match (method, resource, parts) {
@@ -135,6 +148,9 @@ impl Http<'_> {
             ("POST", "changes", [id, step]) => {
                 let step = match *step {
                     "approve" => Step::Approve(string("digest")?),
+                    "advance" => Step::Advance(body.clone()),
+                    "abort" => Step::Abort(string("reason")?),
+                    "publish" if body["noRollout"] == true => Step::PublishAtOnce(string("digest")?),
                     "publish" => Step::Publish(string("digest")?),
                     "confirm" => Step::Confirm,
                     "revert" => Step::Revert,
@@ -147,7 +163,7 @@ impl Http<'_> {
             ("PUT", "policies", [path]) => {
                 let policy = json!({
                     "approvals": or("approvals", json!(0)), "selfApproval": or("selfApproval", json!(false)),
-                    "schemas": or("schemas", json!({})), "required": body["required"],
+                    "schemas": or("schemas", json!({})), "required": body["required"], "rollout": body["rollout"],
                 });
                 Write::SetPolicy {
                     path: (*path).to_owned(),
@@ -209,6 +225,8 @@ impl Http<'_> {
             ("keys", [name]) => Read::Key((*name).to_owned()),
             ("keys", []) => Read::Keys,
             ("policies", [path, "check"]) => Read::Violations((*path).to_owned()),
+            ("instances", [namespace]) => Read::Instances((*namespace).to_owned()),
+            ("changes", [id, "instances"]) => Read::Canaries((*id).to_owned()),
             (_, [name]) => Read::Resource(id_of(resource, name)?),
             (_, []) => {
                 Read::Resources { first: id_of(resource, "")?, namespace: string("namespace"), state: string("state") }

@@ -41,6 +41,9 @@ impl Reading<'_> {
         if let Read::Watch { namespace, prefix, from } = read {
             return self.check_watch(namespace.as_deref(), prefix, from);
         }
+        if matches!(read, Read::Poll { report, .. } if report["leaving"] == true || report["crashed"] == true) {
+            return self.check_status(204);
+        }
         let version = self.told.version.filter(|version| self.logs.has(*version));
         let version = version.ok_or("it must have the version of a committed entry")?;
         if let Some(lost) =
@@ -55,6 +58,9 @@ impl Reading<'_> {
             Read::Search(wanted) => self.check_search(read, wanted),
             Read::Resource(id) => self.check_resource(id, version),
             Read::Resources { .. } => self.check_resources(read, version),
+            Read::Poll { .. } => self.check_poll(read, &self.logs.cut(group, self.fresh_index(group, version)?)),
+            Read::Instances(namespace) => self.fresh_index(group, version).and(self.check_instances(namespace)),
+            Read::Canaries(id) => self.check_canaries(&Id::Change(id.clone()), version),
             Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }
@@ -125,7 +131,10 @@ impl Reading<'_> {
 
     /// Whether its cursor is of another query. That of a list of resources is only a name, and suits any query.
     fn has_foreign_cursor(&self, read: &Read) -> bool {
-        self.request.cursor.is_some() && self.continued().is_none() && !matches!(read, Read::Resources { .. })
+        self.request.cursor.is_some()
+            && self.continued().is_none()
+            && !matches!(read, Read::Resources { .. })
+            && !self.request.op.is_of_instances()
     }
 
     /// Checks that the history no longer has an index, as a problem says.

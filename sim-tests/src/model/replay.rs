@@ -1,6 +1,7 @@
 //! Performs the committed writes in their order, each with its credential, its idempotency key and its group.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
@@ -29,6 +30,8 @@ pub struct Executions {
     pub level_raised: Option<LogId>,
     /// See [`Model::fired`].
     pub fired: Vec<(LogId, WallTime)>,
+    /// The attempts whose stages the leader has passed, each with the time of the run.
+    pub passed: Vec<(Duration, Value)>,
 }
 
 struct Replay<'a> {
@@ -121,6 +124,14 @@ impl Model {
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
+                    Does::Roll { change, step, request, seen } => {
+                        let (caller, stamp) =
+                            (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
+                        if replay.home(change).is_some_and(|home| logs.owners(home, false, *at) == [*group]) {
+                            let passed = replay.writing(&caller, &stamp, checked).decide(change, step);
+                            replay.executions.passed.extend(passed.map_err(|what| (None, what))?.map(|it| (*seen, it)));
+                        }
+                    }
                     Does::Void { change, keys, request } => {
                         let (caller, stamp) =
                             (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });

@@ -118,6 +118,8 @@ pub struct Draft {
     pub ops: Vec<(Name, Option<Content>)>,
     pub publish_at: Option<String>,
     pub confirm_within: Option<String>,
+    /// `None` keeps the stages, and `null` removes them.
+    pub rollout: Option<Value>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -126,6 +128,10 @@ pub enum Step {
     /// With a digest.
     Approve(String),
     Publish(String),
+    PublishAtOnce(String),
+    /// With the members `rollout` and `stage`.
+    Advance(Value),
+    Abort(String),
     Confirm,
     Revert,
     Reject,
@@ -183,6 +189,16 @@ pub enum Read {
     },
     /// The values that a policy refuses.
     Violations(String),
+    /// Of an instance.
+    Poll {
+        namespace: String,
+        prefix: String,
+        is_required: bool,
+        report: Value,
+    },
+    Instances(String),
+    /// Of a change request.
+    Canaries(String),
 }
 
 /// What a client of Consul reads.

@@ -19,7 +19,8 @@ impl Request {
 
     /// The format level that a cluster needs for it.
     pub fn level(&self) -> u8 {
-        let is_new_read = matches!(self.op, Op::Read(Read::Search(_) | Read::Comparison(_)));
+        let is_new_read =
+            matches!(self.op, Op::Read(Read::Search(_) | Read::Comparison(_))) || self.op.is_of_instances();
         if self.is_dry_run || self.override_reason.is_some() || is_new_read { 3 } else { self.op.level() }
     }
 }
@@ -42,6 +43,10 @@ impl Op {
         matches!(self, Op::Write(_))
     }
 
+    pub fn is_of_instances(&self) -> bool {
+        matches!(self, Op::Read(Read::Poll { .. } | Read::Instances(_) | Read::Canaries(_)))
+    }
+
     /// Whether it can show several groups.
     pub fn spans_groups(&self) -> bool {
         use Read as R;
@@ -50,7 +55,7 @@ impl Op {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
             _ => {
                 matches!(read, R::Audit(_) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
-                    || matches!(read, R::Search(_) | R::Comparison(_))
+                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_))
             }
         }
     }
@@ -77,7 +82,7 @@ impl Op {
                 W::CreateKey { principal: Some(_), .. } => vec![(Role::Admin, Some(""))],
                 W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
                 W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
-                W::Step(_, Step::Approve(_)) => vec![(Role::Publisher, None)],
+                W::Step(_, Step::Approve(_) | Step::Advance(_)) => vec![(Role::Publisher, None)],
                 W::Step(..) => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
@@ -105,6 +110,7 @@ impl Op {
                 R::Resource(Id::Policy(path)) | R::Violations(path) | R::Resources { namespace: Some(path), .. },
             )
             | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
+            | Op::Read(R::Poll { namespace: path, .. } | R::Instances(path))
             | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
             Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),

@@ -289,20 +289,11 @@ impl Writing<'_> {
     }
 
     fn put(&mut self, name: &Name, content: &Content) -> Expected {
-        let ((namespace, key), stamp, id) = (name, self.stamp, Id::Entry(name.clone()));
+        let ((namespace, _), stamp, id) = (name, self.stamp, Id::Entry(name.clone()));
         if self.existing(&Id::Namespace(namespace.clone())).is_err() {
             self.put_namespace(namespace, Value::Null);
         }
-        let before = self.state.latest(&id).unwrap_or(&Value::Null);
-        let labels = match &content.labels {
-            Some(labels) => json!(Some(labels).filter(|labels| !labels.is_empty())),
-            None => before["labels"].clone(),
-        };
-        let row = json!({
-            "namespace": namespace, "key": key, "value": content.value, "type": content.value_type, "labels": labels,
-            "version": before["version"].as_u64().unwrap_or(0) + 1, "updatedAt": stamp.time(), "updatedBy": stamp.actor,
-            "secret": content.secret.filter(|is_secret| *is_secret),
-        });
+        let row = written(name, content, self.state.latest(&id).unwrap_or(&Value::Null), stamp.time(), &stamp.actor);
         self.put_row("config.set", namespace, id, row)
     }
 
@@ -311,6 +302,19 @@ impl Writing<'_> {
         self.state.change(self.stamp, action, &innermost(&row), id.clone(), Some(row));
         Expected::ok(json!({ "apiKey": self.state.latest(&id), "secret": any() }))
     }
+}
+
+/// An entry after a write, without its revision and the time of its creation.
+pub fn written((namespace, key): &Name, content: &Content, before: &Value, time: Value, actor: &str) -> Value {
+    let labels = match &content.labels {
+        Some(labels) => json!(Some(labels).filter(|labels| !labels.is_empty())),
+        None => before["labels"].clone(),
+    };
+    json!({
+        "namespace": namespace, "key": key, "value": content.value, "type": content.value_type, "labels": labels,
+        "version": before["version"].as_u64().unwrap_or(0) + 1, "updatedAt": time, "updatedBy": actor,
+        "secret": content.secret.filter(|is_secret| *is_secret),
+    })
 }
 
 /// The content that restores an entry, with exactly its labels.

@@ -26,7 +26,8 @@ type Running = Vec<(Arc<Program>, JoinHandle<()>)>;
 
 impl Course {
     pub(super) fn applications_begin(&self, team: &Arc<Team>) -> Running {
-        let all = self.schedule.workload.applications.iter().zip(1..).map(|(kind, n)| Program::new(n, *kind, team));
+        let all =
+            self.schedule.workload.applications.iter().zip(1..).map(|(kind, n)| Arc::new(Program::new(n, *kind, team)));
         all.map(|program| (program.clone(), spawn(program.runs()))).collect()
     }
 

@@ -27,6 +27,7 @@ mod restored;
 mod retention;
 mod returns;
 mod reviews;
+mod rollouts;
 mod secrets;
 mod settle;
 mod start;
@@ -49,7 +50,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 pub use report::{HARNESS_FAILED, Report, Verdict};
 
-use crate::clients::{IndexReader, check_reports, probe, verify_audits};
+use crate::clients::{IndexReader, Scan, check_reports, probe, verify_audits};
 use crate::cluster::{Cluster, NodeFactory};
 use crate::history::History;
 use crate::host::net::Losses;
@@ -82,6 +83,9 @@ pub fn run(
     runtime.set_time_limit(LONGEST_RUN);
     let laws = Laws::new(trace.clone(), after);
     laws.election_timeout(Duration::from_millis(schedule.knobs.election_timeout_ms.1));
+    if schedule.workload.has_rollouts() {
+        laws.expect_rollouts();
+    }
     let (history, issued) = (History::judged_by(laws.clone()), Arc::<Mutex<Vec<Operation>>>::default());
     let losses = Losses::new(schedule.lost.clone());
     let played = Arc::<Mutex<Played>>::default();
@@ -277,6 +281,7 @@ impl Course {
         self.lets_clients_finish(&cluster, working).await?;
         self.reviews_end(&cluster).await?;
         self.applications_end(&cluster, applications).await?;
+        Box::pin(self.rolls_out(Scan { cluster: &cluster, node: cluster.members()[0] })).await?;
 
         self.checks_calmly(&cluster).await?;
         let events = self.ends(&cluster, faults.restored()).await?;

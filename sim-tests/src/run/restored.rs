@@ -65,6 +65,7 @@ impl Course {
             sleep(Duration::from_millis(50)).await;
         }
         let (changes, hooks) = self.scans_reviews(scan).await?;
+        self.gives_no_overlay(scan, &changes).await?;
         let events = self.scans_audit(scan).await?;
         let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
         let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);

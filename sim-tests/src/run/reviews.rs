@@ -55,7 +55,8 @@ impl Course {
             {
                 for change in self.served(scan.items(&format!("/api/v1/changes?state={state}")).await)? {
                     let id = change["id"].as_str().unwrap_or_default();
-                    if change[member].as_str().and_then(WallTime::parse) > Some(soon) {
+                    let needs_a_person = change["progress"].is_object() && change["progress"]["deadline"].is_null();
+                    if needs_a_person || change[member].as_str().and_then(WallTime::parse) > Some(soon) {
                         let stop = Plain::post(format!("/api/v1/changes/{id}/{step}"), None);
                         stop.send(cluster, PLACE, scan.node, ADMIN_KEY).await;
                     }

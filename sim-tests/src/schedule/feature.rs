@@ -10,7 +10,9 @@ use rand::rngs::StdRng;
 use super::generate::pick;
 use super::{Application, Expect, Schedule, Share, What, When, Who, limits};
 use crate::seed::stream;
-use crate::workload::{CONSUL_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, SECRET_KINDS, SPRING_KINDS};
+use crate::workload::{
+    CONSUL_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
+};
 
 /// The first seed with 16 digits. The leading digit of such a seed forces features.
 const LEADING_DIGIT: u64 = 1_000_000_000_000_000;
@@ -41,6 +43,8 @@ pub enum Feature {
     Plans,
     /// Live views and feeds
     Applications,
+    /// Instances and stages, with reviews and applications
+    Rollouts,
     /// Splits and moves
     Groups,
     /// Added, removed and replaced nodes
@@ -72,6 +76,7 @@ impl Feature {
             Consul | Applications => 35,
             Spring | Plans | Groups => 25,
             Members => 22,
+            Rollouts => 18,
             Upgrade | Damage | Drill | Liveness => 8,
             Long => 4,
         }
@@ -81,7 +86,7 @@ impl Feature {
     pub fn excludes(self, other: Feature) -> bool {
         use Feature::*;
         match (self.min(other), self.max(other)) {
-            (Groups | Liveness, Liveness) => false,
+            (Rollouts | Groups | Liveness, Liveness) => false,
             (Members | Upgrade, Damage) | (_, Liveness) => true,
             _ => false,
         }
@@ -124,6 +129,7 @@ impl Feature {
             Feature::Secrets => workload.shares.contains_key(&Share::Sealed),
             Feature::Files => workload.shares.contains_key(&Share::Format),
             Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
+            Feature::Rollouts => workload.has_rollouts(),
             Feature::Groups => schedule.groups.as_ref().is_some_and(|plan| !plan.steps.is_empty()),
             Feature::Members => schedule.changes_members(),
             Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
@@ -158,6 +164,7 @@ impl Feature {
             Feature::Spring => (SPRING_KINDS, &[]),
             Feature::Files => (&[], &[(Format, &[80]), (Gzip, &[20, 70])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
+            Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90])]),
             Feature::Plans => (PLAN_KINDS, &[]),
             _ => (&[], &[]),
         }
@@ -185,6 +192,20 @@ impl Feature {
             Feature::Files => drop(workload.mix.insert("file".to_owned(), 6 * scale)),
             Feature::Consul => workload.applications.extend([Application::Consul; 2]),
             Feature::Applications => workload.applications.extend([Application::Live, Application::Feed]),
+            Feature::Rollouts => {
+                workload.applications.extend([
+                    Application::Feed,
+                    Application::Live,
+                    Application::Feed,
+                    Application::Feed,
+                ]);
+                workload.first_entries = workload.first_entries.max(30);
+                if !workload.has_reviews() {
+                    Feature::Reviews.add_to(schedule, rng);
+                }
+                // Most other writes would make the rolling changes stale.
+                schedule.workload.shares.insert(Share::SameKeys, *pick(rng, &[10, 30, 70]));
+            }
             _ => {}
         }
     }

@@ -5,8 +5,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, VERSION, What, When, Where,
-    Who, Whose, Workload, dense, draw, drill, limits, members, theme,
+    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, Share, VERSION, What, When,
+    Where, Who, Whose, Workload, dense, draw, drill, limits, members, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -98,6 +98,7 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
         drill: None,
     };
     if has(Feature::Liveness) {
+        schedule.workload.shares.extend(has(Feature::Rollouts).then_some((Share::Rollout, 100)));
         return super::liveness::instead_of(schedule, has_groups);
     }
     let mut rng = stream(seed, "schedule/trimming");

@@ -138,6 +138,8 @@ pub enum Share {
     Managed,
     /// Another client sends the same write to any node, at the same time.
     Rival,
+    /// A draft has stages. So has a policy, less often.
+    Rollout,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -214,6 +216,10 @@ impl Workload {
     /// Whether it has change requests, policies or hooks.
     pub fn has_reviews(&self) -> bool {
         REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind))
+    }
+
+    pub fn has_rollouts(&self) -> bool {
+        self.shares.contains_key(&Share::Rollout)
     }
 
     /// Whether it has parents or secrets.

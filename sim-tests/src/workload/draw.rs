@@ -128,7 +128,9 @@ impl Draw<'_> {
                 value => plain.asking(parameter, value),
             };
         }
-        if self.has(Share::Head) && plain.listens.is_none() {
+        if plain.body.is_some() {
+            plain.method = Method::POST;
+        } else if self.has(Share::Head) && plain.listens.is_none() {
             plain.method = Method::HEAD;
         }
         plain

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
-use super::{CONSUL_KINDS, PARENT_KINDS, REVIEW_KINDS, REVIEWED, SECRET_KINDS, SPRING_KINDS};
+use super::{CONSUL_KINDS, PARENT_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS};
 use crate::clients::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
@@ -135,7 +135,7 @@ pub const PLAN_KINDS: &[Kind] = &[(PLAN, 3, |d| {
 })];
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
-    let all = [KINDS, REVIEW_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
+    let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
     all.into_iter().flatten().find(|kind| kind.0 == name)
 }
 

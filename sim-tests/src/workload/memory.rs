@@ -47,6 +47,7 @@ pub struct KnownChange {
     pub needs: usize,
     pub is_stale: bool,
     pub revision: String,
+    pub progress: Value,
     index: u64,
 }
 
@@ -87,7 +88,9 @@ impl Memory {
         for row in [body].into_iter().chain(results).chain(told.items().iter().take(3)) {
             let namespace = row.get("namespace").or(row.get("path")).map(text);
             let revision = text(row.get("revision").unwrap_or(&body["revision"])).parse();
-            if let (Some(namespace), Ok(revision), None) = (namespace, revision, row.get("entries")) {
+            if let (Some(namespace), Ok(revision), None) =
+                (namespace, revision, row.get("entries").or(row.get("processes")))
+            {
                 self.add_revision((namespace, text(&row["key"])), revision);
             }
             self.times.extend(WallTime::parse(&text(&row["updatedAt"])));
@@ -116,6 +119,7 @@ impl Memory {
             needs: row["approvalsNeeded"].as_u64().unwrap_or(0) as usize,
             is_stale: row["stale"] == true,
             revision: text(&row["revision"]),
+            progress: row["progress"].clone(),
             index: text(&row["revision"]).parse().map_or(0, |revision: LogId| revision.index.0),
         };
         let Some(place) = self.changes.iter().position(|known| known.id == change.id) else {

@@ -9,6 +9,7 @@ mod kinds;
 mod memory;
 mod protocols;
 mod reviews;
+mod rollouts;
 #[cfg(test)]
 mod tests;
 
@@ -18,3 +19,4 @@ pub use kinds::{KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};
+pub use rollouts::ROLLOUT_KINDS;

@@ -54,6 +54,9 @@ pub const REVIEW_KINDS: &[Kind] = &[
         if d.has_option(Share::Teams) {
             body["required"] = Value::from_iter((!d.one_in(5)).then(|| d.reviewed_name().1));
         }
+        if d.has_option(Share::Rollout) && d.one_in(2) {
+            body["rollout"] = if d.one_in(3) { json!({}) } else { d.stages() };
+        }
         Plain::put(d.of_a_parent("policies"), body).asking("force", (!d.one_in(3)).then_some(true))
     }),
     ("deletePolicy", 1, |d| Plain::delete(d.of_a_parent("policies"))),
@@ -117,7 +120,7 @@ impl Draw<'_> {
     }
 
     /// Mostly a recent one that suits a step. `None` if the clients should propose one first.
-    fn change(&mut self, suits: fn(&KnownChange) -> bool) -> Option<KnownChange> {
+    pub(super) fn change(&mut self, suits: fn(&KnownChange) -> bool) -> Option<KnownChange> {
         let (all, is_any) = (&self.memory.changes, self.one_in(5));
         let suitable = Vec::from_iter(all.iter().filter(|it| is_any || suits(it)));
         let mut change = self.recent(&suitable)?.clone();
@@ -127,10 +130,17 @@ impl Draw<'_> {
         Some(change)
     }
 
-    fn step(&mut self, step: &str, suits: fn(&KnownChange) -> bool) -> Plain {
+    pub(super) fn step(&mut self, step: &str, suits: fn(&KnownChange) -> bool) -> Plain {
         let Some(change) = self.change(suits) else { return self.propose() };
         let digest = if self.one_in(4) { change.digests.first() } else { change.digests.last() };
         let body = match step {
+            "publish" if self.has_option(Share::Rollout) && self.one_in(6) => {
+                Some(json!({ "digest": digest, "noRollout": true }))
+            }
+            "advance" => Some(
+                json!({ "rollout": change.progress["rollout"].as_str().unwrap_or("1:1"), "stage": self.pick(&[1, 1, 2]) }),
+            ),
+            "abort" => Some(json!({ "reason": self.id })),
             "approve" | "publish" => Some(json!({ "digest": digest })),
             "comments" => Some(json!({ "text": self.id })),
             _ => None,
@@ -168,9 +178,13 @@ impl Draw<'_> {
         }));
         let publish_at = self.has(Share::Timer).then(|| self.in_ms(&[0, 1_000, 2_000, 4_000])).flatten();
         let confirm_within = self.has(Share::Timer).then(|| self.pick(&["300ms", "1s", "3s"]));
-        json!({
+        let mut draft = json!({
             "reason": self.id, "ops": ops, "compare": compare, "publishAt": publish_at, "confirmWithin": confirm_within,
-        })
+        });
+        if self.has_option(Share::Rollout) {
+            draft["rollout"] = if self.one_in(8) { Value::Null } else { self.stages() };
+        }
+        draft
     }
 
     /// The model knows only these keywords.

@@ -25,7 +25,7 @@ pub enum Event {
         before: Option<LogId>,
         hash: u64,
         voters: Option<Vec<Vec<u64>>>,
-        logged: Logged,
+        logged: Box<Logged>,
     },
     /// These entries were removed.
     Truncated(Vec<LogId>),
@@ -55,7 +55,7 @@ impl DurableLog {
                 let hash = xxh3_64(payload);
                 summary.last = Some(id);
                 self.entries.insert(id.index.0, (id.term.0, hash));
-                Event::Appended { id, before, hash, voters: voters(payload), logged: logged(payload) }
+                Event::Appended { id, before, hash, voters: voters(payload), logged: logged(payload).into() }
             }
             Said::Truncate(to) => {
                 let to = later(to, summary.purged);

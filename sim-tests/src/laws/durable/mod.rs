@@ -116,7 +116,7 @@ pub struct DurableState {
     elected: elected::Elected,
     caught_up: promotion::CaughtUp,
     matching: matching::LogMatching,
-    order: order::Order,
+    pub(super) order: order::Order,
     quorum: quorum::CommittedOnQuorum,
     completeness: completeness::LeaderCompleteness,
 }

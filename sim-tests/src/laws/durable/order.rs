@@ -3,23 +3,28 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::{Command, ExtraOp, GroupOp, Key, Keyring, Namespace, Op, Resource, Step};
+use confman::model::{Command, ExtraOp, GroupOp, Key, Keyring, Namespace, Op, Qualifier, Resource, RolloutStep, Step};
 use confman::wire;
 
 use super::log::Event;
 use crate::model::{Checked, Content, Does, Logged};
+use crate::runtime::elapsed;
 
 /// The kind of an entry with a command, in the second byte of an encoded payload.
 const COMMAND: u8 = 1;
 
 /// Every entry that was durable on any node, with the ID of the entry before it.
 #[derive(Default)]
-pub struct Order(BTreeMap<LogId, (Option<LogId>, Logged)>);
+pub struct Order {
+    entries: BTreeMap<LogId, (Option<LogId>, Logged)>,
+    pub has_raised_level: bool,
+}
 
 impl Order {
     pub fn observe(&mut self, event: &Event) {
         if let Event::Appended { id, before, logged, .. } = event {
-            self.0.entry(*id).or_insert_with(|| (*before, logged.clone()));
+            self.has_raised_level |= logged.does == Does::RaiseLevel;
+            self.entries.entry(*id).or_insert_with(|| (*before, Logged::clone(logged)));
         }
     }
 
@@ -27,7 +32,8 @@ impl Order {
     pub fn up_to(&self, group: GroupId, last: LogId) -> Result<Vec<(LogId, Logged)>, String> {
         let (mut entries, mut next) = (Vec::new(), Some(last));
         while let Some(id) = next.filter(|id| id.group() == group) {
-            let (before, logged) = self.0.get(&id).ok_or_else(|| format!("{id} is committed, and was on no disk"))?;
+            let (before, logged) =
+                self.entries.get(&id).ok_or_else(|| format!("{id} is committed, and was on no disk"))?;
             entries.push((id, logged.clone()));
             next = *before;
         }
@@ -42,6 +48,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     let Ok(Command { stamp, request_id, mut write, .. }) = postcard::from_bytes(command) else {
         return Logged::default();
     };
+    let lacks_instances = write.op.take_qualifier() == Some(Qualifier::NoInstances);
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
@@ -59,6 +66,9 @@ pub fn logged(payload: &[u8]) -> Logged {
             ExtraOp::VoidApprovals { id, keys, .. } => {
                 let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
                 Does::Void { change: id, keys, request: request_id.to_string() }
+            }
+            ExtraOp::Rollout { id, step, .. } if !matches!(step, RolloutStep::Advance(_) | RolloutStep::Abort(_)) => {
+                Does::Roll { change: id, step, request: request_id.to_string(), seen: elapsed() }
             }
             ExtraOp::Delivered(_) | ExtraOp::SealHook { .. } => Does::Nothing,
             _ => Does::Request(request_id.to_string()),
@@ -80,5 +90,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, does, checked, sealed, form }
+    Logged { stamp, does, checked, sealed, form, lacks_instances }
 }

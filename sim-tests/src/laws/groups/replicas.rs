@@ -23,6 +23,7 @@ pub struct Replicas {
     first_voters: BTreeMap<GroupId, BTreeSet<u64>>,
     born: BTreeSet<GroupId>,
     may_ask_for_keys: bool,
+    has_rollouts: bool,
     pub may_split: bool,
 }
 
@@ -42,10 +43,17 @@ impl Laws {
         self.lock().replicas.may_ask_for_keys = true;
     }
 
+    /// The run has rollouts. For those, a node asks all members for their reports, once the level is raised.
+    pub fn expect_rollouts(&self) {
+        self.lock().replicas.has_rollouts = true;
+    }
+
     /// A node has sent a frame that version 0.1.0 cannot read. `is_question` if it is only one to group 0.
     pub fn frame_of_groups(&self, node: u64, is_question: bool) {
         let is_for_keys = is_question && self.lock().replicas.may_ask_for_keys;
-        if !is_for_keys && !self.may_split() {
+        let may_be_census = is_question && self.lock().replicas.has_rollouts;
+        let is_census = may_be_census && self.lock().durable.of(GroupId::MAIN).order.has_raised_level;
+        if !is_for_keys && !is_census && !self.may_split() {
             self.judge(elapsed(), UNNOTICED, Err(format!("node {node} sends a frame for several groups")));
         }
     }

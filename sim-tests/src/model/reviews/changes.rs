@@ -1,6 +1,6 @@
 //! A change request as a row. It has the members that the API shows, except those that depend on other rows. It also
 //! has `home`, the namespace with which it moves, `writers`, the principals that have written or edited it, and `terms`,
-//! the namespaces and the API key of each approval.
+//! the namespaces and the API key of each approval. `rollouts.rs` adds more.
 
 use std::collections::BTreeSet;
 
@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::items;
 use super::policies::Policies;
+use super::rollouts::{self, is_rolling};
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::logs::Logs;
@@ -52,6 +53,7 @@ pub fn is_readable(change: &Value, caller: &Caller) -> bool {
 /// The time of its timer, if it has one.
 pub fn due(change: &Value) -> Option<WallTime> {
     WallTime::parse(text(&change[if is_in(change, &["scheduled"]) { "publishAt" } else { "confirmBy" }]))
+        .filter(|_| !is_rolling(change))
 }
 
 pub fn ops(change: &Value) -> Ops {
@@ -179,6 +181,7 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         false => Policies::above(state, cut, changed(change)).approvals().into(),
     };
     shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
+    rollouts::show(&mut shown, state, cut);
     shown["terms"] = Value::Null;
     (shown["stale"], shown["home"], shown["writers"]) = (json!(!moved.is_empty()), Value::Null, Value::Null);
     shown

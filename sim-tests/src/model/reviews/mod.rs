@@ -6,6 +6,7 @@
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
+//! | `rollouts.rs`, `instances.rs` | its stages; what its canaries get, and what they have proved |
 //! | `violations.rs` | the checks of current values against schemas |
 //! | `hooks.rs` | hooks as rows, and the messages that their receivers must get |
 //! | `reads.rs` | the responses that no log entry decides |
@@ -13,8 +14,10 @@
 mod changes;
 mod heirs;
 mod hooks;
+mod instances;
 mod policies;
 mod reads;
+mod rollouts;
 mod steps;
 mod violations;
 

@@ -71,6 +71,8 @@ impl Writing<'_> {
         let before = self.state.latest(&id).cloned().unwrap_or_default();
         let required = if row["required"].is_null() { &before["required"] } else { &row["required"] };
         row["required"] = json!(Some(required).filter(|keys| !items(keys).is_empty()));
+        let rollout = if row["rollout"].is_null() { &before["rollout"] } else { &row["rollout"] };
+        row["rollout"] = json!(Some(rollout).filter(|it| **it != json!({})));
         let (status, detail) = (if before.is_null() { 201 } else { 200 }, describe(&before, &row));
         (row["prefix"], row["updatedAt"], row["updatedBy"]) = (json!(path), self.stamp.time(), json!(self.stamp.actor));
         self.state.change(self.stamp, "policy.set", path, id.clone(), Some(row));
@@ -177,6 +179,9 @@ impl Writing<'_> {
 
 fn describe(before: &Value, after: &Value) -> Value {
     let policy = if after.is_null() { before } else { after };
+    if policy["rollout"].is_object() {
+        return some_text();
+    }
     let (approvals, own, count) = (&policy["approvals"], &policy["selfApproval"], schemas(policy).count());
     let differing = |of, other: &Value, is_in_other: bool| {
         let differs = |(it, schema): &(&String, &Value)| {

@@ -39,7 +39,7 @@ fn may_be_removed(logs: &Logs, id: &Id, row: &Value, index: u64) -> bool {
 }
 
 /// The rows of one kind. `first` has an empty name.
-fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl Iterator<Item = (&'a Id, &'a Value)> {
+pub(super) fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl Iterator<Item = (&'a Id, &'a Value)> {
     let rows = state.rows(first.clone(), cut).take_while(|(id, _)| discriminant(*id) == discriminant(first));
     rows.filter_map(|(id, row)| Some((id, row?)))
 }
@@ -163,14 +163,14 @@ impl Model {
     pub(in crate::model) fn check_suspended(&mut self, restored: &Restored, cut: &Cut) -> Result<(), String> {
         let (state, first) = (&self.state, [Id::Change(String::new()), Id::Hook(String::new())]);
         let open = rows_of(state, &first[0], cut).filter(|(_, row)| changes::is_open(row)).map(|(_, row)| {
-            let mut shown = changes::shown(row, &Caller::leader(), state, &self.logs, cut);
-            if changes::due(row).is_some() {
-                (shown["notice"], shown["confirmBy"]) = (some_text(), Value::Null);
+            let mut stopped = row.clone();
+            if changes::is_in(row, &["scheduled", "unconfirmed"]) {
+                (stopped["notice"], stopped["confirmBy"]) = (some_text(), Value::Null);
             }
             if changes::is_in(row, &["scheduled"]) {
-                shown["state"] = "draft".into();
+                stopped["state"] = "draft".into();
             }
-            shown
+            changes::shown(&stopped, &Caller::leader(), state, &self.logs, cut)
         });
         let found = restored.changes.iter().rev().filter(|change| changes::is_open(change)).cloned();
         self.learned.variables.check("its open changes", &open.collect(), &found.collect())?;

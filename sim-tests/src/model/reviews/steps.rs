@@ -22,9 +22,9 @@ use crate::model::writes::{Writing, with_parents};
 const LATE_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// The action of the audit event, or the refusal.
-type Stepped = Result<&'static str, Expected>;
+pub(super) type Stepped = Result<&'static str, Expected>;
 
-fn require(holds: bool, status: u16, slug: &str) -> Result<(), Expected> {
+pub(super) fn require(holds: bool, status: u16, slug: &str) -> Result<(), Expected> {
     if holds { Ok(()) } else { Err(Expected::problem(status, slug)) }
 }
 
@@ -33,11 +33,11 @@ fn must_be(change: &Value, states: &[&str]) -> Result<(), Expected> {
 }
 
 /// The state that follows ends the timer and the notice.
-fn enter(change: &mut Value, state: &str) {
+pub(super) fn enter(change: &mut Value, state: &str) {
     (change["state"], change["confirmBy"], change["notice"]) = (state.into(), Value::Null, Value::Null);
 }
 
-fn push(list: &mut Value, item: Value) {
+pub(super) fn push(list: &mut Value, item: Value) {
     *list = items(list).iter().cloned().chain([item]).collect();
 }
 
@@ -54,7 +54,7 @@ impl Writing<'_> {
         require(changes::is_readable(&before, self.caller), 404, "not-found")?;
         let (actor, now, mut change) = (json!(self.stamp.actor), self.stamp.time(), before.clone());
         let role = match step {
-            Step::Approve(_) => Role::Publisher,
+            Step::Approve(_) | Step::Advance(_) => Role::Publisher,
             Step::Reject if change["author"] != actor => Role::Publisher,
             _ => Role::Writer,
         };
@@ -63,14 +63,19 @@ impl Writing<'_> {
             covered.iter().map(|it| Policies::above(self.state, &self.now(), [*it])).filter(|it| it.approvals() > 0);
         let allow_own = Vec::from_iter(reviewed.map(|policies| policies.allow_self_approval()));
         require(
-            covered.len() == changed(&before).len() || (role == Role::Publisher && !allow_own.is_empty()),
+            covered.len() == changed(&before).len()
+                || (role == Role::Publisher && !allow_own.is_empty() && !matches!(step, Step::Advance(_))),
             403,
             "forbidden",
         )?;
         self.meets(&Id::Change(id.to_owned()), &self.condition)?;
-        if let Step::Approve(digest) | Step::Publish(digest) = step {
+        if let Step::Approve(digest) | Step::Publish(digest) | Step::PublishAtOnce(digest) = step {
             must_be(&change, &["draft"])?;
             require(change["digest"] == *digest, 412, "precondition-failed")?;
+        }
+        if let Step::Publish(_) | Step::PublishAtOnce(_) = step {
+            self.may_publish(&change)?;
+            self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?;
         }
         let action = match step {
             Step::Edit(draft) => {
@@ -92,8 +97,8 @@ impl Writing<'_> {
                 push(&mut change["approvals"], json!({ "principal": actor, "timestamp": now }));
                 "change.approve"
             }
-            Step::Publish(_) if change["publishAt"].is_string() => {
-                self.may_publish(&change)?;
+            Step::Advance(_) | Step::Abort(_) => return self.intervene(change, step),
+            Step::Publish(_) | Step::PublishAtOnce(_) if change["publishAt"].is_string() => {
                 enter(&mut change, "scheduled");
                 require(
                     changes::due(&change).is_some_and(|due| self.stamp.time <= due.after(LATE_MAX)),
@@ -102,7 +107,7 @@ impl Writing<'_> {
                 )?;
                 "change.schedule"
             }
-            Step::Publish(_) => self.publish(&mut change)?,
+            Step::Publish(_) | Step::PublishAtOnce(_) => self.roll_or_publish(&mut change)?,
             Step::Confirm => {
                 must_be(&change, &["unconfirmed"])?;
                 enter(&mut change, "published");
@@ -136,6 +141,9 @@ impl Writing<'_> {
                 return Ok(self.store(change, "change.comment", Some(json!(comment)), &before));
             }
         };
+        if matches!(step, Step::PublishAtOnce(_)) && change["skipped"] == true {
+            self.store(change.clone(), "change.no-rollout", None, &before);
+        }
         Ok(self.store(change, action, None, &before))
     }
 
@@ -146,7 +154,7 @@ impl Writing<'_> {
         let (mut change, is_scheduled) = (before.clone(), is_in(&before, &["scheduled"]));
         let done = match is_scheduled {
             true if agreed > due.after(LATE_MAX) => Err(Expected::unsure()),
-            true => self.publish(&mut change),
+            true => self.roll_or_publish(&mut change),
             false => self.revert(&mut change),
         };
         let action = match done {
@@ -200,6 +208,8 @@ impl Writing<'_> {
         change["digest"] = digest.filter(is_new).cloned().unwrap_or_else(|| "a new digest".into());
         (change["reason"], change["approvals"]) = (json!(draft.reason), json!([]));
         (change["publishAt"], change["confirmWithin"]) = (json!(draft.publish_at), json!(draft.confirm_within));
+        draft.rollout.iter().for_each(|plan| change["plan"] = plan.clone());
+        (change["attempt"], change["skipped"]) = (Value::Null, Value::Null);
         push(&mut change["writers"], json!(self.stamp.actor));
         enter(change, "draft");
         Ok(())
@@ -214,7 +224,7 @@ impl Writing<'_> {
     }
 
     /// The open change requests of this group.
-    fn open_changes(&self) -> Vec<Value> {
+    pub(super) fn open_changes(&self) -> Vec<Value> {
         let (now, at) = (self.now(), self.stamp.at);
         let all = self.state.rows(Id::Change(String::new()), &now).take_while(|it| matches!(it.0, Id::Change(_)));
         let is_here = |it: &Value| self.logs.owners(text(&it["home"]), false, at) == [at.group()];
@@ -273,7 +283,7 @@ impl Writing<'_> {
         require(keys.is_empty(), 409, "change-stale").map_err(|it| it.with("keys", keys.into()))
     }
 
-    fn may_publish(&self, change: &Value) -> Result<(), Expected> {
+    pub(super) fn may_publish(&self, change: &Value) -> Result<(), Expected> {
         require(changes::missing(change, self.state, &self.now()).is_empty(), 409, "approval-missing")?;
         self.must_be_current(change)?;
         self.obeys_rules(&changes::ops(change), revision(change))
@@ -287,14 +297,17 @@ impl Writing<'_> {
         if needs_quota { self.obeys_quotas(first) } else { Ok(()) }
     }
 
-    fn publish(&mut self, change: &mut Value) -> Stepped {
-        self.may_publish(change)?;
+    pub(super) fn must_be_revertible(&self, change: &Value) -> Result<(), Expected> {
         let unconfirmed = self
             .open_changes()
             .into_iter()
             .filter(|it| change["confirmWithin"].is_string() && is_in(it, &["unconfirmed"]));
         let mut guarded = unconfirmed.flat_map(|it| changes::undoing(&it));
-        require(!guarded.any(|(name, _)| changes::ops(change).iter().any(|op| op.0 == name)), 409, "change-conflict")?;
+        require(!guarded.any(|(name, _)| changes::ops(change).iter().any(|op| op.0 == name)), 409, "change-conflict")
+    }
+
+    pub(super) fn publish(&mut self, change: &mut Value) -> Stepped {
+        self.must_be_revertible(change)?;
         self.write_entries(change, &changes::ops(change), true)?;
         let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();
         enter(change, if within.is_some() { "unconfirmed" } else { "published" });
@@ -323,7 +336,13 @@ impl Writing<'_> {
     }
 
     /// Stores a change request, with an audit event in each namespace that it changes, or has changed `before`.
-    fn store(&mut self, mut change: Value, action: &'static str, comment: Option<Value>, before: &Value) -> Expected {
+    pub(super) fn store(
+        &mut self,
+        mut change: Value,
+        action: &'static str,
+        comment: Option<Value>,
+        before: &Value,
+    ) -> Expected {
         change["updatedAt"] = self.stamp.time();
         let (id, first) = (Id::Change(text(&change["id"]).to_owned()), self.state.changes.len());
         let (mut told, at) = (&changed(before) | &changed(&change), self.stamp.at);
@@ -341,9 +360,9 @@ impl Writing<'_> {
         }
         self.state.note(first, "change", change["id"].clone());
         // The readers of one namespace must not see the texts of a change request with several.
-        if action.ends_with("-failed") {
+        if action.ends_with("-failed") || (action == "change.abort" && comment.is_none()) {
             self.state.note(first, "detail", change["notice"].clone());
-        } else if action == "change.approval-void" {
+        } else if ["change.approval-void", "change.stage", "change.progress"].contains(&action) {
             self.state.note(first, "detail", some_text());
         } else if told.len() == 1 && namespaces(&change).len() == 1 {
             self.state.note(first, "detail", comment.unwrap_or_else(|| change["reason"].clone()));

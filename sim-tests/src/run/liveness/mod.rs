@@ -18,6 +18,7 @@ use requests::Requests;
 use super::ending::ending_of;
 use super::faults::Faults;
 use super::leaders::group_now;
+use super::rollouts::FLEET;
 use super::{Course, Stopped};
 use crate::clients::Scan;
 use crate::cluster::Cluster;
@@ -55,7 +56,7 @@ impl Course {
         self.phase("disturb");
         let mut troubles = Troubles::new(cluster);
         plan.lasting.iter().for_each(|fault| troubles.begin(fault, seats));
-        let probes = Probes::new(self, &requests, plan, seats, healthy);
+        let probes = Probes::new(self, &requests, plan, seats, healthy.clone());
         let course = async {
             let faults = Faults::unleash(cluster, &self.schedule, &self.laws, &self.played);
             self.wait_until(elapsed() + Duration::from_millis(self.schedule.disturbed_ms)).await?;
@@ -66,6 +67,9 @@ impl Course {
         };
         select(pin!(course), pin!(probes.write())).await.factor_first().0?;
 
+        if probes.is_steady(group_now(cluster, FLEET), elapsed()) {
+            Box::pin(self.rolls_out(Scan { cluster, node: healthy[0] })).await?;
+        }
         self.phase("heal all");
         troubles.end();
         self.serves(cluster, &nobody).await?;

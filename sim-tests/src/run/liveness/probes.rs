@@ -53,7 +53,7 @@ impl<'a> Probes<'a> {
     }
 
     /// Whether this group and group 0 had settled on healthy leaders.
-    fn is_steady(&self, group: GroupId, at: Duration) -> bool {
+    pub fn is_steady(&self, group: GroupId, at: Duration) -> bool {
         [GroupId::MAIN, group].iter().all(|group| self.services.borrow().get(group).is_some_and(|it| it.is_steady(at)))
     }
 

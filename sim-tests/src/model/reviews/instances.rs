@@ -1,0 +1,175 @@
+//! What an instance gets, and what its polls prove.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use confman::base::LogId;
+use serde_json::{Value, json};
+
+use super::reads::rows_of;
+use super::rollouts::{bake, is_rolling};
+use super::{changes, items};
+use crate::history::{Answered, Exchange};
+use crate::model::pattern::some_text;
+use crate::model::reads::Reading;
+use crate::model::request::{Op, Read};
+use crate::model::state::{Cut, Id, State, text};
+use crate::model::writes::written;
+use crate::model::{Expected, Model};
+
+/// By their keys.
+type Entries = BTreeMap<String, Value>;
+
+impl State {
+    fn selected(&self, sources: &[String], prefix: &str, cut: &Cut) -> Entries {
+        let winners = self.winners(sources, cut).into_iter().filter(|(key, _)| key.starts_with(prefix));
+        winners.filter_map(|(key, entry)| Some((key.to_owned(), entry?.clone()))).collect()
+    }
+
+    /// The rollout of a canary, and its entries with all of that change. `None` if it gets the published ones.
+    pub fn overlay(&self, canary: &Value, sources: &[String], prefix: &str, cut: &Cut) -> Option<(Value, Entries)> {
+        let first = Id::Change(String::new());
+        let (_, change) = rows_of(self, &first, cut)
+            .find(|(_, it)| is_rolling(it) && items(&it["attempt"]["canaries"]).contains(canary))?;
+        let (rollout, time) = (&change["attempt"]["progress"]["rollout"], &change["attempt"]["startedAt"]);
+        let mut entries = Entries::new();
+        for source in sources.iter().rev() {
+            let mut own = self.selected(std::slice::from_ref(source), prefix, cut);
+            for (name, content) in
+                changes::ops(change).iter().filter(|(it, _)| it.0 == *source && it.1.starts_with(prefix))
+            {
+                let before = own.remove(&name.1).unwrap_or_else(|| json!({ "createdAt": time }));
+                let Some(content) = content else { continue };
+                let mut entry = written(name, content, &before, time.clone(), text(&change["author"]));
+                (entry["revision"], entry["createdAt"]) = (rollout.clone(), before["createdAt"].clone());
+                own.insert(name.1.clone(), entry);
+            }
+            entries.extend(own);
+        }
+        let applies = changes::moved(change, self, cut).is_empty() && entries != self.selected(sources, prefix, cut);
+        applies.then(|| (rollout.clone(), entries))
+    }
+}
+
+impl Reading<'_> {
+    pub(in crate::model) fn check_poll(&mut self, read: &Read, cut: &Cut) -> Result<(), String> {
+        let Read::Poll { namespace, prefix, is_required, report } = read else { unreachable!("{read:?}") };
+        let (state, told, sources) = (self.state, self.told, self.sources(namespace, cut));
+        let see = |all: Entries| {
+            let shown = Entries::from_iter(
+                all.iter().filter_map(|(key, it)| Some((key.clone(), self.seen(it, namespace)?.into_owned()))),
+            );
+            (Vec::from_iter(all.into_keys().filter(|key| !shown.contains_key(key))), shown)
+        };
+        let (withheld, published) = see(state.selected(&sources, prefix, cut));
+        let exists = !is_required || state.row(&Id::Namespace(namespace.clone()), cut).is_some();
+        // A node without a leader serves a first request without the overlay.
+        let must_have_it =
+            self.request.is_linearizable || report["seen"].is_string() || told.body["rollout"].is_string();
+        let canary = json!([namespace, report["name"], self.caller.principal]);
+        let expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it) {
+            None if !exists => Expected::absent(),
+            None => Expected::ok(json!({ "items": Vec::from_iter(published.values()), "withheld": withheld })),
+            Some((rollout, entries)) => {
+                let (hidden, shown) = see(entries);
+                Expected::ok(json!({
+                    "rollout": rollout, "items": Vec::from_iter(shown.values()), "withheld": hidden,
+                    "added": Vec::from_iter(shown.keys().filter(|key| !published.contains_key(*key))),
+                    "published": Vec::from_iter(published.values().filter(|it| shown.get(text(&it["key"])) != Some(it))),
+                    "publishedTag": (exists && withheld.is_empty()).then(some_text),
+                }))
+            }
+        };
+        let tag = if told.status == 204 { &report["seen"] } else { &told.body["tag"] };
+        let first = self.learned.tagged.entry(text(tag).to_owned()).or_insert_with(|| expected.body.clone());
+        if *first != expected.body || !tag.is_string() || (told.status != 204 && *tag == report["seen"]) {
+            return Err(format!("the tag {tag} was seen, or has stood for other entries than {}", expected.body));
+        }
+        match (told.status.as_u16(), expected.status) {
+            (204, _) => Ok(()),
+            (_, 200) => self.check_all(
+                &expected.with("tag", some_text()).with("revision", json!(told.version.map(|it| it.to_string()))),
+            ),
+            _ => self.check_all(&expected),
+        }
+    }
+
+    /// Reports are not replicated, so the model knows only whose they can be.
+    pub(in crate::model) fn check_instances(&self, namespace: &str) -> Result<(), String> {
+        self.check_listed(|instance| instance["namespace"] == namespace)
+    }
+
+    pub(in crate::model) fn check_canaries(&mut self, id: &Id, version: LogId) -> Result<(), String> {
+        if self.check_found(id, version)?.is_none() {
+            return Ok(());
+        }
+        let ever = self.state.changes(id).flat_map(|it| &it.after).flat_map(|it| items(&it["attempt"]["canaries"]));
+        self.check_listed(|it| {
+            ever.clone().any(|canary| *canary == json!([it["namespace"], it["name"], it["principal"]]))
+        })
+    }
+
+    fn check_listed(&self, may_have: impl Fn(&Value) -> bool) -> Result<(), String> {
+        self.check_status(200)?;
+        let is_wrong = |(n, it): &(usize, &Value)| {
+            *n >= self.request.limit || !may_have(it) || !self.caller.reads(text(&it["namespace"]))
+        };
+        self.told
+            .items()
+            .iter()
+            .enumerate()
+            .find(is_wrong)
+            .map_or(Ok(()), |(_, it)| Err(format!("it must not list {it}")))
+    }
+}
+
+impl Model {
+    /// Checks each stage that a leader has passed. It takes no time from a report: one process must have said that it runs
+    /// the overlay, at least the time of the stage after a node had first sent it.
+    pub fn judge_passes(&self, exchanges: &[Exchange], count: impl Fn()) -> Result<(), String> {
+        for (at, attempt) in &self.executions.passed {
+            let bake =
+                bake(attempt).ok_or_else(|| format!("the leader has passed a stage without a time: {attempt}"))?;
+            let (rollout, canaries) = (&attempt["progress"]["rollout"], items(&attempt["canaries"]));
+            let (mut healthy, mut failed) = (Vec::new(), 0);
+            for canary in canaries {
+                match evidence(exchanges.iter().filter(|it| it.began <= *at), canary, rollout) {
+                    (run_for, _) if run_for >= bake => healthy.push(canary),
+                    (_, has_left) => failed += u64::from(!has_left),
+                }
+            }
+            if 2 * healthy.len() <= canaries.len()
+                || Some(100 * failed) > attempt["plan"]["toleratePercent"].as_u64().map(|it| it * canaries.len() as u64)
+                || canaries.iter().any(|canary| healthy.iter().all(|it| it[0] != canary[0]))
+            {
+                return Err(format!(
+                    "a stage has passed at {at:.3?}, and only {} had run it: {attempt}",
+                    json!(healthy)
+                ));
+            }
+            count();
+        }
+        Ok(())
+    }
+}
+
+/// How long one process of a canary has run an overlay at most, and whether one has said goodbye.
+fn evidence<'a>(exchanges: impl Iterator<Item = &'a Exchange>, canary: &Value, rollout: &Value) -> (Duration, bool) {
+    let (mut got_at, mut longest, mut has_left) = (BTreeMap::new(), Duration::ZERO, false);
+    for exchange in exchanges {
+        let Op::Read(Read::Poll { namespace, report, .. }) = &exchange.request.op else { continue };
+        if canary[0] != *namespace || canary[1] != report["name"] {
+            continue;
+        }
+        let since = got_at.entry(text(&report["process"])).or_insert(Duration::MAX);
+        if report["applied"]["rollout"] == *rollout && report["rejected"]["rollout"] != *rollout {
+            longest = longest.max(exchange.began.saturating_sub(*since));
+        }
+        if exchange.response.as_ref().is_some_and(|(_, response)| Answered::of(0, response).body["rollout"] == *rollout)
+        {
+            *since = exchange.ended().min(*since);
+        }
+        has_left |= report["leaving"] == true;
+    }
+    (longest, has_left)
+}

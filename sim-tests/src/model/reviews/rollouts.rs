@@ -1,0 +1,194 @@
+//! The stages of a change request. Its row has `plan`, the stages of its draft, `skipped`, and `attempt`, the last one with
+//! its `plan`, `startedAt`, `progress` and `canaries`. A canary is its namespace, its name and its principal.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use confman::base::WallTime;
+use confman::model::{Canaries, RolloutStep};
+use serde_json::{Value, json};
+
+use super::changes::{changed, is_in};
+use super::items;
+use super::policies::Policies;
+use super::steps::{Stepped, enter, push, require};
+use crate::model::Expected;
+use crate::model::pattern::variable;
+use crate::model::request::{Role, Step};
+use crate::model::state::{Cut, Id, State, text};
+use crate::model::writes::Writing;
+
+pub fn is_rolling(change: &Value) -> bool {
+    is_in(change, &["scheduled"]) && change["attempt"].is_object()
+}
+
+fn number(attempt: &Value) -> usize {
+    attempt["progress"]["stage"].as_u64().unwrap_or(0) as usize
+}
+
+/// The time of the current stage.
+pub fn bake(attempt: &Value) -> Option<Duration> {
+    humantime::parse_duration(text(&attempt["plan"]["stages"][number(attempt) - 1]["bake"])).ok()
+}
+
+/// The plan by which a change request would roll.
+fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
+    let defaults = |member: &'static str| {
+        changed(change).into_iter().filter_map(move |namespace| {
+            let mut plans = Policies::above(state, cut, [namespace]).0.into_values().map(|policy| &policy["rollout"]);
+            plans.rfind(|plan| !items(&plan[member]).is_empty())
+        })
+    };
+    let mut plan = Some(&change["plan"]).filter(|own| own.is_object()).or(defaults("stages").next())?.clone();
+    if change["plan"]["principals"].is_null() {
+        let all = BTreeSet::from_iter(defaults("principals").flat_map(|it| items(&it["principals"])).map(text));
+        plan["principals"] = json!(Some(all).filter(|all| !all.is_empty()));
+    }
+    change["reverts"].is_null().then_some(plan)
+}
+
+/// Replaces these members of a row with those of the API.
+pub fn show(change: &mut Value, state: &State, cut: &Cut) {
+    let plan = match text(&change["state"]) {
+        "draft" => plan_of(change, state, cut),
+        "scheduled" if !is_rolling(change) && change["skipped"] != true => plan_of(change, state, cut),
+        _ => change["attempt"].get("plan").cloned(),
+    };
+    let member = if is_rolling(change) { "progress" } else { "lastProgress" };
+    let [own, attempt, _] = ["plan", "attempt", "skipped"].map(|hidden| change[hidden].take());
+    if let Some(plan) = plan {
+        (change["rollout"], change[member]) = (plan, attempt["progress"].clone());
+        change["rolloutIsDefault"] = json!(own.is_null().then_some(true));
+    }
+}
+
+fn begin_stage(attempt: &mut Value, stage: usize, at: WallTime, is_picked: bool) {
+    (attempt["progress"]["stage"], attempt["progress"]["canaries"]) =
+        (json!(stage), json!(items(&attempt["canaries"]).len()));
+    let timeout = humantime::parse_duration(text(&attempt["plan"]["timeout"])).unwrap_or(Duration::from_secs(300));
+    attempt["progress"]["deadline"] = json!(bake(attempt).map(|bake| at.after(bake + timeout).to_string()));
+    attempt["progress"]["bakingSince"] = json!(is_picked.then(|| at.to_string()));
+}
+
+fn is_at(change: &Value, named: &Value) -> bool {
+    is_rolling(change) && ["rollout", "stage"].iter().all(|it| change["attempt"]["progress"][it] == named[it])
+}
+
+impl Writing<'_> {
+    pub(super) fn choose_rollout(&self, change: &mut Value, skips: bool) -> Result<(), Expected> {
+        let has_plan = plan_of(change, self.state, &self.now()).is_some();
+        require(
+            !has_plan || self.logs.entry(self.stamp.at).is_none_or(|it| !it.lacks_instances),
+            409,
+            "change-conflict",
+        )?;
+        (change["skipped"], change["attempt"]) = (json!(has_plan && skips), Value::Null);
+        let is_publisher = changed(change).iter().all(|it| self.caller.has(Role::Publisher, Some(it)));
+        require(is_publisher || !has_plan || !skips, 403, "forbidden")
+    }
+
+    pub(super) fn roll_or_publish(&mut self, change: &mut Value) -> Stepped {
+        self.may_publish(change)?;
+        let Some(plan) = plan_of(change, self.state, &self.now()).filter(|_| change["skipped"] != true) else {
+            return self.publish(change);
+        };
+        self.must_be_revertible(change).and(self.must_roll_alone(change))?;
+        enter(change, "scheduled");
+        let progress = json!({ "rollout": self.stamp.at.to_string() });
+        change["attempt"] = json!({ "plan": plan, "startedAt": self.stamp.time(), "progress": progress });
+        begin_stage(&mut change["attempt"], 1, self.stamp.time, false);
+        Ok("change.schedule")
+    }
+
+    fn reaches(&self, change: &Value, namespace: &str) -> bool {
+        self.state.sources(namespace, &self.now()).iter().any(|source| changed(change).contains(source.as_str()))
+    }
+
+    fn must_roll_alone(&self, change: &Value) -> Result<(), Expected> {
+        let all = self.state.namespaces().chain(changed(change));
+        let reached = Vec::from_iter(all.filter(|namespace| self.reaches(change, namespace)));
+        let meets = |other: &Value| {
+            let has_canary = |namespace| items(&other["attempt"]["canaries"]).iter().any(|it| it[0] == namespace);
+            reached.iter().any(|namespace| self.reaches(other, namespace) || has_canary(*namespace))
+        };
+        let is_alone = !self.open_changes().iter().any(|it| it["id"] != change["id"] && is_rolling(it) && meets(it));
+        require(is_alone, 409, "change-conflict")
+    }
+
+    /// A person advances or aborts.
+    pub(super) fn intervene(&mut self, mut change: Value, step: &Step) -> Result<Expected, Expected> {
+        require(
+            if let Step::Advance(named) = step { is_at(&change, named) } else { is_rolling(&change) },
+            409,
+            "change-conflict",
+        )?;
+        let (action, comment) = match step {
+            Step::Abort(_) => (self.abort(&mut change), Some(change["notice"].clone())),
+            _ => (self.spread(&mut change, 1, self.stamp.time, None)?, None),
+        };
+        Ok(self.store(change, action, comment, &Value::Null))
+    }
+
+    /// A decision of the leader. Returns the attempt as it was, if its stage has passed.
+    pub(in crate::model) fn decide(&mut self, id: &str, step: &RolloutStep) -> Result<Option<Value>, String> {
+        use RolloutStep::*;
+        let (Pick(stage, ..) | Pass(stage, ..) | Amend(stage, ..) | Fail(stage, _)) = step else {
+            unreachable!("{step:?}")
+        };
+        let named = json!({ "rollout": stage.rollout.to_string(), "stage": stage.number });
+        let found = self.state.latest(&Id::Change(id.to_owned())).filter(|change| is_at(change, &named));
+        let Some((mut change, attempt)) = found.map(|it| (it.clone(), it["attempt"].clone())) else { return Ok(None) };
+        let done = match step {
+            Pick(..) if attempt["progress"]["bakingSince"].is_string() => return Ok(None),
+            Pick(_, at, canaries) => self.spread(&mut change, 0, *at, Some(canaries)),
+            Pass(_, at, canaries) => self.spread(&mut change, 1, *at, canaries.as_ref()),
+            Amend(_, deadline, _) => {
+                let later = WallTime::parse(text(&attempt["progress"]["deadline"])).max(*deadline);
+                change["attempt"]["progress"]["deadline"] = json!(later.map(|time| time.to_string()));
+                Ok("change.progress")
+            }
+            _ => Ok(self.abort(&mut change)),
+        };
+        let Ok(action) = done else { return Ok(None) };
+        let allowed = items(&attempt["plan"]["principals"]);
+        if let Some(canary) =
+            items(&change["attempt"]["canaries"]).iter().find(|it| !allowed.is_empty() && !allowed.contains(&it[2]))
+        {
+            return Err(format!(
+                "{} makes {canary} a canary, whose principal is not one of {allowed:?}",
+                self.stamp.at
+            ));
+        }
+        self.store(change, action, None, &Value::Null);
+        Ok(matches!(step, Pass(..)).then_some(attempt))
+    }
+
+    fn abort(&self, change: &mut Value) -> &'static str {
+        enter(change, "draft");
+        change["notice"] = variable(format_args!("notice {}", self.stamp.at));
+        "change.abort"
+    }
+
+    /// Goes this many stages on, and adds canaries. After the last stage, it publishes.
+    fn spread(&mut self, change: &mut Value, stages: usize, at: WallTime, canaries: Option<&Canaries>) -> Stepped {
+        let stage = number(&change["attempt"]) + stages;
+        let done = self.may_publish(change).and_then(|()| {
+            if stage > items(&change["attempt"]["plan"]["stages"]).len() {
+                return self.publish(change);
+            }
+            self.must_roll_alone(change)?;
+            for (namespace, id) in
+                canaries.into_iter().flatten().flat_map(|(of, all)| all.keys().map(move |id| (of.as_str(), id)))
+            {
+                if self.reaches(change, namespace) {
+                    push(&mut change["attempt"]["canaries"], json!([namespace, id.name, id.principal]));
+                }
+            }
+            begin_stage(&mut change["attempt"], stage, at, canaries.is_some());
+            Ok("change.stage")
+        });
+        done.or_else(|refusal| {
+            if [Expected::UNCHECKED, 403].contains(&refusal.status) { Err(refusal) } else { Ok(self.abort(change)) }
+        })
+    }
+}

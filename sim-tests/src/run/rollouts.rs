@@ -1,0 +1,169 @@
+//! A small fleet with a namespace of its own. It gets one change after the faults, or while lasting ones stay.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rand::seq::IndexedRandom;
+use serde_json::{Value, json};
+
+use super::{Course, Stopped, spawn};
+use crate::clients::{FATAL, Plain, Program, REFUSED, Scan, Team};
+use crate::cluster::ADMIN_KEY;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::rollouts::{ENDS, QUIET, WAIT};
+use crate::laws::{applications, served};
+use crate::runtime::{elapsed, sleep};
+use crate::seed::stream;
+
+const PLACE: Place = FIRST_CLIENT + 964;
+pub(super) const FLEET: &str = "fleet";
+const INSTANCES: usize = 4;
+const GOOD: &str = "2";
+
+struct Fleet<'a> {
+    scan: Scan<'a>,
+    programs: Vec<Arc<Program>>,
+    /// Without lasting faults.
+    is_calm: bool,
+}
+
+impl Course {
+    pub(super) async fn rolls_out(&self, scan: Scan<'_>) -> Result<(), Stopped> {
+        if !self.schedule.workload.has_rollouts() {
+            return Ok(());
+        }
+        self.phase("a rollout");
+        let team = Team::new(scan.cluster.clone(), self.laws.clone(), self.schedule.workload.clone(), Arc::default());
+        team.end();
+        let programs = Vec::from_iter((50..).take(INSTANCES).map(|n| Arc::new(Program::steady(n, FLEET, &team))));
+        let tasks = Vec::from_iter(programs.iter().map(|program| spawn(program.clone().runs())));
+        let (fleet, rng) = (
+            Fleet { scan, programs, is_calm: self.schedule.liveness.is_none() },
+            &mut stream(self.schedule.seed, FLEET),
+        );
+        let value = [GOOD, FATAL, REFUSED].choose(rng).expect("there are choices");
+        if let Err((law, what)) = fleet.gets(value).await {
+            self.laws.judge(elapsed(), law, Err(format!("a rollout of the value {value}: {what}")));
+        }
+        tasks.iter().for_each(|task| task.abort());
+        fleet.programs.iter().for_each(|program| self.history.add_lives(program.lives()));
+        self.trace.count("rollouts to a steady fleet");
+        self.stop_if_violated()
+    }
+
+    /// The canaries of a backup get no overlay from the restored cluster.
+    pub(super) async fn gives_no_overlay(&self, scan: Scan<'_>, changes: &[Value]) -> Result<(), Stopped> {
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        for change in changes.iter().filter(|it| it["state"] == "draft" && it["lastProgress"].is_object()) {
+            for canary in
+                self.served(scan.items(&format!("/api/v1/changes/{}/instances", text(&change["id"]))).await)?
+            {
+                let path = format!("/api/v1/instances/{}/-?effective=true", text(&canary["namespace"]));
+                let poll = Plain::post(path, Some(json!({ "name": canary["name"], "process": "restored" })));
+                if let Some(told) = poll
+                    .send(scan.cluster, PLACE, scan.node, ADMIN_KEY)
+                    .await
+                    .filter(|it| it.body["rollout"].is_string())
+                {
+                    self.laws.judge(
+                        elapsed(),
+                        QUIET,
+                        Err(format!("after a restore, {} gets {}", canary["name"], told.body)),
+                    );
+                }
+            }
+        }
+        self.stop_if_violated()
+    }
+}
+
+type Broken = (&'static str, String);
+
+impl Fleet<'_> {
+    /// Repeats a request until its response is as wanted.
+    async fn until(&self, request: &Plain, wanted: &str, is_wanted: impl Fn(&Value) -> bool) -> Result<Value, Broken> {
+        let give_up_at = elapsed() + served::WITHIN * if self.is_calm { 1 } else { 3 };
+        loop {
+            match request.send(self.scan.cluster, PLACE, self.scan.node, ADMIN_KEY).await {
+                Some(told) if told.status.is_success() && is_wanted(&told.body) => return Ok(told.body),
+                told if elapsed() > give_up_at => {
+                    return Err((ENDS, format!("not {wanted}: {}", json!(told.map(|it| it.body)))));
+                }
+                _ => sleep(Duration::from_millis(250)).await,
+            }
+        }
+    }
+
+    async fn write(&self, request: Plain) -> Result<Value, Broken> {
+        self.until(&request.clone().with("idempotency-key", request.path), "written", |_| true).await
+    }
+
+    /// The number of instances that have ever held a value.
+    fn reached_by(&self, value: &str) -> usize {
+        let has_held =
+            |it: &&Arc<Program>| it.lives().iter().flat_map(|life| &life.values).any(|(_, held)| held["k"][1] == value);
+        self.programs.iter().filter(has_held).count()
+    }
+
+    fn holding(&self, value: &str) -> impl Iterator<Item = &Arc<Program>> {
+        self.programs.iter().filter(move |program| program.value().is_some_and(|held| held["k"][1] == value))
+    }
+
+    async fn gets(&self, value: &str) -> Result<(), Broken> {
+        self.write(Plain::set(&format!("{FLEET}/k"), "1")).await?;
+        let is_current = |list: &Value| (0..INSTANCES).all(|n| list["items"][n]["status"] == "current");
+        self.until(&Plain::get(format!("/api/v1/instances/{FLEET}")), "all are current", is_current).await?;
+        // One canary of a good change leaves.
+        let (percent, canaries) = if value == GOOD { (75, 3) } else { (5, 1) };
+        let timeout = if value == FATAL && self.is_calm { "2s" } else { "25s" };
+        let draft = json!({
+            "reason": FLEET, "ops": [{ "set": { "namespace": FLEET, "key": "k", "value": value } }],
+            "rollout": { "stages": [{ "percent": percent, "bake": "1s" }], "timeout": timeout, "toleratePercent": 0 },
+        });
+        let draft = self.write(Plain::post("/api/v1/changes", Some(draft))).await?;
+        let change = Plain::get(format!("/api/v1/changes/{}", draft["id"].as_str().unwrap_or_default()));
+        self.write(Plain::post(format!("{}/publish", change.path), Some(json!({ "digest": draft["digest"] })))).await?;
+        let picked = self.until(&change, "picked", |it| it["progress"]["canaries"] != 0).await?;
+        if self.is_calm {
+            self.is_prompt_and_quiet(&change, &picked, (value, canaries)).await?;
+        }
+        let leaves = self.holding(GOOD).next().filter(|_| self.is_calm);
+        leaves.inspect(|program| program.dismiss());
+        // The history may remove a published change at once.
+        let open = Plain::get(format!("/api/v1/changes?state=scheduled&namespace={FLEET}"));
+        self.until(&open, "ended", |list| list["items"] == json!([])).await?;
+        let published = if value == GOOD { GOOD } else { "1" };
+        let has_converged = |entry: &Value| entry["value"] == published && self.holding(published).count() == INSTANCES;
+        self.until(&Plain::get(format!("/api/v1/config/{FLEET}/k")), &format!("all hold {published}"), has_converged)
+            .await?;
+        match self.reached_by(value) {
+            count if value != GOOD && count > canaries => Err((ENDS, format!("it has reached {count} instances"))),
+            _ => Ok(()),
+        }
+    }
+
+    /// The canaries get the overlay before their polls end. A rejection aborts at once, and other reports write nothing.
+    async fn is_prompt_and_quiet(
+        &self,
+        change: &Plain,
+        picked: &Value,
+        (value, canaries): (&str, usize),
+    ) -> Result<(), Broken> {
+        sleep(applications::WITHIN + WAIT).await;
+        let now = self.until(change, "read", |_| true).await?;
+        if self.reached_by(value) < canaries || (value == REFUSED && now["state"] != "draft") {
+            return Err((
+                ENDS,
+                format!("it has reached {} of {canaries} canaries, and is {now}", self.reached_by(value)),
+            ));
+        }
+        if now["progress"].is_object() && now["progress"] == picked["progress"] && now["revision"] != picked["revision"]
+        {
+            return Err((
+                QUIET,
+                format!("it was written again at {}, with the same {}", now["revision"], now["progress"]),
+            ));
+        }
+        Ok(())
+    }
+}

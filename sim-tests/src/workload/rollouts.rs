@@ -1,0 +1,44 @@
+//! The kinds of requests about instances and rolling changes.
+
+use serde_json::{Value, json};
+
+use super::{Draw, Kind};
+use crate::clients::Plain;
+use crate::model::ADMIN;
+
+pub const ROLLOUT_KINDS: &[Kind] = &[
+    ("advance", 2, |d| d.step("advance", |it| it.progress.is_object())),
+    ("abort", 1, |d| d.step("abort", |it| it.progress.is_object())),
+    ("canaries", 1, |d| {
+        let id = d.change(|it| it.progress.is_object()).map_or("0".repeat(16), |change| change.id);
+        Plain::get(format!("/api/v1/changes/{id}/instances")).asking("limit", d.limit())
+    }),
+    ("instances", 1, |d| Plain::get(d.of("instances")).asking("limit", d.limit())),
+    // It is a read with a body, and becomes a POST when it is complete. It never applies its entries.
+    ("poll", 1, |d| {
+        let plain = Plain::get(d.of("instances")).asking("prefix", d.prefix()).asking("wait", ["100ms"]);
+        let plain = plain.asking("effective", [!d.one_in(4)]).asking("required", [d.one_in(2)]);
+        Plain { body: Some(json!({ "name": d.pick(&["app0", "laptop", "laptop"]), "process": d.id })), ..plain }
+    }),
+];
+
+impl Draw<'_> {
+    /// The member `rollout`, in the form in which a node shows it.
+    pub(super) fn stages(&mut self) -> Value {
+        let stages = Value::from_iter((0..self.pick(&[1, 1, 2])).map(|_| {
+            let mut stage = json!({ "percent": self.pick(&[1, 50, 100]) });
+            match self.pick(&[0, 1, 2, 2, 2, 2]) {
+                0 => {}
+                1 => (stage["bake"], stage["labels"]) = (json!("300ms"), json!({ "zone": "a" })),
+                _ => stage["bake"] = self.pick(&["300ms", "300ms", "1s"]).into(),
+            }
+            stage
+        }));
+        let mut plan =
+            json!({ "stages": stages, "timeout": self.pick(&["1s", "2s"]), "toleratePercent": self.pick(&[0, 0, 50]) });
+        if self.one_in(4) {
+            plan["principals"] = json!([self.pick(&[ADMIN, ADMIN, "shared"])]);
+        }
+        plan
+    }
+}
