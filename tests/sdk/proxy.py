@@ -19,25 +19,28 @@ class Proxy:
         self.faults = 0
         """How often a fault has hit."""
         self.requests = b""
-        self._writers: set[StreamWriter] = set()
+        self._connections: dict[StreamWriter, asyncio.Task[None]] = {}
 
     async def listen(self) -> None:
-        self._server = await asyncio.start_server(self._serve, "127.0.0.1", 0)
+        self._server = await asyncio.start_server(self._accept, "127.0.0.1", 0)
         self.url = f"http://127.0.0.1:{self._server.sockets[0].getsockname()[1]}"
 
     def set(self, fault: Fault) -> None:
         self.fault = fault
         if fault == "down":
-            for writer in self._writers:
+            for writer in self._connections:
                 writer.close()
 
     def close(self) -> None:
         self._server.close()
-        self.set("down")
+        for task in self._connections.values():
+            task.cancel()
+
+    def _accept(self, reader: StreamReader, writer: StreamWriter) -> None:
+        self._connections[writer] = asyncio.create_task(self._serve(reader, writer))
 
     async def _serve(self, reader: StreamReader, writer: StreamWriter) -> None:
-        self._writers.add(writer)
-        with suppress(OSError, asyncio.CancelledError), closing(writer):
+        with suppress(OSError), closing(writer):
             if self.fault == "down":
                 self.faults += 1
                 return

@@ -1,6 +1,7 @@
 """How a process ends."""
 
 import signal
+import socket
 
 from ..processes import ended, until
 from ..trial import Trial, scenario
@@ -37,3 +38,14 @@ async def signals_still_end_the_process(t: Trial) -> None:
     client = await t.start_current()
     client.process.terminate()
     assert await ended(client.process) == -signal.SIGTERM
+
+
+@scenario("sdk")
+async def a_pending_handshake_does_not_hold_the_process(t: Trial) -> None:
+    # The system ignores handshakes while the queue of a port is full.
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+        t.env["CONFMAN_ADDRESS"] += f",127.0.0.1:{full.getsockname()[1]}"
+        client = await t.start_current(timeout="3600s")
+        t.fault("down")
+        await until("retries", t.faults, lambda count: count > 3)
+        assert await client.end("return") == 0

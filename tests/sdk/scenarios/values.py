@@ -39,7 +39,7 @@ async def values_are_typed_and_nested_like_a_file(t: Trial) -> None:
 async def a_selection_has_parents_and_no_children(t: Trial) -> None:
     await t.set("a+b&c", "${pool.size}", suffix="-base")
     await t.set("password", SECRET, suffix="/child", secret=True)
-    await t.cluster.call("PUT", f"namespaces/{t.namespace}", {"parents": [f"{t.namespace}-base"]})
+    await t.cluster.call("PUT", f"namespaces/{t.namespace}/-", {"parents": [f"{t.namespace}-base"]})
     assert await t.value() == {"pool": {"size": 1}, "a+b&c": "${pool.size}"}
     assert await t.value(own=True) == {"pool": {"size": 1}}
     assert await t.value(prefix="a+b&", resolve=True) == {"a+b&c": "1"}
@@ -63,7 +63,7 @@ async def a_misfit_keeps_the_last_good_value(t: Trial) -> None:
 async def a_deleted_namespace_keeps_the_last_value(t: Trial) -> None:
     client = await t.start_current(prefix="pool.")
     await t.cluster.call("DELETE", f"config/{t.namespace}/-/pool.size")
-    await t.cluster.call("DELETE", f"namespaces/{t.namespace}")
+    await t.cluster.call("DELETE", f"namespaces/{t.namespace}/-")
     assert not (await client.warns("not-found"))["current"]
     await t.resize(2)
     await until("the new namespace", client.ask, lambda it: it["current"] and it["value"] == {"pool": {"size": 2}})
@@ -99,7 +99,7 @@ async def secrets_are_in_no_error_report_or_cache(t: Trial) -> None:
 async def load_reads_all_pages_and_is_no_instance(t: Trial) -> None:
     many = {f"key{n}": n for n in range(1100)}
     (t.path / "many.json").write_text(json.dumps(many))
-    await t.cluster.command("import", t.path / "many.json", "--namespace", t.namespace)
+    await t.confman("import", "many.json", "--namespace", t.namespace, "--key", ADMIN)
     assert await t.value(load=True) == {"pool": {"size": 1}, **many}
     assert not (await t.cluster.call("GET", f"instances/{t.namespace}/-"))["items"]
     await t.fails("not-found", "mistyped", load=True, namespace="mistyped")

@@ -4,6 +4,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import type { Connection } from "./connection.js";
 import { ConfmanError, messageOf } from "./errors.js";
+import { limitHandshake } from "./handshakes.js";
 
 export interface Response {
   status: number;
@@ -26,6 +27,7 @@ export class Link {
   constructor(
     readonly connection: Connection,
     readonly address: string,
+    readonly isBackground = false,
   ) {
     this.#module = address.startsWith("https:") ? https : http;
     this.#agent = new this.#module.Agent({ keepAlive: true, ...connection.tls });
@@ -46,6 +48,7 @@ export class Link {
         response.on("end", () => resolve({ status, headers, text: Buffer.concat(chunks).toString() }));
       });
       request.on("socket", (socket) => socket.unref()).on("error", fail);
+      if (this.isBackground) request.on("socket", (socket) => limitHandshake(socket, request.host));
       request.end(JSON.stringify(body));
     });
   }

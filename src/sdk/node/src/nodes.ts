@@ -32,7 +32,7 @@ export class Nodes {
   }
 
   /** Reads from a node that a majority confirms. Unless it `insists`, it ends when each node has failed once. */
-  async search(read: Read, limitMs: number, { takesStale = false, insists = true } = {}): Promise<Update> {
+  async search(read: Read, limitMs: number, { isStart = false, insists = true } = {}): Promise<Update> {
     this.#dropLinks();
     const [hedgeMs, began] = [Math.min(HEDGE_MS, limitMs / 2 / this.order.length), performance.now()];
     const due = new Map(this.order.map((address, n) => [address, began + n * hedgeMs]));
@@ -42,7 +42,7 @@ export class Nodes {
       for (const [address, at] of due) {
         if (at > performance.now()) continue;
         due.delete(address);
-        this.#begin(address, (link) => confirmed(read, link, limitMs, takesStale));
+        this.#begin(address, (link) => confirmed(read, link, limitMs, isStart), isStart);
       }
       if (!this.#inbox.length) await this.pause(Math.min(deadline, ...due.values()) - performance.now());
       const { link, result } = this.#inbox.shift() ?? {};
@@ -111,8 +111,8 @@ export class Nodes {
     this.wake();
   }
 
-  #begin(address: string, work: Work): void {
-    const link = this.#links.get(address) ?? new Link(this.connection, address);
+  #begin(address: string, work: Work, isStart = false): void {
+    const link = this.#links.get(address) ?? new Link(this.connection, address, !isStart);
     this.#links.set(address, link);
     const done = (result: Result): void => {
       if (this.#links.get(address) !== link) return;

@@ -50,7 +50,7 @@ export class Reader<T> {
     const keepAlive = setInterval(() => {}, this.timeoutMs);
     try {
       const limitMs = this.timeoutMs * (hasCache ? share : 1);
-      const update = await this.nodes.search(read, limitMs, { takesStale: true, insists: !hasCache });
+      const update = await this.nodes.search(read, limitMs, { isStart: true, insists: !hasCache });
       if (update.source === "cluster") return update;
       const why = "no current node responds";
       // A cache of version 0.3.0 has no revision.

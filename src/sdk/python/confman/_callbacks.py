@@ -24,14 +24,18 @@ class Callbacks(Generic[T]):
         threading.Thread(target=self._run, args=[self._wakeups], name="confman-callbacks", daemon=True).start()
 
     def add(self, callback: Callable[[T], object]) -> Callable[[], None]:
-        token, loop = object(), None
+        token, loop, last = object(), None, self._get()
         with suppress(RuntimeError):
             loop = asyncio.get_running_loop()
-        self._all[token] = callback, loop
+
+        def call_if_new(value: T) -> object:
+            nonlocal last
+            return None if value is last else callback(last := value)
 
         def remove() -> None:
             self._all.pop(token, None)
 
+        self._all[token] = call_if_new, loop
         return remove
 
     def notify(self) -> None:
@@ -49,7 +53,8 @@ class Callbacks(Generic[T]):
                     with suppress(RuntimeError):
                         asyncio.run_coroutine_threadsafe(self._call_in_loop(token, callback), loop)
                 elif inspect.isawaitable(result := self._call(token, callback)):
-                    asyncio.run(self._finish(result))
+                    with suppress(asyncio.CancelledError):
+                        asyncio.run(self._finish(result))
 
     async def _call_in_loop(self, token: object, callback: Callable[[T], object]) -> None:
         if inspect.isawaitable(result := self._call(token, callback)):

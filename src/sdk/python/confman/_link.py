@@ -3,11 +3,11 @@
 import http.client
 import json
 import os
-import socket
 import threading
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from socket import SHUT_RDWR, socket
 from typing import Any
 
 from ._connection import Connection
@@ -84,7 +84,8 @@ class Link:
                 self._http.close()
             elif sock := self._http.sock:
                 # This wakes the thread, which closes the socket. The method of SSLSocket would switch TLS off first.
-                socket.socket.shutdown(sock, socket.SHUT_RDWR)
+                # gevent replaces both classes.
+                (socket if isinstance(sock, socket) else type(sock)).shutdown(sock, SHUT_RDWR)
 
     def abandon(self) -> None:
         """Closes a child's copy of the socket. It takes no lock, and does not disturb the parent."""

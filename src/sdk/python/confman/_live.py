@@ -133,7 +133,7 @@ class Live(Generic[T]):
         self._pid, self._fork_mark = os.getpid(), _process.fork_mark()
         self._fork_locks: dict[int, threading.Lock] = {}
 
-    def _follow_fork(self) -> None:
+    def _follow_fork(self, is_late: bool = True) -> None:
         """A child is a process of its own, with its own threads, locks and sockets."""
         if (pid := os.getpid()) == self._pid:
             return
@@ -141,6 +141,7 @@ class Live(Generic[T]):
             if pid != self._pid:
                 self._reader.nodes.abandon()
                 self._reader.nodes = Nodes(self._reader.nodes.connection)
+                self._is_connected &= not is_late
                 self._begin_process()
                 if not self._is_closed:
                     # The fork may have interrupted an update, so the child reads again.

@@ -12,7 +12,7 @@ MADV_WIPEONFORK = 18
 
 
 class View(Protocol):
-    def _follow_fork(self) -> None: ...
+    def _follow_fork(self, is_late: bool = True) -> None: ...
     def close(self, *, failed: bool | None = None) -> None: ...
 
 
@@ -53,7 +53,7 @@ def close_all() -> None:
 
 def after_fork() -> None:
     for view in list(views):
-        view._follow_fork()
+        view._follow_fork(is_late=False)
     # multiprocessing is about to drop all finalizers.
     if views and (util := sys.modules.get("multiprocessing.util")):
         util.register_after_fork(close_all, lambda close: util.Finalize(None, close, exitpriority=0))
