@@ -196,7 +196,7 @@ fn the_recipe_for_rust_follows_changes_through_a_failover() {
 
 /// These two move to the next node after an error.
 const PY_WATCHER: &str = r#"
-import itertools, logging, os, time, urllib.parse
+import itertools, logging, os, urllib.parse
 import consul
 
 def watch(prefix, apply):
@@ -212,7 +212,6 @@ def watch(prefix, apply):
                     apply({e["Key"].removeprefix(prefix): (e["Value"] or b"").decode() for e in entries or []})
         except (consul.ConsulException, OSError) as error:
             logging.warning("%s: %s", address, error)
-            time.sleep(1)
 
 watch("shop/", lambda settings: print(settings["greeting"], flush=True))
 "#;
