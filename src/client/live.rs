@@ -140,7 +140,7 @@ struct Handle(Arc<Shared>);
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.0.has_panicked.store(std::thread::panicking(), Ordering::Relaxed);
+        self.0.has_panicked.store(self.0.reporter.is_panicking(), Ordering::Relaxed);
     }
 }
 
@@ -218,11 +218,7 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
     /// `report` and continues, and the view keeps its value.
     pub async fn run(mut self, mut report: impl FnMut(LiveError)) {
         self.warnings.drain(..).for_each(&mut report);
-        loop {
-            let next = match select(pin!(self.feed.next(Duration::ZERO)), pin!(self.sender.closed())).await {
-                Either::Left((next, _)) => next,
-                Either::Right(_) => break,
-            };
+        while let Some(next) = self.next().await {
             let shown = next.as_ref().map_err(Clone::clone).and_then(|update| self.show(update));
             let Shared { reporter, is_current, .. } = &*self.shared;
             is_current.store(shown.is_ok() && self.feed.is_current() && !reporter.is_stuck(), Ordering::Relaxed);
@@ -235,6 +231,14 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
             self.feed.pause(UPDATE_PAUSE);
         }
         self.shared.reporter.ends(!self.shared.has_panicked.load(Ordering::Relaxed)).await;
+    }
+
+    /// `None` when all clones of the view are dropped.
+    async fn next(&mut self) -> Option<Result<Update, LiveError>> {
+        match select(pin!(self.feed.next(Duration::ZERO)), pin!(self.sender.closed())).await {
+            Either::Left((next, _)) => Some(next),
+            Either::Right(_) => None,
+        }
     }
 
     fn show(&mut self, update: &Update) -> Result<(), LiveError> {

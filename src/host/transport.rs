@@ -17,6 +17,11 @@ pub trait Transport: Send + Sync {
     fn instance(&self) -> Result<InstanceName, String> {
         Ok(InstanceName::default())
     }
+
+    /// Whether the caller is unwinding from a panic. Its last report is then no goodbye.
+    fn is_panicking(&self) -> bool {
+        false
+    }
 }
 
 /// The name and the labels of an instance.

@@ -172,6 +172,7 @@ impl Resource for ChangeRequest {
             "change.stage",
             "change.abort",
             "change.no-rollout",
+            "change.progress",
         ],
     };
 }

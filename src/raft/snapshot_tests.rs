@@ -1,9 +1,11 @@
 //! Snapshots with full disks, of damaged stores, and sent between nodes.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use openraft::RaftSnapshotBuilder;
 use openraft::network::{RaftNetworkFactory, RaftNetworkV2};
 use openraft::storage::RaftStateMachine;
@@ -14,11 +16,12 @@ use super::RaftHandle;
 use super::codec;
 use super::network::{ChunkResponse, Network, SnapshotChunk};
 use super::server::RaftServer;
-use super::state_machine::{StateMachine, as_raft_snapshot};
+use super::state_machine::{StateMachine, apply_entry, apply_log, as_raft_snapshot};
 use super::test_cluster::raft_settings;
-use super::types::{Payload, StoredMembership, Vote, raft_log_id};
+use super::types::{Payload, RaftEntry, StoredMembership, Vote, raft_log_id};
 use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, ApplySettings};
-use crate::base::{GroupId, LogId, NodeId, StorageId};
+use crate::base::limits::APPEND_BYTES;
+use crate::base::{GroupId, LogId, LogIndex, NodeId, RequestId, StorageId, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{BoxFuture, Direction};
 use crate::log::{LogEntry, SnapshotFile, SnapshotMeta, Snapshots, Wal, WalSettings};
@@ -51,9 +54,9 @@ fn entries(writes: u64) -> Vec<ApplyEntry> {
         let (namespace, key) = name();
         let value = format!("{index:01024}");
         let command = Command {
-            stamp: crate::base::WallTime(index),
+            stamp: WallTime(index),
             actor: "ann".into(),
-            request_id: crate::base::RequestId::parse("r").unwrap(),
+            request_id: RequestId::parse("r").unwrap(),
             write: Op::Set { namespace, key, content: Content::new(value, ValueType::String) }.into(),
         };
         ApplyPayload::Command(command.into())
@@ -442,8 +445,8 @@ fn append_of_term(term: u64, prev: Option<u64>, entries: Vec<(u64, usize)>, comm
             key: key.clone(),
             content: Content::new("v".repeat(bytes), ValueType::String),
         };
-        let request_id = crate::base::RequestId::parse("r").unwrap();
-        let command = Command { stamp: crate::base::WallTime(1), actor: "ann".into(), request_id, write: op.into() };
+        let request_id = RequestId::parse("r").unwrap();
+        let command = Command { stamp: WallTime(1), actor: "ann".into(), request_id, write: op.into() };
         let payload = codec::encode(&Payload::Normal(command.into()));
         codec::raft_entry(LogEntry { id: LogId::new(term, index), payload }).unwrap()
     };
@@ -494,4 +497,36 @@ async fn a_follower_with_a_full_disk_waits_and_still_knows_its_leader() {
     stalled.await.unwrap().unwrap();
     assert_eq!(storage.wal.synced(), Some(LogId::new(3, 1)));
     assert_eq!(fake.fatal_reason(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_replay_goes_on_from_a_snapshot_if_the_log_is_purged_meanwhile() {
+    let (fake, other) = (fake::host(), fake::host());
+    let old = storage(&fake).await;
+    let rebuilt = GroupStorage { apply: storage(&other).await.apply, ..old.clone() };
+    // Each command fills a read of the log.
+    let entry = |index: u64| {
+        let (namespace, key) = (Namespace::parse("n").unwrap(), Key::parse(&index.to_string()).unwrap());
+        let op = Op::Set { namespace, key, content: Content::new("x".repeat(APPEND_BYTES.get()), ValueType::String) };
+        let request_id = RequestId::parse("r").unwrap();
+        let command = Command { stamp: WallTime(0), actor: "ann".into(), request_id, write: op.into() };
+        let payload =
+            if index == 0 { Payload::Membership(Default::default()) } else { Payload::Normal(command.into()) };
+        RaftEntry { log_id: raft_log_id(LogId::new(1, index)), payload }
+    };
+    old.wal.append((0..=5).map(|index| codec::log_entry(&entry(index))).collect(), Box::new(Result::unwrap));
+    old.wal.wait_synced(LogIndex(5)).await.unwrap();
+    old.apply.apply((0..=4).map(entry).map(apply_entry).collect()).await.unwrap();
+
+    let mut replay = pin!(apply_log::<TokioRuntime>(&other.host, &rebuilt, LogIndex(5)));
+    while rebuilt.apply.status().applied.is_none() {
+        assert!(replay.as_mut().now_or_never().is_none());
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    build(&mut machine(&fake, &old)).await.unwrap();
+    old.wal.purge(LogId::new(1, 4)).await.unwrap();
+    assert!(rebuilt.apply.status().applied < Some(LogId::new(1, 3)));
+    replay.await.unwrap();
+    old.apply.apply(vec![apply_entry(entry(5))]).await.unwrap();
+    assert_eq!(rebuilt.apply.view().summary(), old.apply.view().summary());
 }

@@ -69,6 +69,10 @@ impl Transport for HttpTransport {
         super::instance::of_environment()
     }
 
+    fn is_panicking(&self) -> bool {
+        std::thread::panicking()
+    }
+
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
         let base = base.to_owned();
         Box::pin(async move { Ok(Box::new(HttpConnection::open(&base, None).await?) as Box<dyn Connection>) })
@@ -83,6 +87,10 @@ struct HttpsTransport(ClientTls);
 impl Transport for HttpsTransport {
     fn instance(&self) -> Result<InstanceName, String> {
         super::instance::of_environment()
+    }
+
+    fn is_panicking(&self) -> bool {
+        std::thread::panicking()
     }
 
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {

@@ -122,6 +122,19 @@ fn a_reviewed_change_as_the_page_says() {
 }
 
 #[test]
+fn a_bad_value_and_a_good_one_as_the_page_says() {
+    let Some(tried) = Tried::pages(&["src/docs/rollouts.md"], true) else { return };
+    tried.says("Reporting: 20 names, 20 processes, 1 principal");
+    tried.says("aborted: exit code 1");
+    let starts = tried.output.lines().filter(|line| line.starts_with("shop-") && !line.contains('\t'));
+    let starts = Vec::from_iter(starts.map(|line| line.rsplit_once(' ').expect("a time").0));
+    let canary = starts[0].split(' ').next().expect("a name");
+    assert_eq!(starts, [format!("{canary} 0"), format!("{canary} 10")]);
+    tried.says(&format!("is a draft: the canary {canary} rejected"));
+    tried.says("20 of 20 starts have the new value");
+}
+
+#[test]
 fn plans_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/plans.md"], true) else { return };
     let shown = include_str!("../../src/docs/plans.md").split("```\n").nth(2).expect("the output of the dry run");
@@ -268,7 +281,7 @@ fn missing() -> Option<String> {
     if !cfg!(target_os = "linux") {
         return Some("all of 127.0.0.0/8 is needed".to_owned());
     }
-    let tools = ["bash", "curl", "git", "jq", "openssl", "setsid"];
+    let tools = ["bash", "curl", "git", "jq", "openssl", "pkill", "setsid"];
     let absent = |tool: &&str| !Command::new("which").arg(tool).output().is_ok_and(|found| found.status.success());
     tools.iter().find(|tool| absent(tool)).map(|tool| format!("{tool} is not installed"))
 }

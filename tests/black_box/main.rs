@@ -3,6 +3,7 @@
 //! `CONFMAN_BIN` selects another binary than the one that cargo built. `kill_leader`, `pairs` and `race` have variables
 //! for more rounds. `scripts/tests black-box` runs the tests as `make test` does.
 
+mod app;
 mod backup;
 mod bench;
 mod catch_up;
@@ -48,6 +49,7 @@ mod released;
 mod reviews;
 mod roles;
 mod rolling;
+mod rollouts;
 mod run;
 mod serve;
 mod spring;

@@ -7,14 +7,15 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
 
 use confman::client::{Client, ClientConfig, LiveError};
 use confman::real::{cache_file, client_host};
 use confman::wire::ValueType;
 use tokio::time::timeout;
 
-use crate::cli::{addresses, confman, run};
+use crate::app::{App, Running};
+use crate::cli::run;
 use crate::client::{block_on, client};
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::browser::read_request;
@@ -24,72 +25,6 @@ use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, node, wait_for};
 const PATIENT: &str = "--timeout 15m";
 /// Without a usable cache, an outage is reported at the timeout.
 const HASTY: &str = "--timeout 300ms";
-
-/// Runs commands in a folder.
-struct App {
-    addresses: String,
-    folder: tempfile::TempDir,
-}
-
-impl App {
-    fn of(cluster: &Cluster) -> App {
-        App { addresses: addresses(cluster), folder: tempfile::tempdir().expect("a temporary folder") }
-    }
-
-    fn command(&self, words: &str) -> Command {
-        let mut command = confman(&self.addresses, ADMIN, &Vec::from_iter(words.split(' ')));
-        command.current_dir(&self.folder);
-        command
-    }
-
-    /// Returns standard output. Standard error must contain `note`.
-    #[track_caller]
-    fn says(&self, words: &str, code: i32, note: &str) -> String {
-        let output = self.command(words).output().expect("it runs");
-        let error = String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.code() == Some(code) && error.contains(note), "{words}: {}: {error}", output.status);
-        String::from_utf8(output.stdout).expect("text")
-    }
-
-    /// Starts a command whose output goes to the file `log`.
-    fn start(&self, words: &str, last: &str) -> Running {
-        let log = fs::File::create(self.folder.path().join("log")).expect("a file");
-        let mut command = self.command(words);
-        Running(command.arg(last).stdout(log.try_clone().expect("a handle")).stderr(log).spawn().expect("it runs"))
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.folder.path().join(name)).unwrap_or_default()
-    }
-
-    fn write(&self, name: &str, text: &str) {
-        fs::write(self.folder.path().join(name), text).expect("a file");
-    }
-
-    fn metadata(&self, name: &str) -> fs::Metadata {
-        fs::metadata(self.folder.path().join(name)).expect("a file")
-    }
-
-    fn wait_until_has(&self, name: &str, part: &str) {
-        wait_for(&format!("{part:?} in {name}"), || self.read(name).such_that(|text| text.contains(part)));
-    }
-}
-
-/// A process that is killed if a test fails.
-struct Running(Child);
-
-impl Running {
-    fn stop(mut self) -> Option<i32> {
-        node::signal(self.0.id(), libc::SIGTERM);
-        node::wait_end("confman", &mut self.0).code()
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
-}
 
 /// The address of a server that responds to all requests with this status.
 fn responding_with(status: u16) -> String {

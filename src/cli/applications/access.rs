@@ -28,6 +28,11 @@ impl Access {
         self.mode.is_some() || self.owner.is_some()
     }
 
+    /// The same with a default for `--mode`.
+    pub fn or_mode(&self, mode: Option<u32>) -> Access {
+        Access { mode: self.mode.or(mode), owner: self.owner }
+    }
+
     /// The permissions of the new file. `None` for the default of the process.
     pub fn mode(&self, old: Option<&Metadata>, readers: Readers) -> Option<u32> {
         // SAFETY: this accesses no memory of this process.

@@ -1,6 +1,7 @@
 //! `confman render`: keeps a file up to date with the entries of a namespace.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
 use std::process::Stdio;
@@ -109,8 +110,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     options.run_indefinitely(async |client| {
         let signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
         let (feed, needs_exec) = (source.feed(&client, *watch)?, staging::has_mark(out));
-        let (reporter, (unwritten, refused, checks)) = (feed.reporter().clone(), Default::default());
-        let mut renderer = Renderer { arguments, template, signals, reporter, unwritten, refused, needs_exec, checks };
+        let (reporter, (unwritten, refused, checks, published_mode)) = (feed.reporter().clone(), Default::default());
+        let mut renderer =
+            Renderer { arguments, template, signals, reporter, unwritten, refused, needs_exec, checks, published_mode };
         let ended = renderer.run(feed).await;
         renderer.end(matches!(ended, Ok(()) | Err(Stop::Signal(_)))).await;
         match ended {
@@ -153,6 +155,8 @@ struct Renderer<'a> {
     needs_exec: bool,
     /// Those of `--health`, from when the command has succeeded.
     checks: Option<Task>,
+    /// The permissions of the file before an overlay, whose secrets may restrict them.
+    published_mode: Option<u32>,
 }
 
 impl Renderer<'_> {
@@ -251,6 +255,8 @@ impl Renderer<'_> {
     async fn write(&mut self) -> Result<(), Stop> {
         let Arguments { out, access, check, exec, .. } = self.arguments;
         let Some((text, readers, mark)) = &self.unwritten.clone() else { return Ok(()) };
+        let access = &access.or_mode(self.published_mode.filter(|_| *readers == Readers::AsBefore));
+        let published_mode = self.published_mode.or(fs::metadata(out).ok().map(|old| old.mode() & 0o7777));
         let is_changed = !fs::read(out).is_ok_and(|old| old == text.as_bytes());
         if is_changed || !fs::metadata(out).is_ok_and(|old| access.matches(&old, *readers)) {
             let unwritable = |error| staging::unwritable(out, &error);
@@ -273,6 +279,7 @@ impl Renderer<'_> {
             self.reporter.continues(mark);
         }
         self.needs_exec |= is_changed;
+        self.published_mode = published_mode.filter(|_| mark.is_overlay());
         self.unwritten = None;
         Ok(())
     }

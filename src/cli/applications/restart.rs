@@ -256,23 +256,29 @@ pub(super) fn check_size(arguments: &Arguments, variables: &Variables) -> Result
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::{ClientConfig, Selection};
 
     #[test]
     fn delays_spread_over_the_splay() {
-        let seconds = (0..1000).map(|_| random_delay(Duration::from_secs(4)).as_secs());
+        let seconds = (0..1000).map(|_| random_delay(Some(Duration::from_secs(4))).as_secs());
         assert_eq!(std::collections::BTreeSet::from_iter(seconds), [0, 1, 2, 3].into());
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_delayed_restart_has_the_newest_variables_and_skips_a_reverted_change() {
         let variables = |value: &str| Variables::from([("A".to_owned(), value.to_owned())]);
+        let with = |value| Configuration { variables: variables(value), mark: Default::default() };
+        let client = Client::new(ClientConfig::new(["http://unused"]).unwrap(), crate::real::client_host().unwrap());
+        let selection = Selection { namespace: "app".to_owned(), prefix: String::new(), own: false, resolve: false };
+        let feed = Feed::new(&client, selection, None, false);
         let updates =
             stream::iter([(0, "typo"), (1, "old"), (20, "new"), (5, "newest")]).then(|(pause, value)| async move {
                 sleep(Duration::from_secs(pause)).await;
-                variables(value)
+                with(value)
             });
         let (mut updates, start) = (updates.chain(stream::pending()).boxed_local(), tokio::time::Instant::now());
-        let changed = changed_variables(&mut updates, &variables("old"), Duration::from_secs(10)).await;
-        assert_eq!((changed, start.elapsed().as_secs()), (variables("newest"), 31));
+        let changed =
+            changed_configuration(&mut updates, &mut with("old"), feed.reporter(), Duration::from_secs(10)).await;
+        assert_eq!((changed.variables, start.elapsed().as_secs()), (variables("newest"), 31));
     }
 }

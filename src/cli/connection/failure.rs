@@ -70,6 +70,13 @@ fn advice(error: &Error) -> Option<String> {
 fn advice_for(problem: &Problem) -> Option<String> {
     let member = |name: &str| problem.members.get(name)?.as_str();
     match problem.slug()? {
+        Slug::ChangeConflict if member("state") == Some("scheduled") => Some(
+            "If it is rolling out, `confman change abort` stops it, and `confman change advance` passes a stage".into(),
+        ),
+        // The text of nodes up to version 0.3.0, which can no longer change.
+        Slug::InvalidRequest if problem.detail.contains("unknown field `rollout`") => {
+            Some("The cluster is too old: rollouts need version 0.4.0".into())
+        }
         Slug::ChangeRequired => Some(format!(
             "Add --propose REASON to create a draft for review. In an emergency, an admin of {} can add --override \
              REASON. See `confman change --help`",

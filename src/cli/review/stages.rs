@@ -1,5 +1,7 @@
 //! The options that give a change or a policy its stages, and the stages as text.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::cli::Failure;
 use crate::client::Client;
 use crate::config::{format_duration, parse_duration};
@@ -11,7 +13,8 @@ pub(super) const OPTIONS: [&str; 4] = ["rollout", "rollout_timeout", "rollout_to
 #[derive(clap::Args, Default, PartialEq)]
 pub(in crate::cli) struct RolloutOptions {
     /// Roll out in stages, like 5%:5m,50%:10m. Each has a share of the instances, how long they must run the change, and
-    /// optional labels: 5%:5m:zone=a. A stage without a time waits for `change advance`. '' removes the stages.
+    /// optional labels: 5%:5m:zone=a:tier=web. A stage without a time waits for `change advance`.
+    /// '' removes the stages.
     #[arg(long, value_name = "STAGES", value_parser = stages, help_heading = "Rollout")]
     rollout: Option<Stages>,
     /// How long a stage may take beyond its time, before the rollout is aborted [default: 5m].
@@ -36,8 +39,7 @@ impl RolloutOptions {
     /// What is not given is taken from `old`.
     pub fn over(&self, old: Rollout) -> Rollout {
         let principals = if self.rollout_principal.is_empty() { &old.principals } else { &self.rollout_principal };
-        let principals =
-            std::collections::BTreeSet::from_iter(principals.iter().filter(|name| !name.is_empty()).cloned());
+        let principals = BTreeSet::from_iter(principals.iter().filter(|name| !name.is_empty()).cloned());
         Rollout {
             stages: self.rollout.clone().map_or(old.stages, |Stages(stages)| stages),
             timeout: self.rollout_timeout.clone().or(old.timeout),
@@ -81,7 +83,11 @@ fn stages(text: &str) -> Result<Stages, String> {
             Some((name, value)) => Ok((name.trim().to_owned(), value.trim().to_owned())),
             None => Err(format!("expected a label like zone=a, and found {part:?}")),
         };
-        Ok(RolloutStage { percent, bake, labels: parts.map(label).collect::<Result<_, _>>()? })
+        let (count, labels) = (parts.clone().count(), parts.map(label).collect::<Result<BTreeMap<_, _>, _>>()?);
+        if labels.len() < count {
+            return Err(format!("the stage {text:?} has a label twice. An instance must have all labels of a stage"));
+        }
+        Ok(RolloutStage { percent, bake, labels })
     };
     text.split(',').filter(|_| !text.is_empty()).map(stage).collect::<Result<_, _>>().map(Stages)
 }
@@ -110,8 +116,19 @@ mod tests {
         let read = |text| stages(text).map(|Stages(stages)| describe(&Rollout { stages, ..Rollout::default() }));
         assert_eq!(read("5 % : 300s :zone = a, 50%,100%:tier=web").unwrap(), "5%:5m:zone=a,50%,100%:tier=web");
         assert_eq!(read("").unwrap(), "");
-        for wrong in ["5:5m", "0%:5m", "101%", "2.5%:5m", "5%:5", "5%:0s", "5%:5m,", "5%:5m:zone", "5%:5m;50%:5m", " "]
-        {
+        for wrong in [
+            "5:5m",
+            "0%:5m",
+            "101%",
+            "2.5%:5m",
+            "5%:5",
+            "5%:0s",
+            "5%:5m,",
+            "5%:5m:zone",
+            "5%:a=1:a=2",
+            "5%:5m;50%:5m",
+            " ",
+        ] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
     }

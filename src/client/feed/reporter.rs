@@ -155,7 +155,11 @@ impl Reporter {
 
     /// The application gets other values. Whether they work is not known yet.
     pub fn starts(&self, mark: &Mark) {
-        self.change(|state, _| (state.held, state.verdict) = (mark.clone(), None));
+        self.change(|state, _| {
+            (state.held, state.verdict) = (mark.clone(), None);
+            // After an abort, the old tag would make it look current.
+            state.applied.take_if(|(old, _)| old.rollout != mark.rollout);
+        });
     }
 
     /// These entries give the application the values that it has.
@@ -213,6 +217,10 @@ impl Reporter {
     /// The last entries that were kept.
     pub fn usable(&self) -> Option<Update> {
         self.0.state.borrow().usable.clone()
+    }
+
+    pub(in crate::client) fn is_panicking(&self) -> bool {
+        self.0.client.inner.host.transport.is_panicking()
     }
 
     /// Sends the last report. Without one, the process counts as silent after a while.

@@ -149,6 +149,13 @@ groups:
         annotations:
           summary: "A change of {{ $labels.job }} still waits after its time"
           runbook: src/docs/monitoring.md#change-overdue
+      - alert: ConfmanInstancesRejecting
+        expr: sum by (job) (confman_instance_processes{status="rejected"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Applications reject the values that they get from {{ $labels.job }}"
+          runbook: src/docs/monitoring.md#instances-rejecting
       - alert: ConfmanHookFailing
         expr: max by (job, hook) (confman_hook_failures) > 0
         for: 15m

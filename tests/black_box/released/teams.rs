@@ -4,6 +4,7 @@ use confman::base::Level;
 use serde_json::json;
 
 use super::{Release, serve};
+use crate::app::App;
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::groups::{run, run_with};
 use crate::support::{Cluster, SuchThat, printed, wait_for};
@@ -24,6 +25,12 @@ fn what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features
     admin.send("PUT policies/prod", json!({ "schemas": { "size": { "maxLength": 1 } } })).expect(201);
     let hook = format!("hook set ci {}/token-of-the-channel --namespace prod --action key.*", cluster.url(1));
     run(&cluster, &hook);
+    let app = App::of(&cluster);
+    let _following = app.start("render -n prod --format env --watch --out", "out");
+    app.wait_until_has("out", "SIZE=1");
+    admin.put("base/size", "3");
+    app.wait_until_has("out", "SIZE=3");
+    admin.says("instances prod", 3, "too old");
     let change = admin.propose(draft(&[set("prod", "size", "2")]));
     run(&cluster, "group split base prod");
 
@@ -51,6 +58,8 @@ fn what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features
         run(&cluster, words);
     }
 
+    admin.apply("shop");
+    let rolling = admin.roll_out(&[set("shop", "pool", "1")]);
     let id = text(&change["id"]);
     for (words, part) in [
         ("history base password", "secret"),
@@ -60,6 +69,8 @@ fn what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features
         ("policy set prod", "prod"),
         (&hook, "updated"),
         ("hook show ci", "token-of-the-channel"),
+        ("change list", text(&rolling["id"])),
+        (&format!("change show {}", text(&rolling["id"])), "scheduled"),
         (&format!("change show {id}"), "prod/size"),
         (&format!("change publish {id}"), "published"),
     ] {

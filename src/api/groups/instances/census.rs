@@ -175,7 +175,8 @@ impl Groups {
     /// To be read after the census, so that a process that is ahead of this node hardly ever looks outdated.
     pub(crate) async fn targets<'a>(&self, census: &'a Census) -> Result<Targets<'a>, ReadError> {
         let reports = census.instances.values().flat_map(|processes| processes.0.values());
-        let selections = BTreeSet::from_iter(reports.filter(|it| it.is_fresh()).map(|it| &it.followed));
+        let selections =
+            BTreeSet::from_iter(reports.filter(|it| it.is_fresh() || it.has_crashed()).map(|it| &it.followed));
         let mut targets = Targets::default();
         for followed in selections {
             let mut position = self.position(&followed.namespace, &Wanted::default()).await?;
@@ -209,7 +210,7 @@ impl Groups {
                 _ => (InstanceStatus::Outdated, None),
             }
         };
-        let crashed = processes.0.values().filter(|report| report.is_fresh() && report.end == Some(End::Crash));
+        let crashed = processes.0.values().filter(|report| report.has_crashed());
         match processes.alive().map(judge).max_by_key(|(status, _)| *status) {
             // The successor of a crashed process has shown that the values work.
             Some(current @ (InstanceStatus::Current, _)) => current,

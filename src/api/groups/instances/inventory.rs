@@ -85,6 +85,12 @@ impl Report {
         self.is_fresh() && self.end.is_none()
     }
 
+    /// Whether its crash still counts. Values that it has never run do not become good while it stays dead.
+    pub fn has_crashed(&self) -> bool {
+        let has_run = |tag: &String| self.applied.as_ref().is_some_and(|it| it.tag == *tag);
+        self.end == Some(End::Crash) && (self.is_fresh() || self.rejected.as_ref().is_some_and(|it| !has_run(&it.tag)))
+    }
+
     /// An estimate of its memory.
     fn bytes(&self, ((namespace, InstanceId { name, principal }), process): &ProcessKey) -> usize {
         let labels = self.labels.iter().flat_map(|(name, value)| [name, value]);

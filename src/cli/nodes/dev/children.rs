@@ -150,6 +150,13 @@ fn spawn(node: &DevNode) -> io::Result<Child> {
     for setting in SETTINGS.iter().filter(|setting| setting.name != "log") {
         setting.variable().into_iter().for_each(|variable| _ = command.env_remove(variable));
     }
+    // Not in the file: the commands of older versions read it, and would refuse these settings.
+    if !fs::read_to_string(&node.config)?
+        .lines()
+        .any(|line| line.trim_start_matches([' ', '[']).starts_with("rollouts"))
+    {
+        command.envs([("CONFMAN_ROLLOUTS_LEADER_WAIT", "3s"), ("CONFMAN_ROLLOUTS_NODE_WAIT", "3s")]);
+    }
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
     // Its own process group: Ctrl-C reaches only `confman dev`, which then stops the nodes.
     command.process_group(0);

@@ -215,8 +215,8 @@ fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure>
     write_private(&folder.join("dev.json"), &text)
 }
 
-const LOCAL_SECTIONS: &str = "[rollouts]\nleaderWait = \"3s\"\nnodeWait = \"3s\"\n\n\
-     [hooks]\nallow = [\"127.0.0.0/8\", \"::1\"]\n\n[secrets]\nkeyFile = \"../master.key\"\n\n";
+const LOCAL_SECTIONS: &str =
+    "[hooks]\nallow = [\"127.0.0.0/8\", \"::1\"]\n\n[secrets]\nkeyFile = \"../master.key\"\n\n";
 
 const TLS_SECTIONS: &str = "\
 [http.tls]

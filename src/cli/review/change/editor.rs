@@ -30,6 +30,8 @@ pub(super) struct Sheet {
     text: String,
     /// The current entries. `None` if an entry does not exist.
     seen: BTreeMap<Name, Option<Entry>>,
+    /// The operations that name their labels. They go on doing so: a revert stays one only with the same operations.
+    labelled: BTreeSet<Name>,
     /// Comparisons of entries that the change does not write.
     conditions: Vec<Compare>,
     /// Whether the lines are current entries, and not the operations of a change.
@@ -53,7 +55,13 @@ impl Sheet {
     }
 
     fn empty(help: &str, is_new: bool) -> Sheet {
-        Sheet { text: format!("{FORMAT}{help}"), seen: BTreeMap::new(), conditions: Vec::new(), is_new }
+        Sheet {
+            text: format!("{FORMAT}{help}"),
+            seen: BTreeMap::new(),
+            labelled: BTreeSet::new(),
+            conditions: Vec::new(),
+            is_new,
+        }
     }
 
     pub fn text(&self) -> &str {
@@ -85,6 +93,9 @@ impl Sheet {
         if proposed.as_ref().is_some_and(|new| new.value.is_none()) {
             self.text += &format!("# The change sets this secret.\n{} {} keep\n", word(namespace), word(key));
             return;
+        }
+        if proposed.as_ref().is_some_and(|new| new.labels.is_some()) {
+            self.labelled.insert((namespace.clone(), key.clone()));
         }
         let kept = live.as_ref().and_then(|live| live.labels.clone());
         let proposed = proposed.clone().map(|new| SetRequest {
@@ -142,6 +153,7 @@ impl Sheet {
             if self.is_new && seen.is_some() && new == current.map(content) {
                 continue;
             }
+            let has_labels = self.labelled.contains(&name);
             let (namespace, key) = name;
             // A line that is added to a new change must not overwrite an entry that its author has not seen.
             if seen.is_some() || (self.is_new && new.is_some()) {
@@ -151,7 +163,7 @@ impl Sheet {
             txn.ops.push(match new {
                 Some(SetRequest { value, value_type, labels }) => {
                     let differ = labels.as_ref() != current.and_then(|entry| entry.labels.as_ref());
-                    let labels = differ.then(|| labels.unwrap_or_default());
+                    let labels = (differ || has_labels).then(|| labels.unwrap_or_default());
                     TxnOp::SetLabelled { namespace, key, value, value_type, labels }
                 }
                 None => TxnOp::Delete { namespace, key },

@@ -9,11 +9,13 @@ use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::output::{self, count, one_line};
 use crate::cli::review::stages;
 use crate::client::{ChangeStep, Client, Error};
-use crate::wire::{ChangeDetails, ChangeState, InstanceStatus, ReportingInstances};
+use crate::wire::{ChangeDetails, ChangeState, Instance, InstanceStatus, ReportingInstances};
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// The number of canaries that are named as the cause of an abort.
 const NAMED_MAX: usize = 10;
+/// Two missed polls. A short deadline passes before the nodes call a canary silent.
+const LATE_AFTER_MS: u64 = 10_000;
 
 #[derive(clap::Args)]
 pub(super) struct Publish {
@@ -126,7 +128,9 @@ pub(super) async fn culprits(client: &Client, ChangeDetails { change, .. }: &Cha
         return Vec::new();
     }
     let mut failed = client.canaries(&change.id).await.map(|list| list.items).unwrap_or_default();
-    failed.retain(|it| it.status >= InstanceStatus::Rejected && it.age_ms.is_some());
+    let is_late = |it: &&mut Instance| it.status < InstanceStatus::Rejected && it.age_ms > Some(LATE_AFTER_MS);
+    failed.iter_mut().filter(is_late).for_each(|it| it.status = InstanceStatus::Silent);
+    failed.retain(|it| matches!(it.status, InstanceStatus::Rejected | InstanceStatus::Silent) && it.age_ms.is_some());
     failed.sort_by_key(|it| it.status);
     let line = |it| {
         let why = rejection(it).map(|why| format!(" {why}")).unwrap_or_default();

@@ -61,7 +61,7 @@ impl<V: View> Transition<'_, V> {
         }
     }
 
-    pub(super) fn store(&mut self, subject: &Subject, created: bool) -> Result<Outcome, V::Error> {
+    fn store(&mut self, subject: &Subject, created: bool) -> Result<Outcome, V::Error> {
         let Subject { id, stored, change, annex, .. } = subject;
         self.remove_marks(subject);
         let open = ResourceId { kind: OpenChange::KIND.byte, ..id.clone() };

@@ -36,8 +36,8 @@ impl<V: View> Transition<'_, V> {
         let qualifier = qualifier.filter(|_| has_plan);
         if qualifier == Some(&Qualifier::NoInstances) {
             return refuse(Denial::change_conflict(
-                "no instance that would get the change reports, so no stage can pass. Start one, or publish with \
-                 --no-rollout (\"noRollout\":true)",
+                "no instance that would get the change reports, so no stage can pass. Start one that has the labels of \
+                 the first stage and an allowed principal, or publish with --no-rollout (\"noRollout\":true)",
             ));
         }
         let rollout = &mut subject.annex.rollout;
@@ -116,7 +116,9 @@ impl<V: View> Transition<'_, V> {
                         canaries.entry(id).and_modify(|known| *known = left_at);
                     }
                 }
-                return Ok(self.store(&subject, false)?);
+                let left = attempt.canaries.values().flat_map(|all| all.values().flatten()).count();
+                let deadline = attempt.progress.deadline.map(|time| format!(", deadline: {time}")).unwrap_or_default();
+                ("change.progress", Some(format!("{}{deadline}, left: {left}", subject.stage_text())))
             }
         };
         Ok(self.conclude(&subject, action, detail, &subject.change.draft.changed(), false)?)

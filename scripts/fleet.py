@@ -1,0 +1,119 @@
+"""Thousands of applications in one thread, for scripts/bench-fleet. Each follows the namespace `app` over one connection.
+
+They read every byte of a response, and parse only its beginning.
+"""
+
+import json
+import random
+import re
+import select
+import socket
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+LENGTH = re.compile(rb"content-length: (\d+)")
+VERSION = re.compile(rb"x-confman-version: (\S+)")
+MARK = re.compile(rb'"tag":"(\w+)"(?:,"rollout":"([^"]+)")?')
+POLL_SECONDS = 5
+
+
+@dataclass
+class Instance:
+    name: str
+    connection: socket.socket = field(init=False)
+    sequence: int = 0
+    # The tag of its entries, or their revision if it watches.
+    seen: str | None = None
+    rollout: str | None = None
+    since: float = 0
+    is_watching: bool = False
+    # The beginning of the response that is arriving, and the number of its missing bytes.
+    start: bytes = b""
+    missing: int = 0
+
+
+class Fleet:
+    """With `reports` false, the instances watch and read again, like the clients of version 0.3.0."""
+
+    def __init__(self, ports: list[int], request: Callable[..., bytes], reports: bool) -> None:
+        self.ports, self.request, self.reports = ports, request, reports
+        self.instances: dict[int, Instance] = {}
+        self.events, self.buffer = select.epoll(), bytearray(1 << 20)
+        self.deliveries = self.refusals = self.moves = 0
+
+    def close(self) -> None:
+        self.events.close()
+        for instance in self.instances.values():
+            instance.connection.close()
+
+    def grow(self, count: int) -> None:
+        """Spreads the starts over the time of a poll."""
+        for number in range(count):
+            self.connect(Instance(f"app-{number}"))
+            if number % 50 == 0:
+                self.run_for(50 * POLL_SECONDS / count)
+        self.run_until(lambda: self.deliveries >= count)
+
+    def run_for(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        self.run_until(lambda: time.monotonic() >= end)
+
+    def run_until(self, is_done: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + 120
+        while not is_done():
+            if time.monotonic() > deadline:
+                sys.exit(f"the instances do not get on: {self.deliveries} deliveries, {self.refusals} refusals")
+            for descriptor, _ in self.events.poll(0.01):
+                self.receive(self.instances[descriptor])
+
+    def connect(self, instance: Instance) -> None:
+        instance.connection = socket.create_connection(("127.0.0.1", random.choice(self.ports)))
+        self.instances[instance.connection.fileno()] = instance
+        self.events.register(instance.connection, select.EPOLLIN)
+        self.ask(instance)
+
+    def ask(self, it: Instance) -> None:
+        it.sequence, it.start, it.missing = it.sequence + 1, b"", 0
+        if self.reports:
+            applied = {"tag": it.seen, "rollout": it.rollout, "forMs": int((time.monotonic() - it.since) * 1000)}
+            report = {"name": it.name, "process": "1", "sequence": it.sequence, "labels": {"zone": "a"}}
+            body = json.dumps(report | ({"seen": it.seen, "applied": applied} if it.seen else {}))
+            path = f"instances/app?effective=true&wait={POLL_SECONDS}s"
+            it.connection.sendall(self.request("POST", path, "Content-Type: application/json\r\n", body))
+        elif it.is_watching:
+            it.connection.sendall(self.request("GET", f"watch?namespace=app&effective=true&from={it.seen}&wait=5m"))
+        else:
+            it.connection.sendall(self.request("GET", "config/app?effective=true&limit=1000"))
+
+    def receive(self, it: Instance) -> None:
+        try:
+            if not (count := it.connection.recv_into(self.buffer)):
+                raise ConnectionError
+            if not it.start:
+                it.start = bytes(self.buffer[: min(count, 1000)])
+                length = LENGTH.search(it.start)
+                it.missing = it.start.index(b"\r\n\r\n") + 4 + (int(length[1]) if length else 0)
+            it.missing -= count
+            if not it.missing:
+                self.take(it)
+                self.ask(it)
+        except ConnectionError:
+            del self.instances[it.connection.fileno()]
+            it.connection.close()
+            self.moves += 1
+            self.connect(it)
+
+    def take(self, it: Instance) -> None:
+        if not it.start.startswith(b"HTTP/1.1 200"):
+            self.refusals += not it.start.startswith(b"HTTP/1.1 204")
+        elif it.is_watching:
+            it.is_watching = False
+        else:
+            mark = (MARK if self.reports else VERSION).search(it.start) or sys.exit(f"unexpected response: {it.start!r}")
+            rollout = mark[2].decode() if mark.lastindex == 2 else None
+            if not rollout or rollout != it.rollout:
+                it.since = time.monotonic()
+            it.seen, it.rollout, it.is_watching = mark[1].decode(), rollout, not self.reports
+            self.deliveries += 1
