@@ -77,10 +77,11 @@ class Fleet:
     def ask(self, it: Instance) -> None:
         it.sequence, it.start, it.missing = it.sequence + 1, b"", 0
         if self.reports:
-            applied = {"tag": it.seen, "rollout": it.rollout, "forMs": int((time.monotonic() - it.since) * 1000)}
+            applied = {"tag": it.seen, "forMs": int((time.monotonic() - it.since) * 1000)}
+            applied |= {"rollout": it.rollout} if it.rollout else {}
             report = {"name": it.name, "process": "1", "sequence": it.sequence, "labels": {"zone": "a"}}
             body = json.dumps(report | ({"seen": it.seen, "applied": applied} if it.seen else {}))
-            path = f"instances/app?effective=true&wait={POLL_SECONDS}s"
+            path = f"instances/app?effective=true&delta=true&wait={POLL_SECONDS}s"
             it.connection.sendall(self.request("POST", path, "Content-Type: application/json\r\n", body))
         elif it.is_watching:
             it.connection.sendall(self.request("GET", f"watch?namespace=app&effective=true&from={it.seen}&wait=5m"))
@@ -106,7 +107,9 @@ class Fleet:
             self.connect(it)
 
     def take(self, it: Instance) -> None:
-        if not it.start.startswith(b"HTTP/1.1 200"):
+        if it.start.startswith(b"HTTP/1.1 4"):
+            sys.exit(f"unexpected response: {it.start!r}")
+        elif not it.start.startswith(b"HTTP/1.1 200"):
             self.refusals += not it.start.startswith(b"HTTP/1.1 204")
         elif it.is_watching:
             it.is_watching = False

@@ -12,7 +12,7 @@ mod reporter;
 mod start;
 
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
@@ -26,7 +26,7 @@ use super::staleness::age_text;
 use super::{Client, Error, Staleness};
 use crate::base::{Monotonic, WallTime};
 use crate::host::{CacheFile, Clock, InstanceName, until};
-use crate::wire::{Entry, Slug};
+use crate::wire::{Entry, InstanceValues, Slug};
 
 /// If the changes do not stop, the entries are read after this time.
 const QUIET_PERIOD_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -105,6 +105,8 @@ pub struct Feed {
     reporter: Reporter,
     /// From when on a read tries a poll first. `None` if the feed does not report.
     polls_from: Option<Monotonic>,
+    /// The last complete response to a poll.
+    base: Mutex<Option<Arc<InstanceValues>>>,
     /// The revision of the last read. Without it, the next step is a read.
     position: Option<String>,
     /// The pause before the next step.
@@ -142,6 +144,7 @@ impl Feed {
             selection,
             cache,
             polls_from: None,
+            base: Mutex::default(),
             position: None,
             pause: None,
             reported: None,

@@ -79,7 +79,13 @@ impl Client {
                     self.inner.pool.close(response.node());
                     stale.push(response);
                 }
-                Some(Attempt::Retry(retry)) => retries.push(retry),
+                Some(Attempt::Retry(retry)) => {
+                    // Behind a load balancer, the same connection would lead to the same node.
+                    if !call.long_poll.is_zero() {
+                        self.inner.pool.close(&first);
+                    }
+                    retries.push(retry);
+                }
                 // A second transfer would share the thin link with the first one.
                 None if operation.has_progress.swap(false, Ordering::Relaxed) => continue,
                 None if !call.long_poll.is_zero() => self.inner.pool.close(&first),

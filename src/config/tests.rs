@@ -256,13 +256,13 @@ fn an_unknown_setting_lists_the_allowed_ones() {
         &GOOD.replace("dataDir", "data_dir"),
         expect![[r#"
             node.toml:1: `dataDir` is missing: it must be the folder for this node's log, snapshots and store
-            node.toml:3: `data_dir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, hooks, secrets, tracing, auth)"#]],
+            node.toml:3: `data_dir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, rollouts, hooks, secrets, tracing, auth)"#]],
     );
     refused(
         &format!("{GOOD}[raft]\nhartbeat = \"1s\"\n[htp]\n"),
         expect![[r#"
             node.toml:15: `raft.hartbeat` is not a setting; did you mean `heartbeat`? (allowed in [raft]: heartbeat, electionTimeoutMin, electionTimeoutMax, appendEntriesMax, logEntriesKept)
-            node.toml:16: `htp` is not a setting; did you mean `http`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, hooks, secrets, tracing, auth)"#]],
+            node.toml:16: `htp` is not a setting; did you mean `http`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, rollouts, hooks, secrets, tracing, auth)"#]],
     );
     refused(
         &GOOD.replace("role =", "rights = 1\nrole ="),
@@ -510,6 +510,8 @@ fn effective_settings_have_their_source_and_no_secrets() {
         protocols.consul = "on" # default
         protocols.spring = "on" # default
         protocols.springSources = "all" # default
+        rollouts.leaderWait = "30s" # default
+        rollouts.nodeWait = "30s" # default
         tracing.samplePercent = 100 # default
         auth.apiKeys = { name = "ops", principal = "ops", role = "admin", (secret) } # node.toml:10"#]]
     .assert_eq(&lines);
@@ -552,7 +554,7 @@ fn errors_of_variables_and_flags_are_listed_with_those_of_the_file() {
     ];
     let error = load_with(&GOOD.replace("dataDir", "datadir"), &environment, &[("log", "inof"), ("dataDir", "x")]);
     expect![[r#"
-        node.toml:3: `datadir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, hooks, secrets, tracing, auth)
+        node.toml:3: `datadir` is not a setting; did you mean `dataDir`? (allowed at the top level: cluster, node, dataDir, log, http, peer, members, raft, storage, history, upgrade, requests, monitoring, protocols, rollouts, hooks, secrets, tracing, auth)
         --log: `log` is "inof": it must be a level (error, warn, info, debug, trace), or levels by module, like "info,confman::raft=debug"
         CONFMAN_HTTP_IDEL_TIMEOUT: unknown setting; did you mean CONFMAN_HTTP_IDLE_TIMEOUT?
         CONFMAN_HTTP_LISTEN: `http.listen` is "7400": it must be host and port, like "127.0.0.1:7400"

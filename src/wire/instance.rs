@@ -115,6 +115,10 @@ pub struct InstanceValues {
     pub error: Option<String>,
     /// In the byte order of their keys.
     pub items: Vec<Entry>,
+    /// Only after `delta=true`. Then `items` has only what differs from those of `seen`, and these keys are gone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub removed: Option<Vec<String>>,
     /// With an overlay: the published entries that it replaces or deletes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]

@@ -130,7 +130,7 @@ fn a_bad_value_and_a_good_one_as_the_page_says() {
     let starts = Vec::from_iter(starts.map(|line| line.rsplit_once(' ').expect("a time").0));
     let canary = starts[0].split(' ').next().expect("a name");
     assert_eq!(starts, [format!("{canary} 0"), format!("{canary} 10")]);
-    tried.says(&format!("is a draft: the canary {canary} rejected"));
+    tried.says(&format!("is a draft: the rollout was aborted at stage 1 of 2: the canary {canary} rejected pool.size"));
     tried.says("20 of 20 starts have the new value");
 }
 

@@ -30,7 +30,7 @@ impl User<'_> {
     /// Reads the entries of the instance `one`, and reports that it runs them.
     pub fn apply(&self, path: &str) -> Value {
         let values = self.poll(path, json!({})).expect(200).json();
-        self.poll(path, json!({ "applied": { "tag": values["tag"], "rollout": values["rollout"], "forMs": 0 } }));
+        self.poll(path, json!({ "applied": { "tag": values["tag"], "forMs": 0 } })).expect(200);
         values
     }
 
@@ -147,4 +147,21 @@ fn reports_are_checked_and_cost_no_log_entry() {
     // This report has been overtaken.
     assert_eq!(reader.apply("prod")["revision"], values["revision"]);
     admin.says("instances prod", 0, "\n1 left\n");
+}
+
+#[test]
+fn a_delta_has_only_what_has_changed_for_its_own_reader() {
+    let cluster = one_node();
+    let admin = User::admin(&cluster);
+    for entry in ["prod/a", "prod/b", "prod/c", "other/a"] {
+        admin.put(entry, "1");
+    }
+    let seen = json!({ "seen": admin.apply("prod?delta=true")["tag"] });
+    admin.put("prod/b", "2");
+    run(&cluster, "delete prod c");
+    let get = |path| admin.poll(path, seen.clone()).json();
+    let all = ["prod?delta=true", "prod", "other?delta=true"]
+        .map(get)
+        .map(|it| format!("{} {}", pairs(&it["items"]), it["removed"]));
+    assert_eq!(all, [r#"b=2 ["c"]"#, "a=1 b=2 null", "a=1 null"]);
 }

@@ -52,6 +52,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
             namespace: (*parts.first()?).to_owned(),
             prefix: http.parameter("prefix").unwrap_or_default().to_owned(),
             is_required: http.parameter("required") == Some("true"),
+            takes_delta: http.parameter("delta") == Some("true"),
             report: http.body.clone(),
         }),
         method => Op::Write(http.write(method, resource, &parts)?),

@@ -194,6 +194,7 @@ pub enum Read {
         namespace: String,
         prefix: String,
         is_required: bool,
+        takes_delta: bool,
         report: Value,
     },
     Instances(String),

@@ -17,7 +17,7 @@ pub const ROLLOUT_KINDS: &[Kind] = &[
     // It is a read with a body, and becomes a POST when it is complete. It never applies its entries.
     ("poll", 1, |d| {
         let plain = Plain::get(d.of("instances")).asking("prefix", d.prefix()).asking("wait", ["100ms"]);
-        let plain = plain.asking("effective", [!d.one_in(4)]).asking("required", [d.one_in(2)]);
+        let plain = plain.asking("effective", [!d.one_in(4)]).asking("required", [d.one_in(2)]).asking("delta", [true]);
         Plain { body: Some(json!({ "name": d.pick(&["app0", "laptop", "laptop"]), "process": d.id })), ..plain }
     }),
 ];

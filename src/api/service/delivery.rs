@@ -8,12 +8,19 @@ use bytes::Bytes;
 use super::references::{self, BrokenReference, Resolved};
 use crate::api::groups::instances::{Followed, Layer, Offer};
 use crate::api::{Disclosure, Hidden, Refusal};
-use crate::base::LogId;
+use crate::base::{LogId, sha256};
 use crate::model::Key;
 use crate::wire::{Entry, InstanceValues};
 
+/// Estimates of the memory of [`Digests`] with their key, and of each item besides its key.
+const DIGESTS_BYTES: usize = 2048;
+const DIGEST_BYTES: usize = 96;
+
 /// A response that many polls share: JSON, and the revision in it.
 pub(in crate::api) struct Body(Result<Mutex<(LogId, Bytes)>, Unreadable>);
+
+/// The items of a tag, without their values.
+pub(in crate::api) struct Digests(BTreeMap<String, [u8; 32]>);
 
 /// Why a selection has no entries to deliver.
 #[derive(Clone)]
@@ -40,8 +47,7 @@ struct Shown {
 }
 
 impl Order {
-    /// The body, with its size.
-    pub fn fill(&self, offer: &Offer, disclosure: &Disclosure) -> Result<(Body, usize), Refusal> {
+    pub fn fill(&self, offer: &Offer, disclosure: &Disclosure) -> Result<Result<InstanceValues, Unreadable>, Refusal> {
         let published = match &offer.published {
             None => Err(Unreadable::TooLarge),
             Some(_) if self.is_required && !offer.position.stamp.exists => Err(Unreadable::NoNamespace),
@@ -51,12 +57,10 @@ impl Order {
             // An overlay may be the repair of entries that cannot be read.
             (Some(overlaid), published) => self.with_overlay(self.show(&overlaid, disclosure)?, published.ok()),
             (None, Ok(published)) => published.into(),
-            (None, Err(why)) => return Ok((Body(Err(why)), 0)),
+            (None, Err(why)) => return Ok(Err(why)),
         };
         (values.revision, values.tag) = (offer.position.revision.to_string(), self.tag.clone());
-        let json = Bytes::from(serde_json::to_vec(&values).expect("wire shapes are plain data with string keys"));
-        let bytes = json.len();
-        Ok((Body(Ok(Mutex::new((offer.position.revision, json)))), bytes))
+        Ok(Ok(values))
     }
 
     fn with_overlay(&self, overlaid: Result<Shown, BrokenReference>, published: Option<Shown>) -> InstanceValues {
@@ -104,7 +108,33 @@ impl From<Shown> for InstanceValues {
     }
 }
 
+impl Digests {
+    /// With its size. `None` if a secret is withheld: its key may have been lost since a client got this tag.
+    pub(super) fn of(values: &InstanceValues) -> Option<(Digests, usize)> {
+        let all = values.items.iter().map(|entry| (entry.key.clone(), sha256(&[&json(entry)])));
+        let bytes = DIGESTS_BYTES + values.items.iter().map(|entry| entry.key.len() + DIGEST_BYTES).sum::<usize>();
+        values.withheld.is_empty().then(|| (Digests(all.collect()), bytes))
+    }
+
+    /// Leaves out of its own values what the client has.
+    pub(super) fn reduce(&self, values: &mut InstanceValues, seen: &Digests) {
+        values.items.retain(|entry| self.0.get(&entry.key) != seen.0.get(&entry.key));
+        values.removed = Some(seen.0.keys().filter(|key| !self.0.contains_key(*key)).cloned().collect());
+    }
+}
+
+fn json(value: &impl serde::Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("wire shapes are plain data with string keys")
+}
+
 impl Body {
+    /// With its size.
+    pub(super) fn of(values: Result<InstanceValues, Unreadable>, revision: LogId) -> (Body, usize) {
+        let json = values.map(|values| Bytes::from(json(&values)));
+        let bytes = json.as_ref().map_or(0, Bytes::len);
+        (Body(json.map(|json| Mutex::new((revision, json)))), bytes)
+    }
+
     /// The JSON with this revision, or with a later one that has the same stamp.
     pub(super) fn at(&self, revision: &mut LogId) -> Result<Bytes, Unreadable> {
         let (own, json) =

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,7 +15,7 @@ use crate::client::exchange::X_CONFMAN_VERSION;
 use crate::client::operations::{found, json, parse};
 use crate::client::{Error, Refusal, path};
 use crate::host::until;
-use crate::wire::{InstanceReport, InstanceValues, Slug};
+use crate::wire::{Entry, InstanceReport, InstanceValues, Slug};
 
 /// How long a node may hold a poll. Only then can the client notice that the node is frozen.
 const LONG_POLL: Duration = Duration::from_secs(5);
@@ -30,9 +31,14 @@ enum Polled {
     Changed(Box<Listing>),
 }
 
-pub(super) fn call(selection: &Selection, report: &InstanceReport, wait: Duration) -> Result<Call, Error> {
+pub(super) fn call(
+    selection: &Selection,
+    report: &InstanceReport,
+    wait: Duration,
+    takes_delta: bool,
+) -> Result<Call, Error> {
     let (Selection { namespace, prefix, own, resolve }, time) = (selection, format!("{}ms", wait.as_millis()));
-    let flags = [("effective", !own), ("resolve", *resolve), ("required", true)].into_iter();
+    let flags = [("effective", !own), ("resolve", *resolve), ("required", true), ("delta", takes_delta)].into_iter();
     let mut query = vec![("wait", time.as_str()), ("prefix", prefix)];
     query.extend(flags.filter_map(|(name, is_set)| is_set.then_some((name, "true"))));
     query.retain(|(_, value)| !value.is_empty());
@@ -82,11 +88,15 @@ impl Feed {
 
     async fn poll(&self, seen: Option<&str>, wait: Duration, confirmation: Confirmation) -> Result<Polled, Error> {
         let end = self.clock().now().after(wait);
+        let base = self.base().clone().filter(|base| Some(&*base.tag) == seen);
         let response = loop {
             let (report, outdated) = self.reporter.next_report();
             let report = InstanceReport { seen: seen.map(str::to_owned), ..report };
             // A report that keeps changing must not hold the feed at a frozen node.
-            let call = Call { confirmation, ..call(&self.selection, &report, end.since(self.clock().now()))? };
+            let call = Call {
+                confirmation,
+                ..call(&self.selection, &report, end.since(self.clock().now()), seen.is_none() || base.is_some())?
+            };
             if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await {
                 break response;
             }
@@ -97,11 +107,24 @@ impl Feed {
             Ok(response) if response.status() == StatusCode::NO_CONTENT => {
                 return Ok(Polled::Unchanged { is_stale: staleness.is_some() });
             }
-            Ok(response) => self.listing_of(parse(&response, false)?).await?,
+            Ok(response) => self.listing_of(self.completed(parse(&response, false)?, base.as_deref())).await?,
             Err(Error::Refused(refusal)) if is_unsupported(&refusal) => return Ok(Polled::Unsupported),
             Err(error) => self.unreadable(error, revision)?,
         };
         Ok(Polled::Changed(Box::new(Listing { staleness, ..listing })))
+    }
+
+    fn base(&self) -> MutexGuard<'_, Option<Arc<InstanceValues>>> {
+        self.base.lock().expect("no holder of this lock can panic")
+    }
+
+    /// Adds the items that a delta has left out, and keeps the result for the next one.
+    fn completed(&self, mut values: InstanceValues, base: Option<&InstanceValues>) -> InstanceValues {
+        if let Some((removed, base)) = values.removed.take().zip(base) {
+            values.items = patched(&base.items, &values.items, &removed);
+        }
+        *self.base() = values.withheld.is_empty().then(|| Arc::new(values.clone()));
+        values
     }
 
     /// A refusal with a tag is about the entries, and the feed waits for their next change.
@@ -116,7 +139,8 @@ impl Feed {
     }
 
     async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
-        let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag } = values;
+        let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag, .. } =
+            values;
         let (key, incomplete) = (withheld.into_iter().next(), |key| format!("the secret {key} is withheld"));
         let problem = match &key {
             None => None,
@@ -129,14 +153,19 @@ impl Feed {
             }),
         };
         let published = published_tag.map(|tag| {
-            let mut all = BTreeMap::from_iter(items.iter().chain(published.iter().flatten()).map(|it| (&it.key, it)));
-            added.iter().flatten().for_each(|key| _ = all.remove(key));
+            let entries = patched(&items, &published.unwrap_or_default(), &added.unwrap_or_default());
             let mark = Mark { tag, revision: revision.clone(), ..Mark::default() };
-            Box::new(Update { entries: all.into_values().cloned().collect(), mark, ..Update::default() })
+            Box::new(Update { entries, mark, ..Update::default() })
         });
         let update = Update { entries: items, mark: Mark { tag, revision, rollout, key }, published, origin: None };
         Ok(Listing { update, problem, ..Listing::default() })
     }
+}
+
+fn patched(old: &[Entry], new: &[Entry], removed: &[String]) -> Vec<Entry> {
+    let mut all = BTreeMap::from_iter(old.iter().chain(new).map(|it| (&it.key, it)));
+    removed.iter().for_each(|key| _ = all.remove(key));
+    all.into_values().cloned().collect()
 }
 
 fn version(response: &Response<Bytes>) -> Option<String> {

@@ -227,7 +227,7 @@ impl Reporter {
     pub async fn ends(&self, is_clean: bool) {
         let Some(seen) = self.seen() else { return };
         let report = InstanceReport { seen: Some(seen), leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
-        if let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO) {
+        if let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) {
             let _ =
                 self.0.client.exchange(&Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call }).await;
         }

@@ -18,6 +18,11 @@ fn slow(index: u64, response_ms: u64) -> Node {
     Node { response_ms, ..current(index) }
 }
 
+/// Each case on a cluster that has polls, and on an older one.
+fn on_both<T: Copy>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = (bool, T)> {
+    cases.into_iter().flat_map(|case| [(true, case), (false, case)])
+}
+
 /// Starts a live view in a new process, which ends at once.
 async fn start(links: &Links, cache: &Arc<MemoryFile>, nodes: &[Node]) -> String {
     links.set(nodes);
@@ -67,8 +72,8 @@ async fn without_a_current_node_a_read_takes_the_newest_data_and_says_so() {
 
 #[tokio::test(start_paused = true)]
 async fn a_start_takes_a_current_node_or_else_the_newer_of_cache_and_node() {
-    for age in [None, MINUTE_MS] {
-        let (links, cache) = (Links::to(&[]), Arc::default());
+    for (has_polls, age) in on_both([None, MINUTE_MS]) {
+        let (links, cache) = (Links::to(&[]).with_polls(has_polls), Arc::default());
         for (nodes, expected) in [
             ([cut_off(1, age), current(5)], "current 5"),
             ([cut_off(1, age), slow(6, 200)], "current 6"),
@@ -101,8 +106,9 @@ async fn a_cache_of_version_0_3_is_compared_by_its_entries() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_cluster_renews_the_cache_from_the_second_start_on() {
-    for (other, response_ms) in [(silent(), 900), (silent(), 3000), (cut_off(1, MINUTE_MS), 3000)] {
-        let (links, cache) = (Links::to(&[]), Arc::default());
+    for (has_polls, (other, response_ms)) in on_both([(silent(), 900), (silent(), 3000), (cut_off(1, MINUTE_MS), 3000)])
+    {
+        let (links, cache) = (Links::to(&[]).with_polls(has_polls), Arc::default());
         start(&links, &cache, &[current(1)]).await;
         for (index, expected) in [(2, "old 1"), (3, "current 3"), (4, "current 4"), (5, "current 5")] {
             assert_eq!(start(&links, &cache, &[other, slow(index, response_ms)]).await, expected);
@@ -148,8 +154,8 @@ async fn the_timeout_for_connecting_grows_on_a_slow_link() {
 async fn a_view_is_current_within_10_s_after_its_node_is_cut_off() {
     let faults = [silent(), cut_off(1, None), cut_off(1, MINUTE_MS)];
     for (first, second) in faults.into_iter().flat_map(|first| faults.map(|second| (first, second))) {
-        for (cut_at_ms, change_after_s) in [(100, 0), (100, 9), (3900, 0), (4100, 0), (4100, 9)] {
-            let links = Links::to(&[current(1); 5]);
+        for (has_polls, (cut_at_ms, change_after_s)) in on_both([(100, 0), (100, 9), (3900, 0), (4100, 0), (4100, 9)]) {
+            let links = Links::to(&[current(1); 5]).with_polls(has_polls);
             let balanced = ClientConfig::new(["balancer:1"]).unwrap();
             let mut views = Vec::new();
             for config in [links.config(), links.config().with_timeout(900 * SECOND), balanced] {
@@ -170,8 +176,8 @@ async fn a_view_is_current_within_10_s_after_its_node_is_cut_off() {
 #[tokio::test(start_paused = true)]
 async fn a_view_without_a_current_node_says_so_within_30_s_and_recovers() {
     for fault in [silent(), cut_off(1, None), cut_off(1, MINUTE_MS)] {
-        for (nodes, timeout_s) in [(1, 10), (3, 10), (1, 900), (3, 900)] {
-            let links = Links::to(&vec![current(1); nodes]);
+        for (has_polls, (nodes, timeout_s)) in on_both([(1, 10), (3, 10), (1, 900), (3, 900)]) {
+            let links = Links::to(&vec![current(1); nodes]).with_polls(has_polls);
             let client = links.client_with(links.config().with_timeout(timeout_s * SECOND));
             let (view, updates) = client.live::<Values>("n").start().await.unwrap();
             let (sender, reports) = std::sync::mpsc::channel();

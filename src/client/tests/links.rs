@@ -22,6 +22,9 @@ pub struct Node {
     pub body_s: u64,
 }
 
+/// A node that has polls ends them this long after it was cut off.
+const NOTICED_AFTER: Duration = Duration::from_secs(3);
+
 pub fn current(index: u64) -> Node {
     Node { index, ..Node::default() }
 }
@@ -39,11 +42,22 @@ pub struct Links {
     nodes: Arc<Mutex<Vec<Node>>>,
     pub requests: Arc<AtomicU64>,
     host: Arc<fake::FakeHost>,
+    /// Without them, a live view watches and reads.
+    has_polls: bool,
 }
 
 impl Links {
     pub fn to(nodes: &[Node]) -> Links {
-        Links { nodes: Arc::new(Mutex::new(nodes.to_vec())), requests: Arc::default(), host: Arc::new(fake::host()) }
+        Links {
+            nodes: Arc::new(Mutex::new(nodes.to_vec())),
+            requests: Arc::default(),
+            host: Arc::new(fake::host()),
+            has_polls: true,
+        }
+    }
+
+    pub fn with_polls(self, has_polls: bool) -> Links {
+        Links { has_polls, ..self }
     }
 
     pub fn set(&self, nodes: &[Node]) {
@@ -102,12 +116,22 @@ impl Link {
                 .ok()
         };
         sleep(Duration::from_millis(self.reach().await.response_ms)).await;
+        let report: Option<serde_json::Value> = serde_json::from_slice(request.body()).ok();
+        if report.is_some() && !self.links.has_polls {
+            return Response::builder().status(404).body(Bytes::new()).unwrap();
+        }
         if self.reach().await.is_cut_off && request.headers().contains_key("x-confman-consistency") {
             sleep(Duration::from_millis(number("timeout=").unwrap())).await;
             return answer("503", &request, &Net::default());
         }
-        let (from, end) = (number("from=1%3A"), Instant::now() + Duration::from_millis(number("wait=").unwrap_or(0)));
+        let seen = report.and_then(|report| report["seen"].as_str()?.parse().ok());
+        let (from, end) =
+            (number("from=1%3A").or(seen), Instant::now() + Duration::from_millis(number("wait=").unwrap_or(0)));
         while Instant::now() < end && Some(self.reach().await.index) <= from {
+            if seen.is_some() && self.reach().await.is_cut_off {
+                sleep(NOTICED_AFTER).await;
+                return answer("503", &request, &Net::default());
+            }
             sleep(Duration::from_millis(50)).await;
         }
         for _ in 0..self.reach().await.body_s * 10 {
@@ -126,9 +150,13 @@ impl Link {
             "/api/v1/config/n" => {
                 json!({"items": [entry], "revision": revision, "pagination": {"limit": 1, "hasMore": false}})
             }
+            "/api/v1/instances/n" => {
+                json!({"items": [entry], "revision": revision, "tag": node.index.to_string(), "withheld": []})
+            }
             _ => entry,
         };
-        let response = Response::builder().header("x-confman-version", revision);
+        let status = if seen == Some(node.index) { 204 } else { 200 };
+        let response = Response::builder().status(status).header("x-confman-version", revision);
         let response = node.stale_ms.into_iter().fold(response, |it, age| it.header("x-confman-stale-ms", age));
         response.body(body.to_string().into()).unwrap()
     }

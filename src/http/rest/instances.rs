@@ -49,6 +49,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             EFFECTIVE,
             RESOLVE,
             list::REQUIRED,
+            in_query("delta", forms::flag, "Allows a response with only the changes since `seen`: see `removed`."),
         ],
         body: &[json::<InstanceReport>()],
         answers: &[answer(200, "The entries.", &[json::<InstanceValues>()]), answer(204, "Nothing has changed.", &[])],
@@ -137,7 +138,8 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
     };
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));
-    Ok((Poll { id, process, followed, is_required: call.query.is_true(list::REQUIRED.name)?, seen, deadline }, report))
+    let (is_required, takes_delta) = (call.query.is_true(list::REQUIRED.name)?, call.query.is_true("delta")?);
+    Ok((Poll { id, process, followed, is_required, takes_delta, seen, deadline }, report))
 }
 
 pub(super) fn revision(text: &str) -> Result<LogId, Problem> {

@@ -155,6 +155,11 @@ fn every_endpoint_stays_within_the_grants() {
         POST /api/v1/changes/{id}/revert: 403 404 404 403 404
         POST /api/v1/changes/{id}/reject: 403 404 404 403 404
         POST /api/v1/changes/{id}/comments: 403 404 404 403 404
+        GET /api/v1/changes/{id}/instances: 409 409 409 409 409
+        POST /api/v1/changes/{id}/advance: 403 403 404 403 404
+        POST /api/v1/changes/{id}/abort: 403 404 404 403 404
+        POST /api/v1/instances/{namespace}: 409 409 409 409 409
+        GET /api/v1/instances/{namespace}: 409 409 409 409 409
         GET /api/v1/policies: 200 200 200 200 200
         GET /api/v1/policies/{namespace}: 404 404 404 404 404
         PUT /api/v1/policies/{namespace}: 403 403 409 403 409

@@ -74,6 +74,11 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         POST /api/v1/changes/{id}/revert [401, 401, 403, 404]
         POST /api/v1/changes/{id}/reject [401, 401, 403, 404]
         POST /api/v1/changes/{id}/comments [401, 401, 403, 404]
+        GET /api/v1/changes/{id}/instances [401, 401, 409, 409]
+        POST /api/v1/changes/{id}/advance [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/abort [401, 401, 403, 404]
+        POST /api/v1/instances/a [401, 401, 409, 409]
+        GET /api/v1/instances/a [401, 401, 409, 409]
         GET /api/v1/policies [401, 401, 200, 200]
         GET /api/v1/policies/a [401, 401, 404, 404]
         PUT /api/v1/policies/a [401, 401, 403, 409]
@@ -166,6 +171,10 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/changes/{id}/revert POST
         /api/v1/changes/{id}/reject POST
         /api/v1/changes/{id}/comments POST
+        /api/v1/changes/{id}/instances GET, HEAD
+        /api/v1/changes/{id}/advance POST
+        /api/v1/changes/{id}/abort POST
+        /api/v1/instances/{namespace} POST, GET, HEAD
         /api/v1/policies GET, HEAD
         /api/v1/policies/{namespace} GET, HEAD, PUT, DELETE
         /api/v1/policies/{namespace}/check GET, HEAD

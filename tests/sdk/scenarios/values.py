@@ -60,6 +60,15 @@ async def a_misfit_keeps_the_last_good_value(t: Trial) -> None:
 
 
 @scenario()
+async def a_change_keeps_the_other_entries(t: Trial) -> None:
+    await t.set("gone", "1")
+    client = await t.start_current()
+    await t.cluster.call("DELETE", f"config/{t.namespace}/-/gone")
+    await t.set("new", "2")
+    await until("both changes", client.ask, lambda it: it["value"] == {"pool": {"size": 1}, "new": "2"})
+
+
+@scenario()
 async def a_deleted_namespace_keeps_the_last_value(t: Trial) -> None:
     client = await t.start_current(prefix="pool.")
     await t.cluster.call("DELETE", f"config/{t.namespace}/-/pool.size")

@@ -53,7 +53,7 @@ impl State {
 
 impl Reading<'_> {
     pub(in crate::model) fn check_poll(&mut self, read: &Read, cut: &Cut) -> Result<(), String> {
-        let Read::Poll { namespace, prefix, is_required, report } = read else { unreachable!("{read:?}") };
+        let Read::Poll { namespace, prefix, is_required, takes_delta, report } = read else { unreachable!("{read:?}") };
         let (state, told, sources) = (self.state, self.told, self.sources(namespace, cut));
         let see = |all: Entries| {
             let shown = Entries::from_iter(
@@ -67,7 +67,7 @@ impl Reading<'_> {
         let must_have_it =
             self.request.is_linearizable || report["seen"].is_string() || told.body["rollout"].is_string();
         let canary = json!([namespace, report["name"], self.caller.principal]);
-        let expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it) {
+        let mut expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it) {
             None if !exists => Expected::absent(),
             None => Expected::ok(json!({ "items": Vec::from_iter(published.values()), "withheld": withheld })),
             Some((rollout, entries)) => {
@@ -84,6 +84,13 @@ impl Reading<'_> {
         let first = self.learned.tagged.entry(text(tag).to_owned()).or_insert_with(|| expected.body.clone());
         if *first != expected.body || !tag.is_string() || (told.status != 204 && *tag == report["seen"]) {
             return Err(format!("the tag {tag} was seen, or has stood for other entries than {}", expected.body));
+        }
+        let base = self.learned.tagged.get(text(&report["seen"])).map(|base| items(&base["items"]));
+        if let Some(base) = base.filter(|_| *takes_delta && told.body["removed"].is_array()) {
+            let all = items(&expected.body["items"]).to_vec();
+            let removed = base.iter().map(|it| it["key"].clone()).filter(|key| all.iter().all(|it| it["key"] != *key));
+            expected = expected.with("removed", removed.collect());
+            expected = expected.with("items", all.into_iter().filter(|it| !base.contains(it)).collect());
         }
         match (told.status.as_u16(), expected.status) {
             (204, _) => Ok(()),

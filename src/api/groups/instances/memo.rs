@@ -1,4 +1,4 @@
-//! Results that many polls need at the same moment. One of them does the work, and the result is soon dropped.
+//! Results that many polls need at the same moment. One of them does the work.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -63,6 +63,12 @@ impl<T> Memo<T> {
             Ok(Arc::new(made))
         };
         result.get_or_try_init(fill).await.cloned()
+    }
+
+    /// The result for a key, if it is still there.
+    pub fn find(&self, key: &impl Serialize) -> Option<Arc<T>> {
+        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
+        self.slots().by_key.get(&key)?.result.get().cloned()
     }
 
     pub(super) fn expire(&self, now: Monotonic) {

@@ -28,7 +28,7 @@ use self::memo::Memo;
 pub(crate) use self::offers::Followed;
 pub(in crate::api) use self::offers::{Layer, Offer};
 use super::Groups;
-use crate::api::service::delivery::Body;
+use crate::api::service::delivery::{Body, Digests};
 use crate::base::Monotonic;
 use crate::config::RolloutWaits;
 use crate::metrics;
@@ -40,6 +40,8 @@ pub(in crate::api) struct InstanceTable {
     pub waits: waits::Waits,
     offers: Memo<Offer>,
     pub bodies: Memo<Body>,
+    /// Of the tags that clients may have. They stay until their space is needed.
+    pub digests: Memo<Digests>,
     /// With the time from which the node takes reports.
     settings: OnceLock<(RolloutWaits, Monotonic)>,
     aborted: AtomicU64,

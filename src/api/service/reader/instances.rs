@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use super::{Reader, Refusal};
 use crate::api::groups::instances::{Census, CensusQuery, Followed, Health, InstanceKey, Offer, Report};
-use crate::api::service::delivery::{Body, Order, Unreadable};
+use crate::api::service::delivery::{Body, Digests, Order, Unreadable};
 use crate::api::{Age, ReadError, Wanted};
 use crate::base::{GroupId, Level, LogId, Monotonic, sha256};
 use crate::model::{InstanceId, Namespace};
@@ -19,6 +19,8 @@ pub(crate) struct Poll {
     pub process: String,
     pub followed: Followed,
     pub is_required: bool,
+    /// Whether it still has the items of `seen`, and will keep the next ones.
+    pub takes_delta: bool,
     pub seen: Option<String>,
     pub deadline: Monotonic,
 }
@@ -110,7 +112,7 @@ impl Reader<'_> {
                         tag,
                         published_tag,
                     };
-                    let json = Box::pin(self.body(&poll.id.principal, &order, offer)).await?.at(&mut position.revision);
+                    let json = Box::pin(self.body(poll, &order, offer)).await?.at(&mut position.revision);
                     return Ok(Polled { revision: position.revision, age, news: Some((order.tag, json)) });
                 }
             }
@@ -134,13 +136,30 @@ impl Reader<'_> {
     }
 
     /// Each principal has its own, so that the log shows who has read a secret.
-    async fn body(&self, principal: &str, order: &Order, offer: Arc<Offer>) -> Result<Arc<Body>, Refusal> {
-        let (host, key) = (self.groups.host(), (order, offer.position.stamp, principal, self.rights()));
+    async fn body(&self, poll: &Poll, order: &Order, offer: Arc<Offer>) -> Result<Arc<Body>, Refusal> {
+        let (host, table) = (self.groups.host(), self.groups.instance_table());
+        // A tag of another reader or selection must not reveal its keys.
+        let (reader, now) = ((&poll.id.principal, self.rights(), &poll.followed), host.clock.now());
+        let seen = poll.seen.as_ref().filter(|_| poll.takes_delta).and_then(|tag| table.digests.find(&(tag, reader)));
+        let key = (order, offer.position.stamp, reader, poll.takes_delta, seen.as_ref().and(poll.seen.as_ref()));
         let fill = || async {
-            let (order, disclosure) = (order.clone(), self.disclosure().await?);
-            host.compute(offer.bytes(), move || order.fill(&offer, &disclosure)).await
+            let (own, disclosure, takes_delta) = (order.clone(), self.disclosure().await?, poll.takes_delta);
+            let bytes = offer.bytes();
+            let encode = move || {
+                let mut values = own.fill(&offer, &disclosure)?;
+                let digests = values.as_ref().ok().filter(|_| takes_delta).and_then(Digests::of);
+                if let (Ok(values), Some((digests, _)), Some(seen)) = (&mut values, &digests, &seen) {
+                    digests.reduce(values, seen);
+                }
+                Ok::<_, Refusal>((Body::of(values, offer.position.revision), digests))
+            };
+            let (body, digests) = host.compute(bytes, encode).await?;
+            if let Some(digests) = digests {
+                table.digests.get(&(&order.tag, reader), now, || async { Ok::<_, Refusal>(digests) }).await?;
+            }
+            Ok(body)
         };
-        self.groups.instance_table().bodies.get(&key, host.clock.now(), fill).await
+        table.bodies.get(&key, now, fill).await
     }
 
     /// The revision that was read, and a page of the instances of a namespace.

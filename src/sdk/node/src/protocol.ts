@@ -30,7 +30,7 @@ export interface Update {
 /** The members of polls, pages and problems. */
 type Body = Partial<
   Record<"revision" | "tag" | "rollout" | "publishedTag" | "error" | "type" | "detail", string> &
-    Record<"withheld" | "added" | "keys", string[]> &
+    Record<"withheld" | "added" | "removed" | "keys", string[]> &
     Record<"items" | "published", Entry[]> & { pagination: { nextCursor?: string } }
 >;
 
@@ -41,27 +41,35 @@ export function isNewer(one: Update, other: Update): boolean {
   return rank(one) > rank(other);
 }
 
-/** Returns nothing if nothing has changed. */
+/** Returns nothing if nothing has changed. `seen` is the update whose tag the report has. */
 export async function poll(
   link: Link,
   selection: Selection,
   query: Query,
   report: object,
+  seen?: Update,
 ): Promise<Update | undefined> {
-  const response = await link.request(pathOf("instances", selection, query), report);
+  const delta = seen?.problem ? "" : "true";
+  const response = await link.request(pathOf("instances", selection, { ...query, delta }), report);
   if (response.headers["x-confman-stale-ms"] && query.minVersion) {
     throw new ConfmanError("unavailable", `${link.address}: its data is stale`);
   }
   if (response.status === 204) return undefined;
   const body = bodyOf(response);
   const update = { ...updateOf(link, selection, response, body, "tag" in body), tag: body.tag, rollout: body.rollout };
+  if (seen && body.removed) update.entries = patched([...seen.entries, ...update.entries], body.removed);
   if (body.publishedTag) {
-    const all = new Map([...update.entries, ...(body.published ?? [])].map((entry) => [entry.key, entry]));
-    body.added?.forEach((key) => all.delete(key));
-    const entries = [...all.values()].sort((one, other) => Buffer.from(one.key).compare(Buffer.from(other.key)));
+    const entries = patched([...update.entries, ...(body.published ?? [])], body.added ?? []);
     update.published = { entries, revision: update.revision, source: "cluster", tag: body.publishedTag };
   }
   return update;
+}
+
+/** The last entry of each key wins. */
+function patched(entries: Entry[], removed: string[]): Entry[] {
+  const all = new Map(entries.map((entry) => [entry.key, entry]));
+  removed.forEach((key) => all.delete(key));
+  return [...all.values()].sort((one, other) => Buffer.from(one.key).compare(Buffer.from(other.key)));
 }
 
 /** Reads the published entries, and reports nothing. All pages have the revision of the first one. */

@@ -116,8 +116,9 @@ export class View<T> implements Live<T> {
   readonly #read: Read = (link, query) => poll(link, this.#reader.selection, query, this.#report());
 
   readonly #wait = (link: Link): Promise<Update | undefined> => {
-    const { tag: seen, revision: minVersion } = this.#state.seen;
-    return poll(link, this.#reader.selection, { wait: `${LONG_POLL_MS}ms`, minVersion }, { ...this.#report(), seen });
+    const { seen } = this.#state;
+    const query = { wait: `${LONG_POLL_MS}ms`, minVersion: seen.revision };
+    return poll(link, this.#reader.selection, query, { ...this.#report(), seen: seen.tag }, seen);
   };
 
   #report(): object {

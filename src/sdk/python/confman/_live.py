@@ -186,7 +186,7 @@ class Live(Generic[T]):
     def _wait(self, link: Link) -> Update | None:
         seen = self._state.seen
         query = {"wait": f"{LONG_POLL_S}s", "minVersion": seen.revision}
-        return poll(link, self._reader.selection, query, {**self._report(), "seen": seen.tag}, FROZEN_S)
+        return poll(link, self._reader.selection, query, {**self._report(), "seen": seen.tag}, FROZEN_S, seen)
 
     def _report(self) -> dict[str, object]:
         return {**self._identity, "process": self._process, "sequence": next(self._sequence), **self._state.report()}

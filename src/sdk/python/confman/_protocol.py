@@ -43,8 +43,11 @@ class Update:
         return self.rollout or self.tag
 
 
-def poll(link: Link, selection: Selection, query: Query, report: object, idle_s: float) -> Update | None:
-    """Returns None if nothing has changed."""
+def poll(
+    link: Link, selection: Selection, query: Query, report: object, idle_s: float, seen: Update | None = None
+) -> Update | None:
+    """Returns None if nothing has changed. `seen` is the update whose tag the report has."""
+    query = query if seen and seen.problem else {**query, "delta": "true"}
     response = link.request(path("instances", selection, query), report, idle_s)
     if "X-Confman-Stale-Ms" in response.headers and "minVersion" in query:
         raise ConfmanError("unavailable", f"{link.address}: its data is stale")
@@ -52,11 +55,18 @@ def poll(link: Link, selection: Selection, query: Query, report: object, idle_s:
         return None
     update, body = update_of(link, selection, response, "tag" in response.body), response.body
     update.tag, update.rollout = body["tag"], body.get("rollout")
+    if seen and "removed" in body:
+        update.entries = patched(seen.entries + update.entries, body["removed"])
     if "publishedTag" in body:
-        entries = {entry["key"]: entry for entry in update.entries + body.get("published", [])}
-        keys = sorted(entries.keys() - body.get("added", []))
-        update.published = Update([entries[key] for key in keys], update.revision, body["publishedTag"])
+        entries = patched(update.entries + body.get("published", []), body.get("added", []))
+        update.published = Update(entries, update.revision, body["publishedTag"])
     return update
+
+
+def patched(entries: list[Entry], removed: list[str]) -> list[Entry]:
+    """The last entry of each key wins."""
+    by_key = {entry["key"]: entry for entry in entries}
+    return [by_key[key] for key in sorted(by_key.keys() - removed)]
 
 
 def read_list(link: Link, selection: Selection, query: Query, idle_s: float) -> Update:
