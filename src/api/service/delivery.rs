@@ -8,13 +8,16 @@ use bytes::Bytes;
 use super::references::{self, BrokenReference, Resolved};
 use crate::api::groups::instances::{Followed, Layer, Offer};
 use crate::api::{Disclosure, Hidden, Refusal};
+use crate::base::limits::limits;
 use crate::base::{LogId, sha256};
 use crate::model::Key;
 use crate::wire::{Entry, InstanceValues};
 
-/// Estimates of the memory of [`Digests`] with their key, and of each item besides its key.
-const DIGESTS_BYTES: usize = 2048;
-const DIGEST_BYTES: usize = 96;
+limits! {
+    /// Estimates of the memory of [`Digests`] with their key, and of each item besides its key.
+    DIGESTS_BYTES: usize = 2048;
+    DIGEST_BYTES: usize = 96;
+}
 
 /// A response that many polls share: JSON, and the revision in it.
 pub(in crate::api) struct Body(Result<Mutex<(LogId, Bytes)>, Unreadable>);
@@ -112,7 +115,8 @@ impl Digests {
     /// With its size. `None` if a secret is withheld: its key may have been lost since a client got this tag.
     pub(super) fn of(values: &InstanceValues) -> Option<(Digests, usize)> {
         let all = values.items.iter().map(|entry| (entry.key.clone(), sha256(&[&json(entry)])));
-        let bytes = DIGESTS_BYTES + values.items.iter().map(|entry| entry.key.len() + DIGEST_BYTES).sum::<usize>();
+        let bytes =
+            DIGESTS_BYTES.get() + values.items.iter().map(|entry| entry.key.len() + DIGEST_BYTES.get()).sum::<usize>();
         values.withheld.is_empty().then(|| (Digests(all.collect()), bytes))
     }
 

@@ -105,7 +105,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -943,6 +943,8 @@ export interface components {
             published?: components["schemas"]["Entry"][];
             /** @description With an overlay: the tag of the published entries. Absent if they are incomplete or cannot be read. */
             publishedTag?: string;
+            /** @description Only after `delta=true`. Then `items` has only what differs from those of `seen`, and these keys are gone. */
+            removed?: string[];
             revision: components["schemas"]["Revision"];
             /** @description Only if `items` have the overlay of a rolling change: the revision that has started it. */
             rollout?: components["schemas"]["Revision"];

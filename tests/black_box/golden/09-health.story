@@ -84,6 +84,9 @@ The metrics of a node are for those who have a key.
 < confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge
 < confman_quota_used_ratio gauge
+< confman_instance_processes gauge
+< confman_instance_reports_dropped_total counter
+< confman_rollouts_aborted_total counter
 < confman_alarms gauge
 < http_server_request_duration_seconds histogram
 < confman_requests_refused_total counter
