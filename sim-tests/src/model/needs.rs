@@ -100,7 +100,9 @@ impl Model {
         };
 
         // The upgrade may have been finished without this node.
-        let is_new = request.level() > 1 || matches!(read, Read::Resource(_) | Read::Resources { .. });
+        let is_new = request.level() > 1
+            || matches!(read, Read::Resource(_) | Read::Resources { .. })
+            || (request.is_effective && matches!(read, Read::Audit { .. }));
         let mut asks = is_new && self.executions.level_raised.is_none_or(|raised| raised.index.0 > known);
         // A read over several groups waits until the log time of each has passed a common time.
         asks |= request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);

@@ -36,13 +36,15 @@ impl Course {
         let team = Team::new(scan.cluster.clone(), self.laws.clone(), self.schedule.workload.clone(), Arc::default());
         team.end();
         let programs = Vec::from_iter((50..).take(INSTANCES).map(|n| Arc::new(Program::steady(n, FLEET, &team))));
-        let tasks = Vec::from_iter(programs.iter().map(|program| spawn(program.clone().runs())));
         let (fleet, rng) = (
             Fleet { scan, programs, is_calm: self.schedule.liveness.is_none() },
             &mut stream(self.schedule.seed, FLEET),
         );
         let value = [GOOD, FATAL, REFUSED].choose(rng).expect("there are choices");
-        if let Err((law, what)) = fleet.gets(value).await {
+        // A process that fails to start without the namespace would be listed for half a minute.
+        let created = fleet.write(Plain::set(&format!("{FLEET}/k"), "1")).await;
+        let tasks = Vec::from_iter(fleet.programs.iter().map(|program| spawn(program.clone().runs())));
+        if let Err((law, what)) = created.and(fleet.gets(value).await) {
             self.laws.judge(elapsed(), law, Err(format!("a rollout of the value {value}: {what}")));
         }
         tasks.iter().for_each(|task| task.abort());
@@ -110,7 +112,6 @@ impl Fleet<'_> {
     }
 
     async fn gets(&self, value: &str) -> Result<(), Broken> {
-        self.write(Plain::set(&format!("{FLEET}/k"), "1")).await?;
         let is_current = |list: &Value| (0..INSTANCES).all(|n| list["items"][n]["status"] == "current");
         self.until(&Plain::get(format!("/api/v1/instances/{FLEET}")), "all are current", is_current).await?;
         // One canary of a good change leaves.

@@ -1115,6 +1115,8 @@ export interface components {
             masterKeys?: string[];
             node: components["schemas"]["NodeId"];
         };
+        /** @enum {string} */
+        OnStale: "redirect";
         /**
          * @description At most 256 bytes of UTF-8.
          * @example payments@example.org

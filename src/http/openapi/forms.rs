@@ -56,6 +56,7 @@ pub(super) fn all() -> Vec<Form> {
         form("Owner", &["owner"], limited("payments@example.org", OWNER_BYTES_MAX)),
         form("EntryVersion", &["version"], number("The number of writes to the entry since it was created, from 1.")),
         form("NodeId", &["node", "id", "leader"], number("The id of a node.")),
+        form("OnStale", &[], one_of(&["redirect"])),
         form("Url", &["url", "leader"], url()),
         form("Hash", &["previousHash", "hash", "lastHash"], hexadecimal("", HASH)),
         form("Digest", &["oldDigest", "newDigest", "digest"], hexadecimal("sha256:", HASH)),
@@ -80,6 +81,11 @@ const REVISIONS: &[&str] = &[
     "publishedRevision",
     "rollout",
 ];
+
+/// With a name, so that a generated client has one type for it, and not one for each operation.
+pub(in crate::http) fn on_stale() -> Value {
+    reference("OnStale")
+}
 
 fn revision() -> Value {
     let mut revision = version();

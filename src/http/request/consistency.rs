@@ -36,7 +36,7 @@ pub(crate) const PARAMETERS: &[Parameter] = &[
         "How long the read may wait for what it must see, like `500ms` or `3s`. At most, and by default, \
          `requests.readTimeout`.",
     ),
-    in_query("onStale", || one_of(&["redirect"]), "After that time, redirect to the leader (307) instead of 503."),
+    in_query("onStale", forms::on_stale, "After that time, redirect to the leader (307) instead of 503."),
     HOP,
     in_header("X-Confman-Consistency", || one_of(MODES), "Like `consistency`."),
     in_header("X-Confman-Min-Version", forms::version, "Like `minVersion`."),

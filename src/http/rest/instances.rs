@@ -32,6 +32,8 @@ limits! {
     WAIT: Duration = Duration::from_secs(5);
     /// After a longer one, the process would count as silent.
     WAIT_MAX: Duration = Duration::from_secs(25);
+    /// Long waits end at a multiple of this. Waking a thread for a single poll costs more than the poll.
+    WAIT_STEP: Duration = Duration::from_millis(50);
 }
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
@@ -138,6 +140,7 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
     };
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));
+    let deadline = if wait < WAIT.get() / 2 { deadline } else { deadline.next_multiple(WAIT_STEP.get()) };
     let (is_required, takes_delta) = (call.query.is_true(list::REQUIRED.name)?, call.query.is_true("delta")?);
     Ok((Poll { id, process, followed, is_required, takes_delta, seen, deadline }, report))
 }

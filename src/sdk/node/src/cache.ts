@@ -65,7 +65,8 @@ export class Cache {
       // The rest of the message is the random name of the temporary file.
       return new ConfmanError("cache", `the cache cannot be written: ${this.file}: ${messageOf(error).split(",")[0]}`);
     }
-    const why = `the cache cannot be used in an outage, because it leaves out the secrets ${withheld.join(", ")}`;
+    const names = withheld.join(", ");
+    const why = `the cache cannot be used in an outage, because it leaves out the secrets ${names}. Set cacheSecrets`;
     return withheld.length ? new ConfmanError("cache", why) : undefined;
   }
 

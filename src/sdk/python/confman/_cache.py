@@ -63,7 +63,8 @@ class Cache:
             )
         except OSError as error:
             return ConfmanError("cache", f"the cache cannot be written: {self.file}: {error.strerror or error}")
-        why = f"the cache cannot be used in an outage, because it leaves out the secrets {', '.join(sorted(withheld))}"
+        names = ", ".join(sorted(withheld))
+        why = f"the cache cannot be used in an outage, because it leaves out the secrets {names}. Set cache_secrets"
         return ConfmanError("cache", why) if withheld else None
 
     def _replace(self, data: bytes) -> None:
