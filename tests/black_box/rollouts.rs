@@ -106,8 +106,7 @@ fn a_policy_names_stages_and_principals_and_blocks_no_repair() {
     assert_eq!(pairs(&laptop.apply("prod")["items"]), "pool=1");
     writer.says(&format!("change advance {id}"), 3, "publisher");
     shop.says(&format!("change abort {id} --reason no"), 3, "writer");
-    let stranger =
-        User::with(&cluster, json!({ "name": "other", "grants": [{ "role": "admin", "namespace": "other" }] }));
+    let stranger = User::with(&cluster, json!({ "name": "other", "grants": [{ "role": "admin", "prefix": "other" }] }));
     for (request, body) in [
         (format!("GET changes/{id}/instances"), Value::Null),
         (format!("POST changes/{id}/abort"), json!({ "reason": "no" })),

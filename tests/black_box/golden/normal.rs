@@ -103,6 +103,7 @@ impl Names {
                     line.replace(id, &self.name("change ", id))
                 }
                 "ticket" => line.replace(value.trim_matches(['"', ',']), "<ticket>"),
+                "tag" => line.replace(value.trim_matches(['"', ',']), "<tag>"),
                 "secret" if value.starts_with('"') => line.replace(value.trim_matches(['"', ',']), "<secret>"),
                 // The digest of a constant value is constant.
                 "oldDigest" | "newDigest" => line.to_owned(),
