@@ -23,10 +23,10 @@ pub use self::start::{Source, Start};
 use super::cache::{CacheWriter, Origin, Provenance};
 use super::call::Confirmation;
 use super::staleness::age_text;
-use super::{Client, Error, Staleness};
+use super::{Client, Error, Refusal, Staleness};
 use crate::base::{Monotonic, WallTime};
 use crate::host::{CacheFile, Clock, InstanceName, until};
-use crate::wire::{Entry, InstanceValues, Slug};
+use crate::wire::{Entry, InstanceValues, Problem, Slug};
 
 /// If the changes do not stop, the entries are read after this time.
 const QUIET_PERIOD_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -60,9 +60,12 @@ pub enum LiveError {
     /// A warning: the cache lacks these secrets, and will not help in an outage.
     #[error("the cache cannot be used in an outage, because it leaves out the secrets {}", .0.join(", "))]
     SecretsNotCached(Vec<String>),
-    /// During a rollout, a secret is withheld or a reference cannot be resolved.
-    #[error("the entries are incomplete: {0}")]
-    Incomplete(String),
+}
+
+/// What a list refuses, a poll leaves to its client: a withheld secret, or a broken reference of an overlay.
+fn refusal(slug: Slug, detail: String) -> LiveError {
+    let problem = Problem::new(slug, detail, String::new(), String::new(), Default::default());
+    Error::Refused(Refusal { status: slug.status(), problem: Some(Box::new(problem)) }).into()
 }
 
 /// The entries to follow.
@@ -290,7 +293,7 @@ impl Feed {
             (Some(published), _) if is_unwanted => Ok(published),
             (_, Some(problem)) => Err(problem),
             (None, None) if is_unwanted => {
-                Err(LiveError::Incomplete("the published entries cannot be read".to_owned()))
+                Err(refusal(Slug::InvalidValue, "the published entries cannot be read".to_owned()))
             }
             (published, None) => Ok(Update { published: published.map(Box::new), origin, ..update }),
         }

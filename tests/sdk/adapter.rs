@@ -28,7 +28,6 @@ fn shown(error: &LiveError) -> Value {
         LiveError::Client(Error::Refused(_)) => "refused",
         LiveError::NotFound(_) => "not-found",
         LiveError::Misfit(_) => "misfit",
-        LiveError::Incomplete(_) => "incomplete",
         LiveError::CacheNotWritten(_) | LiveError::SecretsNotCached(_) => "cache",
         _ => "unavailable",
     };

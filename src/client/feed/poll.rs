@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::future::{Either, select};
 use http::{Method, Response, StatusCode};
 
-use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update};
+use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update, refusal};
 use crate::client::call::{Call, Confirmation};
 use crate::client::exchange::X_CONFMAN_VERSION;
 use crate::client::operations::{found, json, parse};
@@ -141,15 +141,18 @@ impl Feed {
     async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
         let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag, .. } =
             values;
-        let (key, incomplete) = (withheld.into_iter().next(), |key| format!("the secret {key} is withheld"));
+        let (key, incomplete) =
+            (withheld.into_iter().next(), |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld")));
         let problem = match &key {
             None => None,
-            Some(key) if rollout.is_some() => Some(LiveError::Incomplete(error.unwrap_or_else(|| incomplete(key)))),
+            Some(key) if rollout.is_some() => {
+                Some(error.map_or_else(|| incomplete(key), |why| refusal(Slug::InvalidValue, why)))
+            }
             // The node says which right is missing.
             Some(key) => Some(match self.client.get_at(&self.selection.namespace, key, &revision).await {
                 Err(error) if error.is_outage() => return Err(error),
                 Err(error) => error.into(),
-                Ok(_) => LiveError::Incomplete(incomplete(key)),
+                Ok(_) => incomplete(key),
             }),
         };
         let published = published_tag.map(|tag| {
