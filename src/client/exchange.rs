@@ -37,6 +37,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const CONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(2);
 const CONNECT_TIMEOUT_MAX: Duration = Duration::from_secs(8);
 const NO_CONNECTION_IN_TIME: &str = "no connection in time";
+const NOT_SENT_IN_TIME: &str = "the timeout passed before it was sent";
 /// A write is not repeated after this time, whatever its timeout is: nodes forget idempotency keys after 24 hours of
 /// their time, and would then execute the write again.
 const WRITE_RETRY_MAX: Duration = Duration::from_secs(12 * 60 * 60);
@@ -146,7 +147,9 @@ impl Client {
             if next_round >= operation.deadline || call.probe_limit().is_some() {
                 // If the deadline has interrupted a connect, the round before it says more, like an invalid certificate.
                 let is_cut_short = clock.now() >= operation.deadline
-                    && reasons.last().is_some_and(|why| why.ends_with(NO_CONNECTION_IN_TIME));
+                    && reasons
+                        .last()
+                        .is_some_and(|why| why.ends_with(NO_CONNECTION_IN_TIME) || why.ends_with(NOT_SENT_IN_TIME));
                 return Err(operation.timed_out(earlier_reasons.filter(|_| is_cut_short).unwrap_or(reasons)));
             }
             earlier_reasons = Some(reasons);
@@ -348,7 +351,7 @@ impl Client {
         let clock = &*self.inner.host.clock;
         let now = clock.now();
         if now >= deadline {
-            return Some(Err(SendError::NotSent("the timeout passed before it was sent".to_owned())));
+            return Some(Err(SendError::NotSent(NOT_SENT_IN_TIME.to_owned())));
         }
         let attempt_deadline = match call.kind {
             Kind::Read | Kind::Write => now.after(operation.attempt_timeout()).min(deadline),
