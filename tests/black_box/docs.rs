@@ -95,6 +95,20 @@ fn the_first_screen_as_it_says() {
     tried.says_problems(&[]);
 }
 
+/// The stage of the page has no time, so only a rejection or `change advance` ends it.
+#[test]
+fn the_tutorial_as_it_says() {
+    let Some(tried) = Tried::pages(&["src/docs/tutorial.md"], true) else { return };
+    tried.says("DB_PASSWORD\tsecret");
+    tried.says("direct write: exit code 3");
+    tried.says("rejected POOL_SIZE");
+    tried.says("aborted: exit code 1");
+    tried.says("change.publish\tprod/shop");
+    for (text, times) in [("correct-horse", 0), ("started with a pool of 0", 1), ("3 current", 3)] {
+        assert_eq!(tried.output.matches(text).count(), times, "{text:?} in\n{}", tried.output);
+    }
+}
+
 #[test]
 fn the_command_line_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/cli.md"], true) else { return };
