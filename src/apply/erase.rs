@@ -61,7 +61,9 @@ impl Overlay<'_> {
         }
         for row_key in self.changes_of(namespace, key)? {
             let record = self.decoded(&row_key, resources::decode)?;
-            let (mut change, annex): (_, ChangeAnnex) = record.annexed();
+            let (mut change, mut annex): (_, ChangeAnnex) = record.annexed();
+            let replaced = annex.edits.iter_mut().flat_map(|edits| &mut edits.replaced);
+            replaced.filter(|(name, _)| (&name.0, &name.1) == eraser.name).for_each(|(_, was)| was.hide());
             let is_pending = change.state.is_pending();
             eraser.change(&mut change, is_pending);
             self.write(row_key, Some(resources::encode(&Record { body: encode_annexed(&change, &annex), ..record })))?;

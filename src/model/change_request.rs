@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::rollout::Rollout;
 use super::{
-    Annex, ApprovalTerms, Compare, Content, Digest, Entry, Namespace, NewValues, Op, Policies, Record, Resource,
+    Annex, ApprovalTerms, Compare, Content, Digest, Edits, Entry, Namespace, NewValues, Op, Policies, Record, Resource,
     ResourceKind, Role, RolloutPlan, Scope, Txn, TxnOp, View,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
@@ -52,6 +52,8 @@ pub struct ChangeRequest {
 pub(crate) struct ChangeAnnex {
     pub terms: ApprovalTerms,
     pub rollout: Rollout,
+    /// Only while it may be published.
+    pub edits: Option<Edits>,
 }
 
 /// Stored: the order is fixed.
@@ -132,7 +134,7 @@ impl Annex for ChangeAnnex {
 impl ChangeAnnex {
     /// Of a new or edited draft.
     pub(super) fn with(plan: Option<RolloutPlan>) -> ChangeAnnex {
-        ChangeAnnex { terms: ApprovalTerms::default(), rollout: Rollout { plan, ..Rollout::default() } }
+        ChangeAnnex { rollout: Rollout { plan, ..Rollout::default() }, ..ChangeAnnex::default() }
     }
 }
 

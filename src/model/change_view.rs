@@ -5,9 +5,10 @@ use std::slice::from_ref;
 
 use serde::{Deserialize, Serialize};
 
+use super::rollout::RolloutSummary;
 use super::{
-    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, Comment, Compare, Entry, Key, KeyState, Namespace, Policies, Reach,
-    Record, TxnOp, View, lineage_in,
+    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, Comment, Compare, Edits, Entry, Key, KeyState, Namespace, Policies,
+    Reach, Record, TxnOp, View, lineage_in,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -15,7 +16,7 @@ use crate::base::{Level, LogId, WallTime};
 ///
 /// This type cannot grow. So from format level 4 on, two lists of a pending one continue after the last operation:
 /// `change.base` with the inherited entry for each operation, and `reach` with each namespace that lacks approvals, and
-/// their number. A last comment without an author has the summary of its rollout, as JSON.
+/// their number. A last comment without an author has its rollout and its edits, as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeView {
     pub id: String,
@@ -27,6 +28,13 @@ pub struct ChangeView {
     pub moved: Vec<Moved>,
     /// For each operation, while the change request is open.
     pub reach: Vec<Reach>,
+}
+
+/// The last comment of a [`ChangeView`].
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Appendix {
+    pub rollout: Option<RolloutSummary>,
+    pub edits: Option<Edits>,
 }
 
 /// An entry that has changed since a change request has recorded it.
@@ -66,9 +74,12 @@ impl ChangeView {
         let mut shown = ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach };
         if view.level() >= Level::TEAMS {
             shown.veil_old_values(view, applying)?;
-            let ChangeAnnex { terms, rollout } = record.annexed().1;
-            if let Some(summary) = rollout.summary(view, &shown.change)? {
-                let text = serde_json::to_string(&summary).expect("plain data with string keys");
+            let ChangeAnnex { terms, rollout, edits } = record.annexed().1;
+            // A receipt keeps the response to a step, and would keep the earlier values beyond their erasure.
+            let edits = edits.filter(|_| applying.is_none()).map(|edits| without_secrets(view, edits)).transpose()?;
+            let appendix = Appendix { rollout: rollout.summary(view, &shown.change)?, edits };
+            if appendix != Appendix::default() {
+                let text = serde_json::to_string(&appendix).expect("plain data with string keys");
                 shown.change.comments.push(Comment { author: String::new(), at: updated_at, text });
             }
             if shown.change.state.is_pending() {
@@ -94,10 +105,11 @@ impl ChangeView {
         self.reach.iter().skip(self.change.draft.txn.ops().len()).filter_map(|it| Some((it.named.first()?, it.count)))
     }
 
-    /// Takes the summary of its rollout out of the comments.
+    /// Takes the appendix out of the comments.
     #[cfg(feature = "node")]
-    pub(crate) fn take_rollout(&mut self) -> Option<super::RolloutSummary> {
-        serde_json::from_str(&self.change.comments.pop_if(|last| last.author.is_empty())?.text).ok()
+    pub(crate) fn take_appendix(&mut self) -> Appendix {
+        let last = self.change.comments.pop_if(|last| last.author.is_empty());
+        last.and_then(|last| serde_json::from_str(&last.text).ok()).unwrap_or_default()
     }
 
     /// Hides the plain values of entries that have become secrets.
@@ -114,7 +126,7 @@ impl ChangeView {
         }
         let bases = base.iter_mut().flatten().map(|entry| (&entry.namespace, &entry.key, &mut entry.content));
         for (namespace, key, content) in bases.chain(draft.txn.contents_mut()) {
-            if matches!(view.key(namespace, key)?, Some(KeyState::Live(now)) if now.content.is_sealed) {
+            if is_secret(view, namespace, key)? {
                 content.veil();
             }
         }
@@ -129,6 +141,19 @@ impl ChangeView {
         let reached = self.reach.iter().flat_map(|reach| &reach.named).map(|namespace| namespace.as_str().len());
         entries.chain(reached).chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
     }
+}
+
+fn is_secret<V: View>(view: &V, namespace: &Namespace, key: &Key) -> Result<bool, V::Error> {
+    Ok(matches!(view.key(namespace, key)?, Some(KeyState::Live(now)) if now.content.is_sealed))
+}
+
+fn without_secrets<V: View>(view: &V, mut edits: Edits) -> Result<Edits, V::Error> {
+    for ((namespace, key), was) in &mut edits.replaced {
+        if is_secret(view, namespace, key)? {
+            was.hide();
+        }
+    }
+    Ok(edits)
 }
 
 /// A new entry replaces what its namespace inherits now. A delete uncovers what it inherits after all operations.

@@ -7,6 +7,7 @@ mod api_key;
 mod apply;
 mod approvals;
 mod audit;
+mod change_edits;
 mod change_request;
 mod change_view;
 mod command;
@@ -43,6 +44,9 @@ pub(crate) use approvals::{ApprovalTerms, ApprovingKeys};
 #[cfg(feature = "node")]
 pub(crate) use audit::Trailer;
 pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, Notes, ParseEventIdError};
+#[cfg(feature = "node")]
+pub(crate) use change_edits::EarlierOp;
+pub(crate) use change_edits::Edits;
 pub use change_request::{
     CHANGE_BYTES_MAX, ChangeRequest, ChangeState, ClosedChange, Comment, Draft, OpenChange, Review, Step, Timer,
 };

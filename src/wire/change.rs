@@ -278,6 +278,10 @@ pub struct ChangeExtras {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub last_progress: Option<super::RolloutProgress>,
+    /// What its edits have replaced, until it is published. Only in the responses to reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub edited: Option<super::Edited>,
 }
 
 /// How many more publishers of a namespace must approve.

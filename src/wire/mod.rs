@@ -10,6 +10,7 @@ mod audit;
 mod change;
 mod cluster;
 mod documents;
+mod edited;
 mod entry;
 mod extended;
 mod file;
@@ -45,6 +46,7 @@ pub use change::{
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
+pub use edited::{EarlierAction, Edited, EditedEntry};
 pub use entry::{Entry, EntryView, HistoryItem, Labels, NewValue, SetRequest};
 pub use extended::Extended;
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};

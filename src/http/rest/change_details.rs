@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use super::rollouts::{shown_plan, shown_progress};
 use crate::base::WallTime;
 use crate::config::format_duration;
-use crate::model::{ChangeState, ChangeView, Compare, Content, Entry, Grants, Namespace, Role, RolloutSummary, TxnOp};
+use crate::model::{
+    ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Grants, Key, Namespace, Role, RolloutSummary,
+    TxnOp,
+};
 use crate::wire::{self, ChangeDetails, ChangeExtras, DiffExtras, Extended, InheritedValue, MissingApprovals};
 
 pub(super) fn details(mut shown: ChangeView, grants: &Grants) -> ChangeDetails {
-    let mut more = ChangeExtras::default();
-    if let Some(RolloutSummary { plan, is_default, progress }) = shown.take_rollout() {
+    let appendix = shown.take_appendix();
+    let mut more = ChangeExtras { edited: appendix.edits.map(edited), ..ChangeExtras::default() };
+    if let Some(RolloutSummary { plan, is_default, progress }) = appendix.rollout {
         (more.rollout, more.rollout_is_default) = (Some(shown_plan(plan)), is_default);
         let member = if shown.change.is_rolling() { &mut more.progress } else { &mut more.last_progress };
         *member = progress.map(shown_progress);
@@ -29,6 +33,26 @@ pub(super) fn details(mut shown: ChangeView, grants: &Grants) -> ChangeDetails {
         DiffExtras { inherited: inherited.next().flatten().map(value), erased }
     });
     ChangeDetails { diff: diff.collect(), change: Extended { base: of_wire(shown, grants), more } }
+}
+
+fn edited(Edits { by, at, replaced, .. }: Edits) -> wire::Edited {
+    let entry = |((namespace, key), op): ((Namespace, Key), EarlierOp)| {
+        let (was, content) = match op {
+            EarlierOp::Absent => (wire::EarlierAction::Absent, None),
+            EarlierOp::Delete => (wire::EarlierAction::Delete, None),
+            EarlierOp::Hidden => (wire::EarlierAction::Set, None),
+            EarlierOp::Set(value, value_type, labels) => {
+                (wire::EarlierAction::Set, Some(Content { value, value_type, labels, is_sealed: false }))
+            }
+        };
+        wire::EditedEntry {
+            namespace: namespace.to_string(),
+            key: key.to_string(),
+            was,
+            proposed: content.map(proposed),
+        }
+    };
+    wire::Edited { by, timestamp: at.to_string(), entries: replaced.into_iter().map(entry).collect() }
 }
 
 fn proposed(content: Content) -> wire::Proposed {

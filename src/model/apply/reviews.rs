@@ -13,9 +13,9 @@ use crate::base::{LogId, WallTime, sha256};
 use crate::model::change_view::moved;
 use crate::model::resource::require_all;
 use crate::model::{
-    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, ChangeState, Comment, Compare, Denial, Digest, Draft, Entry, Key,
-    KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Qualifier, Record, Resource, ResourceId, Review, Role,
-    RolloutPlan, Step, Timer, Txn, TxnOp, View, Violation,
+    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, ChangeState, Comment, Compare, Denial, Digest, Draft, Edits, Entry,
+    Key, KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Qualifier, Record, Resource, ResourceId, Review,
+    Role, RolloutPlan, Step, Timer, Txn, TxnOp, View, Violation,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -129,7 +129,8 @@ impl<V: View> Transition<'_, V> {
                 let plan = plan.unwrap_or(subject.annex.rollout.plan);
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits, plan.as_ref());
                 change.approvals.clear();
-                subject.annex = ChangeAnnex::with(plan);
+                let edits = Edits::after(subject.annex.edits, [&change.draft, draft], actor.clone(), now);
+                subject.annex = ChangeAnnex { edits: self.has_teams().then_some(edits), ..ChangeAnnex::with(plan) };
                 change.writers.insert(actor.clone());
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
@@ -198,6 +199,9 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Fire(agreed) => self.fire(&mut subject, *agreed)?,
         };
+        if let (Step::Approve(_) | Step::Comment(_), Some(edits)) = (step, &mut subject.annex.edits) {
+            edits.is_reviewed |= edits.by != self.command.actor;
+        }
         let detail = match step {
             Step::Comment(text) => Some(text.clone()),
             Step::Fire(_) if subject.change.notice.is_some() => subject.change.notice.clone(),

@@ -182,7 +182,13 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     };
     shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
     rollouts::show(&mut shown, state, cut);
-    shown["terms"] = Value::Null;
+    (shown["terms"], shown["reviewed"]) = (Value::Null, Value::Null);
+    shown["edited"] = is_pending.then(|| change["edited"].clone()).into();
+    for item in shown["edited"].get_mut("entries").and_then(Value::as_array_mut).into_iter().flatten() {
+        if state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret) {
+            item["proposed"] = Value::Null;
+        }
+    }
     (shown["stale"], shown["home"], shown["writers"]) = (json!(!moved.is_empty()), Value::Null, Value::Null);
     shown
 }

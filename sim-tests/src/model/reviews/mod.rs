@@ -12,6 +12,7 @@
 //! | `reads.rs` | the responses that no log entry decides |
 
 mod changes;
+mod edits;
 mod heirs;
 mod hooks;
 mod instances;

@@ -9,8 +9,8 @@ use confman::base::{GroupId, LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::changes::{self, changed, is_in, namespaces};
-use super::items;
 use super::policies::{Policies, values};
+use super::{edits, items};
 use crate::model::Expected;
 use crate::model::access::key_id;
 use crate::model::pattern::{some_text, variable};
@@ -77,10 +77,16 @@ impl Writing<'_> {
             self.may_publish(&change)?;
             self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?;
         }
+        if matches!(step, Step::Approve(_) | Step::Comment(_)) && change["edited"]["by"] != actor {
+            change["reviewed"] = true.into();
+        }
         let action = match step {
             Step::Edit(draft) => {
                 must_be(&change, &["draft", "scheduled"])?;
                 self.write_draft(&mut change, draft, None)?;
+                change["edited"] =
+                    json!({ "by": actor, "timestamp": now, "entries": edits::replaced(&before, &change) });
+                change["reviewed"] = false.into();
                 // Each encryption of a value is another text.
                 let ops = changes::ops(&change);
                 if changes::ops(&before) != ops || values(&ops).iter().any(|(_, content)| content.secret.is_some()) {
@@ -369,5 +375,6 @@ impl Writing<'_> {
         }
         let stored = self.state.latest(&id).expect("a change request has a namespace");
         Expected::ok(changes::shown(stored, self.caller, self.state, self.logs, &self.now()))
+            .with("edited", Value::Null)
     }
 }

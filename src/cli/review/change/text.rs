@@ -107,6 +107,10 @@ pub(super) fn describe(
     for it in &change.comments {
         text += &field("comment", &format!("{} at {}: {}", it.author, it.timestamp, it.text));
     }
+    if let Some(edited) = &more.edited {
+        let names = String::from_iter(edited.entries.iter().map(|it| format!("\n{}/{}", it.namespace, it.key)));
+        text += &field("edited", &format!("by {} at {}{names}", edited.by, edited.timestamp));
+    }
     text.extend(change.diff.iter().zip(diff).map(difference));
     text
 }

@@ -7,8 +7,8 @@ use crate::base::LogId;
 use crate::model::apply::{ChangeDetails, Transition};
 use crate::model::resource::{encode, encode_annexed};
 use crate::model::{
-    ApprovingKeys, Change, ChangeRequest, ChangeView, ClosedBytes, ClosedChange, Draft, FailedChange, Key, Namespace,
-    OpenChange, Outcome, Resource, ResourceId, View,
+    ApprovingKeys, Change, ChangeAnnex, ChangeRequest, ChangeView, ClosedBytes, ClosedChange, Draft, FailedChange, Key,
+    Namespace, OpenChange, Outcome, Resource, ResourceId, View,
 };
 
 /// The number of closed change requests that one command removes. Each may have megabytes.
@@ -64,6 +64,7 @@ impl<V: View> Transition<'_, V> {
     fn store(&mut self, subject: &Subject, created: bool) -> Result<Outcome, V::Error> {
         let Subject { id, stored, change, annex, .. } = subject;
         self.remove_marks(subject);
+        let annex = &ChangeAnnex { edits: annex.edits.clone().filter(|_| change.state.is_pending()), ..annex.clone() };
         let open = ResourceId { kind: OpenChange::KIND.byte, ..id.clone() };
         let closed = |at: LogId| ResourceId {
             kind: ClosedChange::KIND.byte,
