@@ -12,6 +12,7 @@ mod service;
 #[cfg(test)]
 pub(crate) mod testing;
 
+pub(crate) use groups::audit_search::EventFilter;
 pub(crate) use groups::instances::{
     Candidate, Census, End, Followed, Health, InstanceKey, Rejected, Report, RolloutView, Running,
 };

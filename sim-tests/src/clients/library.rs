@@ -173,7 +173,9 @@ impl Library {
                 let pages = client.diff(namespace, &text(from), &to.as_ref().map(text).unwrap_or_default());
                 self.turn(id, pages.ok()?, limit).await
             }
-            Read::Audit(namespace) => self.turn(id, client.audit(namespace.as_deref()).ok()?, limit).await,
+            Read::Audit(namespace, filters) if filters.is_empty() => {
+                self.turn(id, client.audit(namespace.as_deref()).ok()?, limit).await
+            }
             Read::Namespaces { prefix } => self.turn(id, client.namespaces(prefix), limit).await,
             _ => return None,
         })

@@ -187,14 +187,14 @@ impl Model {
         }
 
         let is_txn = request.op.txn().is_some();
-        let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(_)));
+        let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(..)));
         let needs_upgrade = request.level() > 1 || is_effective_audit || (secret.is_some() && request.op.is_write());
         let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch and `against` are such parameters, and so is an invalid one of the audit log.
         let names_namespace =
             matches!(request.op, Op::Read(Read::Watch { namespace: Some(_), .. } | Read::Comparison(_)))
-                || matches!(request.op, Op::Read(Read::Audit(Some(_)))) && !request.is_valid();
+                || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
         let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && names_namespace);
         let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
         let allowed = [

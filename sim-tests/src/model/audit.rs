@@ -145,6 +145,16 @@ fn check_hash(event: &Value) -> Result<(), String> {
     if event["hash"] == format!("{hash:x}") { Ok(()) } else { Err(format!("the hash of {event} must be {hash:x}")) }
 }
 
+fn passes(event: &Value, (name, wanted): &(&str, String)) -> bool {
+    match *name {
+        "action" => event["action"] == *wanted || text(&event["action"]).split('.').next() == Some(wanted),
+        "override" => event["override"].is_string(),
+        "since" => text(&event["timestamp"]) >= wanted.as_str(),
+        "until" => text(&event["timestamp"]) <= wanted.as_str(),
+        member => text(&event[member]).to_uppercase().contains(&wanted.to_uppercase()),
+    }
+}
+
 impl Reading<'_> {
     pub(super) fn check_audit(&mut self, read: &Read, namespace: Option<&str>, version: LogId) -> Result<(), String> {
         let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
@@ -174,8 +184,11 @@ impl Reading<'_> {
             Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor: 0 },
             position.cut.clone(),
         );
+        let filters = if let Read::Audit(_, filters) = read { &filters[..] } else { &[] };
         let is_listed = |(_, number): &(usize, usize)| {
-            cut.has(state.changes[*number].stamp.at) && is_shown(&state.changes[*number])
+            cut.has(state.changes[*number].stamp.at)
+                && is_shown(&state.changes[*number])
+                && filters.iter().all(|filter| passes(&audit.event(*number), filter))
         };
         let (next, events) = (position.next, |next| audit.newest_first(next).filter(is_listed));
         self.check_page(

@@ -26,7 +26,7 @@ fn parents(row: Option<&Value>) -> impl Iterator<Item = &str> {
 }
 
 impl Model {
-    /// The causes of a response at this time, oldest first. The story prefers the keys that `difference` names.
+    /// The causes of a response at this time, oldest first. The story prefers what `difference` names.
     pub fn causes(&self, request: &Request, at: Duration, difference: &str) -> Vec<Cause<'_>> {
         let shown = Cut::from_iter(self.shown.before(None, at + Duration::from_nanos(1)));
         let is_earlier = |it: &&Change| shown.has(it.stamp.at) || !it.stamp.asked.is_zero() && it.stamp.asked <= at;
@@ -34,7 +34,10 @@ impl Model {
         let (op, namespaces) = (&request.op, self.namespaces_of(request, &all));
         let keys = Vec::from_iter(op.names().into_iter().map(|(_, key)| key));
         let is_wide = op.is_write() || op.spans_groups();
+        let words = BTreeSet::from_iter(difference.split(|c: char| c != ':' && !c.is_ascii_digit()));
+        let is_named = |change: &Change| words.contains(&*change.stamp.at.to_string());
         all.retain(|change| match (&change.id, op) {
+            _ if is_named(change) => true,
             (Id::Entry((of, key)), _) => namespaces.contains(&**of) && (keys.is_empty() || keys.contains(&key)),
             (Id::Namespace(path), _) => namespaces.contains(&**path),
             (Id::Quota(path) | Id::Policy(path), _) if is_wide || matches!(op, Op::Read(Read::Quota(_))) => {
@@ -55,7 +58,11 @@ impl Model {
             .rev()
             .filter(|n| is_recent(n) && !is_implied(n))
             .partition(|n| matches!(all[*n].id, Id::Entry(_)));
-        entries.sort_by_key(|n| !matches!(&all[*n].id, Id::Entry((_, key)) if difference.contains(key)));
+        let has_key = |it: &Change| matches!(&it.id, Id::Entry((_, key)) if difference.contains(key));
+        entries.sort_by_key(|n| (!has_key(all[*n]), !is_named(all[*n])));
+        // One line stands for all entries of a transaction.
+        let mut revisions = BTreeSet::new();
+        entries.retain(|n| revisions.insert(all[*n].stamp.at));
         let told =
             Vec::from_iter(others.into_iter().take(TOLD_MAX - entries.len().min(3)).chain(entries).take(TOLD_MAX));
         Vec::from_iter(

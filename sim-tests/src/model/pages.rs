@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use serde_json::{Value, json};
 
+use super::environments::is_secret;
 use super::reads::Reading;
 use super::request::{Op, Read};
 use super::state::Cut;
@@ -157,8 +158,8 @@ impl Reading<'_> {
     pub(super) fn keep_copy(&mut self, content: &Value) -> Result<(), String> {
         let Some(etag) = &self.told.etag else { return Ok(()) };
         // Old plain values are hidden once their entries are secrets. Who has read them before may keep them.
-        if matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some())
-        {
+        let has_moment = matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some());
+        if has_moment || self.request.cursor.is_some() && self.told.items().iter().any(is_secret) {
             return Ok(());
         }
         match self.learned.copies.insert(self.copy_key(), (etag.clone(), content.clone())) {

@@ -75,7 +75,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         is_misspelt: http.parameter("typo").is_some() || http.body.get("typo").is_some(),
         is_head: request.method() == "HEAD",
         is_dry_run: http.parameter("dryRun") == Some("true"),
-        override_reason: http.parameter("override").map(str::to_owned),
+        override_reason: http.parameter("override").filter(|_| !request.method().is_safe()).map(str::to_owned),
         is_effective: http.parameter("effective") == Some("true"),
         is_masked: http.parameter("reveal") == Some("false"),
         consul: None,
@@ -218,7 +218,11 @@ impl Http<'_> {
                 Read::Watch { namespace: string("namespace"), prefix, from }
             }
             ("audit", ["verify"]) => return None,
-            ("audit", [] | [_]) => Read::Audit(parts.first().map(|namespace| (*namespace).to_owned())),
+            ("audit", [] | [_]) => {
+                let names = ["actor", "key", "action", "override", "since", "until"].into_iter();
+                let filters = names.filter_map(|name| Some((name, self.parameter(name)?.to_owned())));
+                Read::Audit(parts.first().map(|namespace| (*namespace).to_owned()), filters.collect())
+            }
             ("namespaces", [path]) => Read::Namespace((*path).to_owned()),
             ("namespaces", []) => Read::Namespaces { prefix },
             ("quotas", [path]) => Read::Quota((*path).to_owned()),

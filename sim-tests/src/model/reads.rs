@@ -52,7 +52,7 @@ impl Reading<'_> {
             return Err(format!("it must be refused, because {lost} is not committed"));
         }
         match read {
-            Read::Audit(namespace) => self.check_audit(read, namespace.as_deref(), version),
+            Read::Audit(namespace, _) => self.check_audit(read, namespace.as_deref(), version),
             Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
             Read::Comparison(sides) => self.check_comparison(read, sides),
             Read::Search(wanted) => self.check_search(read, wanted),

@@ -286,6 +286,8 @@ impl<'a> Replay<'a> {
             Op::Write(Write::CreateKey { .. } | Write::SetHook(..)) => namespaces.clear(),
             // A change request that the model does not have yet is from a later group.
             Op::Write(Write::Step(id, step)) => {
+                // An edit with stages goes to the group of its change request, which checks the state first.
+                namespaces.retain(|_| !matches!(step, Step::Edit(draft) if draft.rollout.is_some()));
                 namespaces.push(self.home(id).ok_or_else(|| different().filter(|_| matches!(step, Step::Edit(_))))?)
             }
             _ => {}

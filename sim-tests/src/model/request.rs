@@ -170,7 +170,8 @@ pub enum Read {
         from: Vec<LogId>,
     },
     /// Of one namespace, or of all.
-    Audit(Option<String>),
+    /// With the names and values of its filters.
+    Audit(Option<String>, Vec<(&'static str, String)>),
     Namespace(String),
     Namespaces {
         prefix: String,

@@ -181,6 +181,8 @@ impl Op {
         self.contents().iter().all(|content| {
             match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
                 ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
+                // A plan keeps the type of an entry, and the values of clients are plain scalars.
+                ("yaml", _) if content.value.contains('|') => true,
                 (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
             }
         })

@@ -88,9 +88,17 @@ pub const KINDS: &[Kind] = &[
     ("audit", 2, |d| {
         let path = if d.one_in(3) { "/api/v1/audit".to_owned() } else { d.of("audit") };
         let is_effective = !path.ends_with("/audit") && d.has_option(Share::Teams);
-        Plain::get(path)
+        let plain = Plain::get(path)
             .asking("effective", is_effective.then_some(true))
-            .asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0))
+            .asking("limit", d.limit().map(|limit| limit.min(30)).filter(|limit| *limit > 0));
+        if !d.has_option(Share::Teams) {
+            return plain;
+        }
+        let [since, until] = [4, 2].map(|n| d.recent(&d.memory.times).filter(|_| d.one_in(n)));
+        let filters =
+            [("actor", "Client"), ("key", "K1"), ("action", "config"), ("action", "config.set"), ("override", "true")];
+        let (name, value) = d.pick(&filters);
+        plain.asking(name, d.one_in(2).then_some(value)).asking("since", since).asking("until", until)
     }),
     ("compare", 1, |d| {
         let plain = Plain::get(d.of("diff")).asking("against", [escaped(d.pick(&NAMESPACES[..d.workload.namespaces]))]);

@@ -164,6 +164,31 @@ impl Groups {
         Ok((revisions, AuditAnswer { records, next_cursor }, until))
     }
 
+    /// Moves a cursor on to the events at or before a time that is earlier than its last event.
+    pub(super) async fn skip_events_after(
+        &self,
+        time: WallTime,
+        namespace: Option<&Namespace>,
+        cursor: &str,
+    ) -> Result<String, ReadError> {
+        let query = Query::Audit { namespace }.encode();
+        let Cursor { revision, position } =
+            self.main.open_cursor(Some(cursor), &query)?.ok_or(ReadError::InvalidCursor)?;
+        let (view, last) = self.main.at_time(time, self.main.read_deadline()).await?;
+        let position = match position {
+            Position::BeforeInGroups { event, until } => {
+                let place = (time.after(Duration::from_millis(1)), EventId { revision: last, n: u32::MAX });
+                Position::BeforeInGroups { event: event.min(place), until }
+            }
+            before => {
+                let later =
+                    self.main.look(&view, move |view| Ok(view.audit_after(Some((last.index, u32::MAX)), 1)?)).await?;
+                later.first().map_or(before, |event| Position::Before(event.id))
+            }
+        };
+        Cursor::of_next_page(&view, Some(revision), Some(position), &query)?.ok_or(ReadError::InvalidCursor)
+    }
+
     /// Gets the values of events from before a split. Those that get none do not fit on the page.
     pub(in crate::api) async fn add_moved_values(
         &self,

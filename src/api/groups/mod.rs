@@ -11,6 +11,7 @@
 //! | `streams` | answers that are longer than a frame |
 //! | `state` | sends the whole state of a replica |
 //! | `lists`, `audit` | reads over several groups |
+//! | `audit_search` | the audit events that match a filter |
 //! | `tree` | the entries of many namespaces with one index, and the wait for its change |
 //! | `secrets` | the keyring: its creation, its rotation, and who can open it |
 //! | `violations` | checks of current entries against schemas |
@@ -24,6 +25,7 @@
 mod age;
 mod approvals;
 mod audit;
+pub(super) mod audit_search;
 mod backup;
 mod changes;
 mod erasure;

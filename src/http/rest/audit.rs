@@ -3,27 +3,36 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::api::Verification;
-use crate::base::GroupId;
+use crate::api::{EventFilter, Verification};
+use crate::base::{GroupId, WallTime};
 use crate::host::Work;
 use crate::http::HttpState;
-use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads};
+use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
-use crate::http::request::query::{CURSOR, LIMIT};
+use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Namespace, Role};
 use crate::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
 
+const ACTOR: Parameter = in_query("actor", forms::text, "Only actors that contain this text, ignoring case.");
+const KEY: Parameter = in_query("key", forms::text, "Only keys that contain this text, ignoring case.");
+const ACTION: Parameter =
+    in_query("action", forms::text, "Only this action, like `config.set`, or all of a kind, like `config`.");
+const OVERRIDE: Parameter = in_query("override", forms::flag, "Only writes with which an admin has skipped approvals.");
+const SINCE: Parameter = in_query("since", || forms::reference("Time"), "Only events at or after this time.");
+const UNTIL: Parameter = in_query("until", || forms::reference("Time"), "Only events at or before this time.");
+const PAGE: &str = "A page. With filters, it can be short or empty although more follow.";
+
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "listAudit",
         summary: "List all events",
         description: "Those of all namespaces that the key may read. Newest first, the same on every node. Values are shown as long as history has them.",
-        parameters: &[LIMIT, CURSOR],
-        answers: &[answer(200, "A page.", &[json::<AuditList>()])],
+        parameters: &[LIMIT, CURSOR, ACTOR, KEY, ACTION, OVERRIDE, SINCE, UNTIL],
+        answers: &[answer(200, PAGE, &[json::<AuditList>()])],
         problems: &[Slug::InvalidCursor],
         spans_groups: true,
         ..reads("/api/v1/audit", Access::Somewhere(Role::Admin), |s, c| Box::pin(all(s, c)))
@@ -51,8 +60,14 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             ),
             LIMIT,
             CURSOR,
+            ACTOR,
+            KEY,
+            ACTION,
+            OVERRIDE,
+            SINCE,
+            UNTIL,
         ],
-        answers: &[answer(200, "A page.", &[json::<AuditList>()])],
+        answers: &[answer(200, PAGE, &[json::<AuditList>()])],
         problems: &[Slug::InvalidCursor, Slug::UpgradeInProgress],
         spans_groups: true,
         ..reads("/api/v1/audit/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(of_namespace(s, c)))
@@ -114,10 +129,7 @@ pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
     let page = call.query.page()?;
-    let (revisions, value, until) = match (namespace, call.query.is_true("effective")?) {
-        (Some(heir), true) => call.reader(&state).effective_events(&heir, page).await?,
-        (namespace, _) => call.reader(&state).events(namespace, page).await?,
-    };
+    let (revisions, value, until) = call.reader(&state).events(namespace, &filter(&call.query)?, page).await?;
     let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
     let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.
@@ -130,4 +142,23 @@ async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Res
         })
     });
     Ok(session::showing(shape::json_bytes(StatusCode::OK, applied, list.await), revisions))
+}
+
+fn filter(query: &Query) -> Result<EventFilter, Problem> {
+    let part = |parameter: Parameter| query.get(parameter.name).unwrap_or_default().to_lowercase();
+    let time = |Parameter { name, .. }: Parameter| {
+        let invalid = || Problem::invalid(format!("{name} is a time in RFC 3339, like 2026-01-02T03:04:05Z"));
+        // The `+` of an offset arrives as a space unless it was escaped.
+        query.get(name).map(|text| WallTime::parse(&text.replace(' ', "+")).ok_or_else(invalid)).transpose()
+    };
+    Ok(EventFilter {
+        is_effective: query.is_true("effective")?,
+        actor: part(ACTOR),
+        key: part(KEY),
+        // Hooks name all actions of a kind like `config.*`.
+        action: Some(part(ACTION).trim_end_matches(".*").to_owned()).filter(|action| !action.is_empty()),
+        only_overrides: query.is_true(OVERRIDE.name)?,
+        since: time(SINCE)?,
+        until: time(UNTIL)?,
+    })
 }

@@ -13,7 +13,7 @@ use crate::model::InstanceId;
 use crate::wire::InstanceStatus;
 
 limits! {
-    /// An older report is no sign of life.
+    /// An older report does not show that its instance runs.
     FRESH_FOR: Duration = Duration::from_secs(30);
     KEPT_FOR: Duration = Duration::from_secs(10 * 60);
     EXPIRY_INTERVAL: Duration = Duration::from_secs(5);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::{Reader, Refusal};
 use crate::api::groups::violations::texts_of;
 use crate::api::{
-    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, Feed, Filter, Found, Match, Moment, PageRequest,
-    ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
+    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Feed, Filter, Found, Match, Moment,
+    PageRequest, ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
 use crate::model::{
@@ -157,20 +157,11 @@ impl Reader<'_> {
     pub async fn events(
         &self,
         namespace: Option<Namespace>,
+        filter: &EventFilter,
         page: PageRequest<'_>,
     ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
         namespace.iter().try_for_each(|namespace| self.require(namespace))?;
-        self.confirmed(self.groups.events(namespace, self.grants().clone(), page, &self.wanted).await)
-    }
-
-    /// The same for one namespace, with the events of what it has inherited.
-    pub async fn effective_events(
-        &self,
-        namespace: &Namespace,
-        page: PageRequest<'_>,
-    ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
-        self.require(namespace)?;
-        self.confirmed(self.groups.effective_events(namespace, page, &self.wanted).await)
+        self.confirmed(self.groups.matching_events(namespace, self.grants().clone(), filter, page, &self.wanted).await)
     }
 
     /// A page with the resource of this name, or an empty one.
