@@ -10,9 +10,11 @@
 //! | `ports.rs` | chooses and reserves ports |
 //! | `children.rs` | the child processes |
 //! | `probe.rs` | health checks over HTTP |
+//! | `demo/` | the data and the instances of `--demo` |
 //! | `screen.rs` | the output |
 
 mod children;
+mod demo;
 mod folder;
 mod ports;
 mod probe;
@@ -23,6 +25,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 use self::children::Children;
+use self::demo::Demo;
 use self::folder::Cluster;
 pub(in crate::cli) use self::folder::{Access, access};
 use self::probe::Probe;
@@ -51,6 +54,9 @@ pub(in crate::cli) struct Arguments {
     /// Use TLS. A new cluster gets a certificate authority in the folder, which later commands find there.
     #[arg(long)]
     tls: bool,
+    /// Fill an empty cluster with the data of a small company, and run instances that report.
+    #[arg(long)]
+    demo: bool,
     /// Print one line of JSON when the cluster is ready, and nothing else on standard output.
     #[arg(long)]
     json: bool,
@@ -59,6 +65,7 @@ pub(in crate::cli) struct Arguments {
 const EXAMPLES: &str = "\
 Examples:
   confman dev
+  confman dev --demo
   confman dev --nodes 5 --data another-cluster --port 7600
   confman dev --tls --data secure
   confman get demo greeting     in the same folder: uses this cluster and its admin key";
@@ -71,18 +78,22 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let probe = Probe::new(cluster.client_tls()?).map_err(|error| Failure::failed(format!("cannot start: {error}")))?;
     let screen = Screen::new(arguments.json);
     let mut dev = Dev { children: Children::start(&cluster)?, probe, cluster: &cluster, screen, leader: None };
-    let started = dev.start(&stops);
-    if let Ok(true) = started {
-        cluster.mark_formed();
-        dev.screen.ready(&cluster, &dev.children, dev.leader, started_at.elapsed());
-        dev.watch(&stops);
-    }
+    let outcome = dev.start(&stops).and_then(|is_ready| {
+        if is_ready {
+            cluster.mark_formed();
+            let demo = arguments.demo.then(|| Demo::start(&cluster)).transpose()?;
+            dev.screen.ready(&cluster, &dev.children, dev.leader, started_at.elapsed());
+            demo.iter().for_each(|demo| dev.screen.note(demo.note));
+            dev.watch(&stops);
+        }
+        Ok(())
+    });
     dev.screen.note("Stopping all nodes...");
     dev.children.stop(&stops);
     for id in dev.children.started_manually() {
         dev.screen.note(&format!("node {id} was started manually and keeps running. Stop it in its terminal."));
     }
-    started.map(|_ready| ())
+    outcome
 }
 
 /// A running cluster.
