@@ -172,7 +172,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
         // clap quotes an argument as it is.
         let shown = arguments.iter().map(|argument| output::harmless(&argument.to_string_lossy()));
-        help::with_headings(command.clone())
+        help::with_headings(help::with_examples(command.clone()))
             .try_get_matches_from(shown)
             .err()
             .filter(|other| other.kind() == error.kind())

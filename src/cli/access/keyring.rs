@@ -32,6 +32,7 @@ Examples:
   confman secrets new-key /etc/confman/master.key
   confman secrets status
   confman secrets rotate
+  confman secrets reset
 
 Exit codes: 0 success, 1 the file cannot be written, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown.";
 

@@ -47,6 +47,7 @@ Examples:
 Exit codes: 0 success, 1 no such profile, 2 usage, 3 refused, 4 unavailable.";
 
 #[derive(clap::Args)]
+#[command(after_help = "Examples:\n  confman logout\n  confman logout staging")]
 pub(in crate::cli) struct Logout {
     /// The name of the profile [default: the one in use].
     name: Option<String>,

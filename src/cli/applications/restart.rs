@@ -24,7 +24,7 @@ use crate::client::{Client, Feed, LiveError, Reporter};
 /// How long the command may take to stop before it is killed. The same for processes that it leaves behind.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A supervisor may stop the command a moment before it stops confman. That is no crash.
+/// A supervisor may stop the command a moment before it stops confman. That does not count as a crash.
 const STOP_SKEW_MAX: Duration = Duration::from_millis(50);
 /// Enough time to notice a signal that has already arrived.
 const SIGNAL_CHECK: Duration = Duration::from_millis(1);

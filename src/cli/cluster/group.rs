@@ -35,6 +35,8 @@ Examples:
   confman group split teams/payments
   confman group split --slots 128-255
   confman group list
+  confman group show 1
+  confman group cancel 1
   confman group move 1 3 4 5
 
 All commands except list and show require an admin key.

@@ -30,6 +30,7 @@ const EXAMPLES: &str = "\
 Examples:
   confman cluster status
   confman cluster add 4 --peer 10.0.0.4:7500 --url http://10.0.0.4:7400
+  confman cluster promote 4
   confman cluster replace 3 4 --peer 10.0.0.3:7500 --url http://10.0.0.3:7400
   confman cluster remove 3
   confman cluster transfer 2

@@ -1,4 +1,4 @@
-//! What the program says about its commands: the headings of `confman --help`, completions, and advice.
+//! What the program says about its commands: the headings of `confman --help`, examples, completions, and advice.
 
 mod advice;
 pub(super) mod completions;
@@ -41,6 +41,23 @@ pub(super) fn with_headings(program: Command) -> Command {
     program.help_template(format!("{template}{style}Options:{style:#}\n{{options}}{{after-help}}"))
 }
 
+/// Gives each subcommand the examples of its command that use it.
+pub(super) fn with_examples(program: Command) -> Command {
+    program.mut_subcommands(|command| {
+        let (name, help) = (command.get_name().to_owned(), after_help(&command));
+        command.mut_subcommands(|inner| {
+            let (words, own) = (format!("confman {name} {} ", inner.get_name()), after_help(&inner));
+            let lines = help.lines().filter(|line| line.starts_with("  ") && format!("{line} ").contains(&words));
+            let examples = Vec::from_iter(lines).join("\n");
+            if own.contains("Examples:") { inner } else { inner.after_help(format!("Examples:\n{examples}\n\n{own}")) }
+        })
+    })
+}
+
+fn after_help(command: &Command) -> String {
+    command.get_after_help().map(ToString::to_string).unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::Path;
@@ -66,6 +83,18 @@ mod tests {
         all.sort_unstable();
         shown.sort_unstable();
         assert_eq!(shown, all);
+    }
+
+    #[test]
+    fn each_command_has_an_example() {
+        let program = with_examples(Arguments::command());
+        for command in program.get_subcommands().filter(|it| !it.is_hide_set()) {
+            let inner = command.get_subcommands().filter(|it| !it.is_hide_set()).map(|it| (it.get_name(), it));
+            for (name, it) in inner.chain([("", command)]) {
+                let (words, help) = (format!("confman {} {name}", command.get_name()), after_help(it));
+                assert!(help.split_once("Example").is_some_and(|(_, rest)| rest.contains(words.trim())), "{words}");
+            }
+        }
     }
 
     #[test]

@@ -32,12 +32,19 @@ A change is a stored transaction with a reason. Readers of entries see it only o
 delete, txn, import and rollback also create one, with --propose REASON.
 
 Examples:
-  confman change new payments db.url db.pool --reason 'Move to the new database' --confirm-within 10m
+  confman change new payments db.url db.pool --reason 'New database' --confirm-within 10m
   confman change list --state draft
   confman change show 19b7d5c1a2e4f09c
+  confman change comment 19b7d5c1a2e4f09c 'Make it 60'
+  confman change edit 19b7d5c1a2e4f09c
+  confman change reject 19b7d5c1a2e4f09c
   confman change approve 19b7d5c1a2e4f09c
   confman change publish 19b7d5c1a2e4f09c
+  confman change follow 19b7d5c1a2e4f09c
+  confman change advance 19b7d5c1a2e4f09c --stage 1
+  confman change abort 19b7d5c1a2e4f09c --reason 'Errors are rising'
   confman change confirm 19b7d5c1a2e4f09c
+  confman change revert 19b7d5c1a2e4f09c
 
 Exit codes: 0 success, 1 not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable (nothing was changed),
 5 outcome unknown.";

@@ -31,6 +31,9 @@ Examples:
   confman hook set deploys https://ci.example.org/confman --namespace payments --action 'change.*'
   confman hook test deploys
   confman hook show deploys
+  confman hook list
+  confman hook skip deploys
+  confman hook rotate deploys
   confman hook delete deploys
 
 Exit codes: 0 success, 1 not found, 2 usage, 3 refused (test: not delivered), 4 unavailable (nothing was changed),

@@ -22,8 +22,9 @@ A policy requires approvals and checks values, in a namespace and in all namespa
 role admin on the prefix.
 
 Examples:
-  confman policy set payments --approvals 1 --schema limits=limits.schema.json --schema '*.port=port.schema.json'
+  confman policy set payments --approvals 1 --schema '*.port=port.schema.json'
   confman policy update payments --require db.url
+  confman policy list
   confman policy show payments
   confman policy check
   confman policy delete payments
