@@ -112,6 +112,8 @@ pub struct Feed {
     base: Mutex<Option<Arc<InstanceValues>>>,
     /// The revision of the last read. Without it, the next step is a read.
     position: Option<String>,
+    /// Whether the last read has found no namespace.
+    is_missing: bool,
     /// The pause before the next step.
     pause: Option<Duration>,
     /// Set if an error was returned since the last watch began: whether it was an outage.
@@ -149,6 +151,7 @@ impl Feed {
             polls_from: None,
             base: Mutex::default(),
             position: None,
+            is_missing: false,
             pause: None,
             reported: None,
             provenance: Provenance::default(),
@@ -240,6 +243,10 @@ impl Feed {
                 if let Some(listing) = self.poll_at_once(Confirmation::Required).await? {
                     return Ok(listing);
                 }
+                // A watch has no event for a new namespace without entries.
+                if self.is_missing && self.client.namespace(&self.selection.namespace).await?.is_some() {
+                    break;
+                }
             }
             let (clock, burst) = (self.clock(), Burst::new(self.clock(), quiet_period));
             while burst.has_next(clock, watch.next()).await {}
@@ -277,6 +284,7 @@ impl Feed {
     /// Continues the feed from a listing. After a stale one, the next step is another read.
     fn accept(&mut self, listing: Listing) -> Result<Update, LiveError> {
         let Listing { mut update, problem, staleness, response_time } = listing;
+        self.is_missing = matches!(problem, Some(LiveError::NotFound(_)));
         if staleness.is_some() {
             self.provenance.is_stale = true;
         } else {

@@ -134,7 +134,7 @@ struct Shared {
     has_panicked: AtomicBool,
 }
 
-/// Notices a view that is dropped by a panic, which is no goodbye.
+/// Notices a view that is dropped by a panic: it must not say goodbye.
 #[derive(Clone)]
 struct Handle(Arc<Shared>);
 

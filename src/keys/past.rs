@@ -39,7 +39,8 @@ impl Difference {
 
     /// Whether value, type or labels differ. Each write of a secret has another encrypted form.
     pub fn in_content(one: &Entry, other: &Entry) -> bool {
-        one.content != other.content
+        // One of two reads may have veiled the same entry.
+        one.content != other.content && (&one.namespace, one.revision) != (&other.namespace, other.revision)
     }
 
     /// Its maximum length as JSON. A patch is not longer than the value.
