@@ -16,8 +16,6 @@ use crate::search::{Pool, Reached, Search};
 
 /// Later failures of a law are written, and not printed.
 const PRINTED_EACH: u64 = 3;
-/// The corpus runs in `make test`.
-const CORPUS_MAX: usize = 150;
 
 /// Keep each schedule that reaches something new, and vary and join those.
 ///
@@ -42,6 +40,9 @@ pub struct Arguments {
     /// At the end, write the schedules that reach the most to this file.
     #[arg(long, value_name = "FILE")]
     write_corpus: Option<PathBuf>,
+    /// The maximum number of those schedules. The default suits `make test`.
+    #[arg(long, value_name = "N", default_value_t = 150)]
+    corpus_size: usize,
     /// Write the schedule of each failure to this folder.
     #[arg(long, value_name = "DIR", default_value = "target/sim-search")]
     failures: PathBuf,
@@ -118,7 +119,7 @@ impl Arguments {
             .for_each(|(law, count)| println!("  FAILED in {count} runs: {law} ({})", self.failures.display()));
         if let Some(path) = self.write_corpus.as_ref().filter(|_| done > 0) {
             let line = |it| serde_json::to_string(&it).expect("plain data has a JSON form") + "\n";
-            std::fs::write(path, String::from_iter(pool.corpus(CORPUS_MAX).into_iter().map(line)))
+            std::fs::write(path, String::from_iter(pool.corpus(self.corpus_size).into_iter().map(line)))
                 .map_err(in_file(path))?;
         }
         let code = |broken: &String| {

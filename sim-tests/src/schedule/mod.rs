@@ -234,9 +234,20 @@ impl Schedule {
         Schedule::parse(&text).map_err(|error| format!("{}: {error}", path.display()))
     }
 
-    /// The content of the schedule file.
+    /// The content of the schedule file. Each fault and operation has one line, so that it is easy to remove.
     pub fn print(&self) -> String {
-        serde_json::to_string_pretty(self).expect("plain data has a JSON form") + "\n"
+        let (mut text, mut lists) = (String::new(), 0);
+        let mut item_indent = 0;
+        for line in serde_json::to_string_pretty(self).expect("plain data has a JSON form").lines() {
+            let words = line.trim_start();
+            let indent = line.len() - words.len();
+            lists -= usize::from(words.starts_with(']'));
+            let begins_line = lists == 0 && !words.starts_with(']') || indent == item_indent && words == "{";
+            text.extend(if begins_line { ["\n", line] } else { [" ", words] });
+            item_indent = if lists == 0 { indent + 2 } else { item_indent };
+            lists += usize::from(words.ends_with('['));
+        }
+        format!("{}\n", text.trim_start())
     }
 
     /// The same schedule with an explicit list of the operations that a run has drawn.
