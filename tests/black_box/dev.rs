@@ -161,3 +161,20 @@ fn a_new_cluster_fails_if_one_of_its_nodes_cannot_start() {
         assert!(said.contains("too few nodes are running") && said.contains("node-3/node.log"), "{said}");
     }
 }
+
+#[test]
+fn the_demo_has_a_review_and_instances_and_is_written_once() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let says = |words: &str, part: &str| {
+        let output = Command::new(binary()).args(words.split(' ')).arg("--dev").arg(folder.path()).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&output.stdout).matches(part).count(), 1, "{words}: {output:?}");
+    };
+    for _ in 0..2 {
+        let mut dev = Dev::spawn(folder.path(), 31_700, &["--json", "--demo", "--nodes", "1"]);
+        dev.json();
+        says("instances shop/prod --wait --min 4", "4 current");
+        says("change list --state draft", "Turn on express checkout");
+        says("get shop/prod db.password --output json", "\"secret\"");
+        assert_eq!(dev.end().code(), Some(0));
+    }
+}

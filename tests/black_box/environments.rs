@@ -2,6 +2,7 @@
 
 mod commands;
 mod consul;
+mod edits;
 mod erasure;
 mod folder;
 mod inheritance;

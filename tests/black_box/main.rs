@@ -4,6 +4,7 @@
 //! for more rounds. `scripts/tests black-box` runs the tests as `make test` does.
 
 mod app;
+mod audit;
 mod backup;
 mod bench;
 mod catch_up;
