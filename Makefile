@@ -63,8 +63,13 @@ dev: ## Three real nodes on this machine, with keys and a curl to copy
 	"$(TARGET)/release/confman" dev $(ARGS)
 
 bench: ## Confman beside etcd, and under a fleet of clients: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
-	cargo build --profile full --locked
+ifneq ($(findstring counts,$(ARGS)),)
+	cargo build --release --locked
+	@scripts/bench --binary "$(TARGET)/release/confman" --rounds 3 $(ARGS)
+else
+	flags=$$(scripts/pgo) && RUSTFLAGS=$$flags cargo build --profile full --locked
 	@scripts/bench --binary "$(TARGET)/full/confman" $(ARGS)
+endif
 
 profile: ## Where a leader under load spends its time, as a flame graph: make profile [ARGS="--writes 100"]
 	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
