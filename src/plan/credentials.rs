@@ -19,6 +19,7 @@ const PREFIXES: &[(&str, usize)] = &[
     ("AKIA", 16), ("ASIA", 16), ("AIza", 35), ("ghp_", 30), ("gho_", 30), ("ghs_", 30), ("ghu_", 30), ("ghr_", 30),
     ("github_pat_", 22), ("glpat-", 20), ("xoxb-", 10), ("xoxp-", 10), ("xoxa-", 10), ("xapp-", 10), ("sk_live_", 10),
     ("rk_live_", 10), ("sk-", 32), ("whsec_", 20), ("npm_", 36), ("pypi-", 50), ("hvs.", 24), ("SG.", 60), ("cm_", 32),
+    ("cfm_", 32),
 ];
 
 /// What people write until they have the real value, in lower case and without separators.

@@ -137,13 +137,13 @@ pub static SETTINGS: &[Setting] = &[
         "peer.secret",
         Form::Secret,
         Other("none: loopback addresses only"),
-        "The shared secret of all nodes in the cluster, at least 16 characters.",
+        "The peer password, which all nodes in the cluster share: at least 16 characters.",
     ),
     setting(
         "peer.secretFile",
         Form::Path,
         Other("none"),
-        "A file that contains the secret, instead of `peer.secret`. Surrounding white space is ignored.",
+        "A file that contains the peer password, instead of `peer.secret`. Surrounding white space is ignored.",
     ),
     setting(
         "peer.tls.mode",
