@@ -414,7 +414,11 @@ impl Actor {
         if batch.is_empty() {
             return Ok(Vec::new());
         }
-        match self.work(|machine| machine.apply(batch)).await {
+        let done = match self.machine.as_mut().and_then(|machine| machine.apply_at_once(&batch)) {
+            Some(done) => done,
+            None => self.work(|machine| machine.apply(batch)).await,
+        };
+        match done {
             Ok(Committed { applied, membership }) => {
                 self.membership = membership.or(self.membership.take());
                 self.publish();

@@ -1,5 +1,5 @@
-//! A store with the part of its state that is in memory. All of this may wait for the disk, so it runs as
-//! [`Work::Apply`](crate::host::Work).
+//! A store with the part of its state that is in memory. All of this but [`Machine::apply_at_once`] may wait for
+//! the disk, so it runs as [`Work::Apply`](crate::host::Work).
 
 use std::sync::Arc;
 
@@ -10,11 +10,17 @@ use super::open::{OpenStore, Unusable};
 use super::overlay::{Finished, Overlay};
 use super::scrub::Pass;
 use super::{ApplyEntry, ApplyPayload, ApplySettings, Fork};
+use crate::base::limits::{COMPUTE_HERE_BYTES, limits};
 use crate::base::{GroupId, LogId};
 use crate::host::{Batch, Direction, StoreError};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{ApiKeys, CurrentRows, MissedChanges, StateView, everything};
-use crate::model::{Applied, CHAIN_START, Phase};
+use crate::model::{Applied, CHAIN_START, Op, Phase};
+
+limits! {
+    /// A batch with this many writes takes about half a millisecond. A larger one is worth a switch of threads.
+    AT_ONCE_ENTRIES_MAX: usize = 32;
+}
 
 /// The state of a group as of the last commit.
 pub(super) struct Machine {
@@ -111,6 +117,27 @@ impl Machine {
 
     /// Applies the next log entries: all of them or none.
     pub fn apply(&mut self, batch: Vec<ApplyEntry>) -> Result<Committed, Failed> {
+        self.apply_to(self.state(), batch)
+    }
+
+    /// Like [`Machine::apply`] for a few small writes, on any thread. `None`, without an effect, if that needs the disk.
+    pub fn apply_at_once(&mut self, batch: &[ApplyEntry]) -> Option<Result<Committed, Failed>> {
+        let bytes = batch.iter().map(|entry| match &entry.payload {
+            ApplyPayload::Command(it) if matches!(it.write.op, Op::Set { .. } | Op::Delete { .. }) => {
+                Some(it.value_bytes())
+            }
+            _ => None,
+        });
+        let is_small =
+            batch.len() <= AT_ONCE_ENTRIES_MAX.get() && bytes.sum::<Option<usize>>()? <= COMPUTE_HERE_BYTES.get();
+        if !is_small || self.summary.applied.is_none() || !self.store.store.commits_at_once() {
+            return None;
+        }
+        self.state().read_in_memory(|state| self.apply_to(state.clone(), batch.to_vec()))
+    }
+
+    /// Changes nothing until all rows are read.
+    fn apply_to(&mut self, state: StateView, batch: Vec<ApplyEntry>) -> Result<Committed, Failed> {
         for entry in &batch {
             if let ApplyPayload::Command(command) = &entry.payload {
                 let (needs, newest) = (command.write.level(), self.settings.newest);
@@ -121,7 +148,6 @@ impl Machine {
                 );
             }
         }
-        let state = self.state();
         let mut overlay = Overlay::new(self.group, &self.store.name, state.raw(), self.summary.clone());
         overlay.inherited = self.feed.as_ref().map(|_| Vec::new());
         let applied = batch.into_iter().map(|entry| overlay.apply(entry));

@@ -210,7 +210,7 @@ impl<'a> Overlay<'a> {
         let row_key = config::key(self.group, namespace, key);
         let mut bytes = 0;
         if let Some(replaced) = replaces {
-            let old = self.read(&row_key)?.expect("the model has just read the state that it replaces");
+            let old = self.peek(&row_key)?.expect("the model has just read the state that it replaces");
             let past = history::key(self.group, namespace, key, replaced.index);
             bytes = (past.len() + old.len()) as u64;
             self.write_new(past, old);
@@ -233,7 +233,7 @@ impl<'a> Overlay<'a> {
         let row_key = namespaces::key(self.group, record.path());
         let mut bytes = 0;
         if let Some(replaced) = replaces {
-            let old = self.read(&row_key)?.expect("the model has just read the state that it replaces");
+            let old = self.peek(&row_key)?.expect("the model has just read the state that it replaces");
             let past = namespace_history::key(self.group, record.path(), replaced.index);
             bytes = (past.len() + old.len()) as u64;
             self.write_new(past, old);
@@ -270,14 +270,14 @@ impl<'a> Overlay<'a> {
         Ok(Some(record).filter(|record| record.id.group(&self.summary.registry.routes) == self.group))
     }
 
-    fn read(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError> {
-        let mut rows = self.rows.borrow_mut();
-        if let Some(row) = rows.get(key) {
-            return Ok(row.now().clone());
+    fn read(&self, key: Bytes) -> Result<Option<Bytes>, StoreError> {
+        match self.rows.borrow_mut().entry(key) {
+            Entry::Occupied(row) => Ok(row.get().now().clone()),
+            Entry::Vacant(place) => {
+                let stored = self.store.get(place.key())?;
+                Ok(place.insert(OverlayRow::Read(stored)).now().clone())
+            }
         }
-        let stored = self.store.get(key)?;
-        rows.insert(Bytes::copy_from_slice(key), OverlayRow::Read(stored.clone()));
-        Ok(stored)
     }
 
     /// A row as of now in the batch. Does not add it to the overlay, so that [`Self::write_new`] can still write it.
@@ -358,7 +358,7 @@ impl View for Overlay<'_> {
     type Error = StoreError;
 
     fn key(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, StoreError> {
-        let Some(row) = self.read(&config::key(self.group, namespace, key))? else {
+        let Some(row) = self.read(config::key(self.group, namespace, key))? else {
             return Ok(None);
         };
         let state = config::decode(namespace.clone(), key.clone(), &row);
@@ -392,7 +392,7 @@ impl View for Overlay<'_> {
     }
 
     fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, StoreError> {
-        let Some(row) = self.read(&namespaces::key(self.group, namespace))? else {
+        let Some(row) = self.read(namespaces::key(self.group, namespace))? else {
             return Ok(None);
         };
         let state = namespaces::decode(namespace.clone(), &row);
@@ -400,12 +400,12 @@ impl View for Overlay<'_> {
     }
 
     fn api_key(&self, name: &ApiKeyName) -> Result<Option<ApiKeyState>, StoreError> {
-        let row = self.read(&api_keys::key(self.group, name))?;
+        let row = self.read(api_keys::key(self.group, name))?;
         row.map(|row| api_keys::decode(&row).map_err(|e| e.in_store(self.store_name))).transpose()
     }
 
     fn quota(&self, prefix: &Namespace) -> Result<Option<QuotaState>, StoreError> {
-        let row = self.read(&quotas::key(self.group, prefix))?;
+        let row = self.read(quotas::key(self.group, prefix))?;
         row.map(|row| quotas::decode(&row).map_err(|e| e.in_store(self.store_name))).transpose()
     }
 
@@ -462,7 +462,7 @@ impl View for Overlay<'_> {
     }
 
     fn receipt(&self, principal: &str, key: &IdempotencyKey) -> Result<Option<Receipt>, StoreError> {
-        let row = self.read(&dedup::key(self.group, principal, key))?;
+        let row = self.read(dedup::key(self.group, principal, key))?;
         row.map(|row| dedup::decode(&row).map_err(|e| e.in_store(self.store_name))).transpose()
     }
 
@@ -480,7 +480,7 @@ impl View for Overlay<'_> {
         if self.summary.level < Level::REVIEWS {
             return Ok(None);
         }
-        self.read(&resources::key(self.group, kind, name))?.map_or(Ok(None), |row| self.own_record(&row))
+        self.read(resources::key(self.group, kind, name))?.map_or(Ok(None), |row| self.own_record(&row))
     }
 
     fn resources_named(&self, kind: u8, prefix: &str, limit: usize) -> Result<Vec<Record>, StoreError> {

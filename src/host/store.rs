@@ -74,6 +74,11 @@ pub trait Store: Send + Sync {
     /// After an error, no further commit succeeds until all views and handles of the store are dropped and it is opened
     /// again. Then it contains all commits that returned, or it cannot be opened.
     fn commit(&self, batch: Batch) -> Result<(), StoreError>;
+    /// Whether the next commit will not wait for the disk, so that any task may make it. This call never waits either.
+    fn commits_at_once(&self) -> bool {
+        false
+    }
+
     /// Writes all commits so far to the disk, so that the store still has them after a crash. Further commits can run
     /// in the meantime. An error has the same effect as that of a commit.
     fn persist(&self) -> Result<(), StoreError>;

@@ -1,16 +1,17 @@
 use bytes::Bytes;
+use smallvec::SmallVec;
 
 use super::Space;
 use crate::base::GroupId;
 use crate::host::KeyRange;
 use crate::model::{Key, Namespace};
 
-/// Builds a key field by field.
-pub(super) struct KeyWriter(Vec<u8>);
+/// Builds a key field by field. Most keys fit on the stack, and so need one allocation at the end.
+pub(super) struct KeyWriter(SmallVec<[u8; 96]>);
 
 impl KeyWriter {
     pub fn new(space: Space, group: GroupId) -> KeyWriter {
-        let mut bytes = Vec::with_capacity(64);
+        let mut bytes = SmallVec::new();
         bytes.push(space as u8);
         bytes.extend_from_slice(&group.0.to_be_bytes());
         KeyWriter(bytes)
@@ -50,13 +51,13 @@ impl KeyWriter {
     }
 
     pub fn done(self) -> Bytes {
-        self.0.into()
+        Bytes::copy_from_slice(&self.0)
     }
 
     /// All keys that begin with these fields.
     pub fn range_under(self) -> KeyRange {
         let end = next_after_prefix(&self.0);
-        KeyRange { start: self.0.into(), end }
+        KeyRange { start: self.done(), end }
     }
 }
 

@@ -1,19 +1,17 @@
 use std::fmt;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 
 use crate::base::Level;
 
 /// A namespace: 1 to 8 segments of `[A-Za-z0-9][A-Za-z0-9._-]{0,63}` joined by `/`. Decoding fails for any other text.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Namespace(Arc<str>);
 
 /// A key: 1 to 512 bytes of printable characters, without a space at its ends. It has no empty, `.` or `..` segment
 /// between its slashes, but may begin with one. Decoding fails for any other text. See also [`Key::level`].
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Key(Arc<str>);
 
 /// A name that breaks a rule. The message contains the rule.
@@ -96,11 +94,12 @@ impl Key {
     /// The lowest format level at which this is a valid key.
     pub fn level(&self) -> Level {
         let of_byte = |byte: u8| match byte {
-            b'.' | b'_' | b'~' | b':' | b'@' | b'/' | b'-' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => Level::FIRST,
+            b'.' | b'_' | b'~' | b':' | b'@' | b'/' | b'-' => Level::FIRST,
             b'[' | b']' | b'+' | b',' => Level::LABELS,
             _ => Level::TEAMS,
         };
-        self.0.bytes().map(of_byte).fold(if self.0.starts_with('/') { Level::LABELS } else { Level::FIRST }, Level::max)
+        let signs = self.0.bytes().filter(|byte| !byte.is_ascii_alphanumeric());
+        signs.map(of_byte).fold(if self.0.starts_with('/') { Level::LABELS } else { Level::FIRST }, Level::max)
     }
 }
 
@@ -137,6 +136,33 @@ impl fmt::Display for Namespace {
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
+    }
+}
+
+/// Parses a name without a copy of its text.
+struct NameVisitor<T>(fn(&str) -> Result<T, InvalidName>);
+
+impl<T> de::Visitor<'_> for NameVisitor<T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a string")
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        self.0(text).map_err(E::custom)
+    }
+}
+
+impl<'de> Deserialize<'de> for Namespace {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Namespace, D::Error> {
+        from.deserialize_str(NameVisitor(Namespace::parse))
+    }
+}
+
+impl<'de> Deserialize<'de> for Key {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Key, D::Error> {
+        from.deserialize_str(NameVisitor(Key::parse))
     }
 }
 

@@ -56,27 +56,31 @@ impl<R: AsyncRuntime> Publisher<R> {
         // Silence does not change the metrics, so it is also checked at intervals.
         let mut next_check = self.host.sleep(self.silence_max / 2);
         loop {
-            let seen = metrics.borrow_and_update().clone();
-            if let Err(fatal) = &seen.running_state {
-                self.publish.send_modify(|status| status.role = RaftRole::Stopped);
-                self.host.fatal(&format!("consensus stopped on this node: {fatal}"));
-                return;
-            }
-            // Read before the new metrics are evaluated. What this node has applied until it is found to be caught up
-            // counts as old, and everything after that as new.
-            let was_caught_up = recovery.done;
-            let caught_up = recovery.observe(
-                seen.cluster_committed.as_ref().map(log_id_of),
-                seen.last_log_index,
-                seen.last_applied.as_ref().map(log_id_of),
-            );
-            stamp::lock(&self.stamper).observe(self.apply.status().log_time, self.host.clock.now(), was_caught_up);
-            self.publish_metrics(&seen, caught_up, &mut members_at, &mut led_at);
+            // A write changes the metrics five times, so they are not copied.
+            let applied = {
+                let seen = metrics.borrow_and_update();
+                if let Err(fatal) = &seen.running_state {
+                    self.publish.send_modify(|status| status.role = RaftRole::Stopped);
+                    self.host.fatal(&format!("consensus stopped on this node: {fatal}"));
+                    return;
+                }
+                // Read before the new metrics are evaluated. What this node has applied until it is found to be caught up
+                // counts as old, and everything after that as new.
+                let was_caught_up = recovery.done;
+                let caught_up = recovery.observe(
+                    seen.cluster_committed.as_ref().map(log_id_of),
+                    seen.last_log_index,
+                    seen.last_applied.as_ref().map(log_id_of),
+                );
+                stamp::lock(&self.stamper).observe(self.apply.status().log_time, self.host.clock.now(), was_caught_up);
+                self.publish_metrics(&seen, caught_up, &mut members_at, &mut led_at);
+                seen.last_applied.as_ref().map(log_id_of)
+            };
             stranded_at = stranded_at.filter(|_| led_at.is_none());
             let is_stranded =
                 stranded_at.is_some_and(|at| at <= self.host.clock.now()) && !self.apply.view().registry().is_unused();
             self.publish.send_if_modified(|it| std::mem::replace(&mut it.is_stranded, is_stranded) != is_stranded);
-            self.ask_for_snapshot(&seen, is_stranded, &mut asked_at).await;
+            self.ask_for_snapshot(applied, is_stranded, &mut asked_at).await;
             match select(pin!(metrics.changed()), &mut next_check).await {
                 Either::Left((Ok(()), _)) => {}
                 Either::Left((Err(_), _)) => return,
@@ -161,13 +165,13 @@ impl<R: AsyncRuntime> Publisher<R> {
     /// Requests a snapshot if one is due.
     async fn ask_for_snapshot(
         &self,
-        seen: &RaftMetrics<Types<R>>,
+        applied: Option<LogId>,
         is_stranded: bool,
         asked_at: &mut Option<(Option<LogId>, Monotonic)>,
     ) {
         let last = self.snapshots.current();
         let last_id = last.as_ref().map(|file| file.meta().last);
-        let Some(applied) = seen.last_applied.as_ref().map(log_id_of) else { return };
+        let Some(applied) = applied else { return };
         if last_id.is_some_and(|last| last >= applied) {
             return;
         }

@@ -409,8 +409,14 @@ impl Store for SimStore {
         Arc::new(SimView(rows.ok_or_else(|| error(&self.name, "it was removed"))))
     }
 
+    fn commits_at_once(&self) -> bool {
+        self.shelf.is_busy_until().is_none()
+    }
+
     fn commit(&self, batch: Batch) -> Result<(), StoreError> {
-        assert_at_work();
+        if !self.commits_at_once() {
+            assert_at_work();
+        }
         self.process.reach(Point::BeforeApply);
         if self.is_second {
             self.process.reach(Point::DuringSnapshotInstall);

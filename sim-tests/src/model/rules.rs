@@ -54,7 +54,7 @@ impl Op {
         match read {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
             _ => {
-                matches!(read, R::Audit(_) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
+                matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
                     || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_))
             }
         }
@@ -88,7 +88,7 @@ impl Op {
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
                 W::RotateKeyring => vec![(Role::Admin, Some(""))],
             },
-            Op::Read(R::Key(_) | R::Keys | R::Audit(None)) => vec![(Role::Admin, None)],
+            Op::Read(R::Key(_) | R::Keys | R::Audit(None, _)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
@@ -111,7 +111,7 @@ impl Op {
             )
             | Op::Read(R::Diff { namespace: path, .. } | R::Watch { namespace: Some(path), .. })
             | Op::Read(R::Poll { namespace: path, .. } | R::Instances(path))
-            | Op::Read(R::Audit(Some(path)) | R::Namespace(path) | R::Quota(path)) => vec![path],
+            | Op::Read(R::Audit(Some(path), _) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
             Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),
             Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],

@@ -43,9 +43,11 @@ const LOW: [(&str, &[usize]); 26] = [
 /// Low values for limits that belong to one module. Times are in milliseconds.
 const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("api::cluster::COMPARE_EVERY", &[1_000]),
+    ("api::groups::audit_search::PAGES_SEARCHED_MAX", &[1, 2]),
     ("api::groups::streams::PIECE_BYTES_MIN", &[1_000]),
     ("api::log_time::TICK_EVERY", &[20]),
     ("apply::actor::INBOX_MAX", &[1, 2]),
+    ("apply::machine::AT_ONCE_ENTRIES_MAX", &[0, 2]),
     ("apply::overlay::ROWS_COUNTED_AT_ONCE", &[1, 3]),
     ("apply::scrub::FIRST_PAUSE", &[200]),
     ("apply::sweep::ROWS_AT_ONCE", &[1, 3]),

@@ -324,6 +324,14 @@ impl Store for FjallStore {
         self.0.commit(batch)
     }
 
+    fn commits_at_once(&self) -> bool {
+        // A commit only waits for a table that is being written, and only if the memory for the next rows is full.
+        self.0
+            .progress
+            .try_lock()
+            .is_ok_and(|it| it.writing.is_none() || self.0.latest().recent.bytes() < TABLE_BYTES / 2)
+    }
+
     fn persist(&self) -> Result<(), StoreError> {
         self.0.persist()
     }

@@ -76,6 +76,21 @@ async fn a_view_of_the_empty_store_does_not_end_the_views_after_it() {
 }
 
 #[tokio::test]
+async fn a_commit_at_once_does_not_wait_for_a_slow_table() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    let store = stores.open("main").await.unwrap();
+    let (_resume, paused) = std::sync::mpsc::channel::<()>();
+    stores.lane("main").submit(move || _ = paused.recv());
+    // The first commit begins a table, and the second one fills the memory.
+    for key in ["a", "b"] {
+        assert!(store.commits_at_once());
+        store.commit(put(key, vec![1; TABLE_BYTES])).unwrap();
+    }
+    assert!(!store.commits_at_once());
+}
+
+#[tokio::test]
 async fn commits_wait_for_a_slow_table_and_then_continue() {
     let temp = tempfile::tempdir().unwrap();
     let stores = stores_in(temp.path());
