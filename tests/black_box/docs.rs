@@ -103,7 +103,7 @@ fn the_tutorial_as_it_says() {
     tried.says("direct write: exit code 3");
     tried.says("rejected POOL_SIZE");
     tried.says("aborted: exit code 1");
-    tried.says("change.publish\tprod/shop");
+    tried.says("change.publish\tshop/prod");
     for (text, times) in [("correct-horse", 0), ("started with a pool of 0", 1), ("3 current", 3)] {
         assert_eq!(tried.output.matches(text).count(), times, "{text:?} in\n{}", tried.output);
     }
