@@ -10,7 +10,10 @@ export interface Rules {
 
 /** Has only the policies that the caller may read. A dry run applies all of them. */
 export async function rulesOf(namespace: string, signal?: AbortSignal): Promise<Rules> {
-  const { items } = await getAll<Schemas["Policy"]>("policies", {}, signal);
+  return rulesIn((await getAll<Schemas["Policy"]>("policies", {}, signal)).items, namespace);
+}
+
+export function rulesIn(items: Schemas["Policy"][], namespace: string): Rules {
   const policies = items.filter(({ prefix }) => isWithin(namespace, prefix));
   const schemas = policies.flatMap(({ schemas }) => Object.entries(schemas));
   return {

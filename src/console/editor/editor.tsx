@@ -1,9 +1,10 @@
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { submitAround } from "../ui/dialog";
 import { Failure, useLoad } from "../ui/load";
-import { loadEditor } from "./load";
+import { loaded, loadEditor } from "./load";
 import "./style.css";
-import type { Problem, Settings, TextView } from "./view";
+import type { Problem, Selected, Settings, TextView } from "./view";
 
 interface Props extends Settings {
   onInput?: (value: string) => void;
@@ -13,6 +14,8 @@ interface Props extends Settings {
   problems?: Problem[];
   onProblems?: (messages: string[]) => void;
   tall?: boolean;
+  /** Takes the focus, with this selection. */
+  autofocus?: Selected;
 }
 
 const PROBLEMS_SHOWN = 5;
@@ -26,12 +29,22 @@ export function Editor(props: Props): VNode {
   const [found, setFound] = useState<Problem[]>([]);
   latest.current = props;
   useLayoutEffect(() => {
-    if (!chunk.data || !host.current) return;
-    const view = new chunk.data.TextView(host.current, (value) => latest.current.onInput?.(value));
+    if (!loaded || !host.current) return;
+    const view = new loaded.TextView(
+      host.current,
+      (value) => latest.current.onInput?.(value),
+      () => submitAround(host.current),
+    );
     setView(view);
     return () => view.destroy();
-  }, [chunk.data]);
+  }, [loaded]);
   useLayoutEffect(() => view?.show(props));
+  // The host holds the focus while the editor loads.
+  const holder = props.autofocus && !view ? { autofocus: true, tabIndex: -1 } : {};
+  useLayoutEffect(() => {
+    const hasMoved = document.activeElement?.matches("dialog :is(input, select, textarea)");
+    if (props.autofocus && !hasMoved) view?.focus(props.autofocus);
+  }, [view]);
   useEffect(() => {
     if (!view) return;
     const timer = setTimeout(() => {
@@ -44,7 +57,7 @@ export function Editor(props: Props): VNode {
   return (
     <div class="field">
       <Failure error={chunk.error} retry={chunk.reload} />
-      <div ref={host} class={`editor ${props.tall ? "tall" : ""}`} aria-busy={!view} />
+      <div ref={host} class={`editor ${props.tall ? "tall" : ""}`} aria-busy={!view} {...holder} />
       <div class="problem" role="status">
         {found.slice(0, PROBLEMS_SHOWN).map(({ line, message }) => (
           <div>{`Line ${line}: ${message}`}</div>

@@ -1,6 +1,6 @@
 // CodeMirror. It lies in a shadow root, where it needs no inline style sheet.
 
-import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { defaultKeymap, history, historyKeymap, insertNewline } from "@codemirror/commands";
 import { jsonLanguage } from "@codemirror/lang-json";
 import { yamlLanguage } from "@codemirror/lang-yaml";
 import { HighlightStyle, bracketMatching, syntaxHighlighting } from "@codemirror/language";
@@ -24,6 +24,14 @@ export interface Settings {
   readOnly?: boolean;
   /** The language only colours the text, and the caller finds its errors. */
   unchecked?: boolean;
+  /** Enter submits, and only Shift-Enter adds a line. */
+  enterSubmits?: boolean;
+}
+
+export type Selected = "all" | "start" | "end";
+
+function hasOnlyCrlf(text: string): boolean {
+  return text.includes("\r\n") && !/(?<!\r)\n/.test(text);
 }
 
 const THEME = EditorView.theme({
@@ -59,6 +67,8 @@ function replaceSelection(event: InputEvent, view: EditorView): boolean {
   return true;
 }
 
+/** Escape closes the dialog, also if text is selected. */
+const EDITING_KEYS = defaultKeymap.filter(({ key }) => key !== "Escape");
 const FROM_PAGE = Annotation.define<true>();
 const FINDINGS_MAX = 200;
 
@@ -70,13 +80,29 @@ export class TextView {
   /** If all line ends are CRLF, the editor has LF. Otherwise each CR is a character of the text. */
   private isCrlf = false;
 
-  constructor(host: HTMLElement, onInput: (value: string) => void) {
+  constructor(host: HTMLElement, onInput: (value: string) => void, onSubmit: () => void) {
     const root = host.attachShadow({ mode: "open" });
+    const submit = (): boolean => {
+      onSubmit();
+      return true;
+    };
+    // The default also indents, and removes the spaces around the cursor.
+    const addLine = (view: EditorView): boolean =>
+      this.settings?.language === "text" && !view.state.readOnly && insertNewline(view);
     const extensions = [
+      keymap.of([
+        { key: "Enter", run: (view) => (this.settings?.enterSubmits ? submit() : addLine(view)), shift: addLine },
+        { key: "Mod-Enter", run: submit },
+      ]),
       [THEME, lineNumbers(), lintGutter(), highlightSpecialChars(), syntaxHighlighting(COLOURS), bracketMatching()],
-      [history(), keymap.of([...defaultKeymap, ...historyKeymap, ...searchKeymap]), EditorView.lineWrapping],
+      [history(), keymap.of([...EDITING_KEYS, ...historyKeymap, ...searchKeymap]), EditorView.lineWrapping],
       EditorState.lineSeparator.of("\n"),
-      EditorView.clipboardInputFilter.of((text) => text.replaceAll("\r\n", "\n")),
+      EditorView.clipboardInputFilter.of((text, { selection: { main }, doc }) => {
+        // A text that replaces everything brings its own line ends. A part gets those of the value.
+        const isWhole = main.to - main.from === doc.length;
+        if (isWhole) this.isCrlf = hasOnlyCrlf(text);
+        return isWhole && !this.isCrlf ? text : text.replaceAll("\r\n", "\n");
+      }),
       EditorView.updateListener.of(({ docChanged, transactions, state }) => {
         if (!docChanged || transactions.some((it) => it.annotation(FROM_PAGE))) return;
         this.value = state.doc.sliceString(0, undefined, this.isCrlf ? "\r\n" : "\n");
@@ -99,7 +125,7 @@ export class TextView {
       });
     }
     if (value === this.value || value === old?.value) return;
-    [this.value, this.isCrlf] = [value, value.includes("\r\n") && !/(?<!\r)\n/.test(value)];
+    [this.value, this.isCrlf] = [value, hasOnlyCrlf(value)];
     const insert = this.isCrlf ? value.replaceAll("\r\n", "\n") : value;
     const annotations = [FROM_PAGE.of(true), Transaction.addToHistory.of(false)];
     this.view.dispatch({ changes: { from: 0, to: this.view.state.doc.length, insert }, annotations });
@@ -122,6 +148,12 @@ export class TextView {
     const marks = all.map((it) => ({ ...it, from: within(it.from), to: within(it.to), severity: "error" as const }));
     this.view.dispatch(setDiagnostics(state, marks));
     return marks.map(({ from, message }) => ({ line: state.doc.lineAt(from).number, message }));
+  }
+
+  focus(selected: Selected): void {
+    const head = selected === "start" ? 0 : this.view.state.doc.length;
+    this.view.dispatch({ selection: { anchor: selected === "all" ? 0 : head, head } });
+    this.view.focus();
   }
 
   destroy(): void {

@@ -2,21 +2,35 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { ApiError, randomId, request } from "../api/client";
+import { ApiError, randomId, request, type Schemas } from "../api/client";
+import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
-import { RolloutFields, useRolloutForm } from "../rollout/fields";
 import { Button, Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
-import { Failure, Loading, useAction, useLoad } from "../ui/load";
+import { Failure, Loading, messageOf, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
+import { checkChange, checkOverride, checkWrites, slugOf, TXN_QUERY } from "./check";
 import { type Edit, own } from "./edit";
 import { Notes, Skipped } from "./notes";
-import { type Choices, choicesIn, isOutrun, type Note, type Plan, usePlan, type Wanted, wantedBy } from "./plan";
+import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
+import { Questions } from "./questions";
 import { Steps } from "./steps";
+import { useTerms } from "./terms";
+
+export interface Saved {
+  /** The id of a change, if the edits were proposed. */
+  change?: string;
+  /** Whether that change was to be published at once. Its page says how that goes. */
+  isStarted?: boolean;
+  /** The reason, if an admin has skipped the approvals. */
+  override?: string;
+}
 
 interface Props {
   title: string;
+  /** Replaces "Save" on the main button, and marks it as dangerous. */
+  verb?: string;
   /** Another object is planned anew. */
   wanted: Wanted;
   /** Those that the user has made in an earlier dialog. */
@@ -26,37 +40,31 @@ interface Props {
   /** Shows the options of the plan. */
   options?: (plan: Plan) => ComponentChildren;
   onClose: () => void;
-  /** `change` is the id of a change, if the edits were proposed. */
-  onSaved: (result: { change?: string }) => void;
+  onSaved: (result: Saved) => void;
   /** An entry has changed since it was read. */
   onConflict?: () => void;
 }
 
-const slugOf = (error: unknown): string => (error instanceof ApiError ? error.slug : "");
-
 /** Saves the edits of the moment when it opens: what is written is what was shown. */
 export function SaveEdits(props: Omit<Props, "wanted"> & { namespace: string; edits: Edit[] }): VNode {
-  const [fixed] = useState(() => {
-    const { namespace, edits } = props;
-    return { edits, wanted: wantedBy(namespace, edits), choices: choicesIn(edits.map((it) => [it.key, it.after])) };
-  });
+  const [fixed] = useState(() => ({ edits: props.edits, ...startOf(props.namespace, props.edits) }));
   return <SaveDialog {...props} {...fixed} />;
 }
 
-export function SaveDialog({ title, wanted, choices, edits, options, onClose, onSaved, onConflict }: Props): VNode {
-  const planning = usePlan(wanted, choices);
+export function SaveDialog(props: Props): VNode {
+  const { title, verb, wanted, choices, edits, options, onClose, onSaved, onConflict } = props;
+  const planning = usePlan(wanted, choices, edits);
   const { plan, shown } = planning;
   const [reason, setReason] = useState("");
   const [needsReview, setNeedsReview] = useState(false);
   const [wantsChange, setWantsChange] = useState(false);
-  const mayChoose = !needsReview && (wantsChange || shown?.transactions.length === 1);
-  const proposes = needsReview || wantsChange;
-  const stages = useRolloutForm();
+  const [wantsOverride, setWantsOverride] = useState(false);
+  const overrides = needsReview && wantsOverride;
+  const proposes = needsReview ? !overrides : wantsChange;
+  const { terms, problem, fields } = useTerms();
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
-  // A stored value may have duplicate keys. The plan has refused them in new ones.
-  const query = { duplicates: true };
   const noticeConflict = (error: unknown): never => {
     if (slugOf(error) === "precondition-failed") onConflict?.();
     throw error;
@@ -69,33 +77,28 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
         onConflict?.();
         throw new Error("Somebody has changed these entries.");
       }
-      let isRefused = false;
-      for (const body of plan.transactions.slice(progress.done)) {
-        await request("POST", "txn", {
-          query: { ...query, dryRun: true },
-          body,
-          signal,
-          idempotencyKey: randomId(),
-        }).catch((error: unknown) =>
-          slugOf(error) === "change-required" ? (isRefused = true) : noticeConflict(error),
-        );
-      }
-      if (isRefused && plan.transactions.length > 1) {
-        throw new Error("A policy wants a review, and a change has at most 512 entries or 4 MiB. Save fewer.");
-      }
+      const rest = plan.transactions.slice(progress.done);
+      const isRefused = await checkWrites(rest, signal).catch(noticeConflict);
       if (!signal.aborted) setNeedsReview(isRefused);
+      if (isRefused && wantsOverride) await checkOverride(rest, signal).catch(noticeConflict);
+      else if (isRefused || wantsChange) await checkChange(rest, signal).catch(noticeConflict);
       return true;
     },
-    [plan],
+    [plan, wantsChange, wantsOverride],
   );
 
-  const save = async ({ steps, transactions }: Plan): Promise<void> => {
-    let change: string | undefined;
+  const save = async ({ steps, transactions }: Plan, isStarted: boolean): Promise<void> => {
+    let change: Schemas["ChangeRequest"] | undefined;
+    const override = overrides ? reason.trim() : undefined;
     try {
       for (const txn of transactions.slice(progress.done)) {
-        const options = proposes ? { body: { ...txn, reason, rollout: stages.rollout } } : { query, body: txn };
-        const path = proposes ? "changes" : "txn";
-        change = (await request<{ id?: string }>("POST", path, { ...options, idempotencyKey: progress.key })).id;
+        const idempotencyKey = progress.key;
+        if (proposes)
+          change = await request<Schemas["ChangeRequest"]>("POST", "changes", {
+            body: { ...txn, ...terms, reason: reason.trim() },
+            idempotencyKey,
+          });
+        else await request("POST", "txn", { query: { ...TXN_QUERY, override }, body: txn, idempotencyKey });
         Object.assign(progress, { done: progress.done + 1, key: randomId() });
       }
     } catch (error) {
@@ -104,10 +107,11 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
       if (progress.done > 0) toast(`${progress.done} of ${transactions.length} transactions were saved.`);
       noticeConflict(error);
     }
-    toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
+    if (change && isStarted) await publish(change);
+    else toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
     if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
-    onSaved({ change });
+    onSaved({ change: change?.id, isStarted, override });
   };
 
   const { steps = [], warnings = [], problems: all = [], skipped = [], transactions = [], unchanged = 0 } = shown ?? {};
@@ -116,9 +120,14 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
   const [problems, leftOut] = [all.filter((it) => !isLeftOut(it)), [...skipped, ...all.filter(isLeftOut)]];
   const nothing = leftOut.length > 0 ? "All that differs is skipped." : "Nothing differs.";
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
-  const tooLarge = transactions.length > 1 ? "A change has at most 512 entries or 4 MiB." : undefined;
-  const invalid = proposes ? (tooLarge ?? stages.problem) : undefined;
+  const invalid = planning.whyNot ?? (proposes ? problem : undefined);
   const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
+  const busy = action.busy || !(check.data || hasFailed);
+  const submit = (isStarted: boolean): void => {
+    if (!plan || busy || whyNot) return;
+    if ((proposes || overrides) && !reason.trim()) toast("Give a reason.");
+    else action.run(() => save(plan, isStarted));
+  };
   const summary = [
     steps.length > 0 && `${count(steps.length, "edit")} in ${wanted.namespace}`,
     unchanged > 0 && count(unchanged, "unchanged", "unchanged"),
@@ -129,16 +138,26 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
       wide
       title={title}
       onClose={onClose}
-      onSubmit={() => plan && check.data && !whyNot && action.run(() => save(plan))}
+      onSubmit={(button) => submit(button === "start")}
       actions={
         <>
           <span class="grow muted" role="status">
             {summary.filter(Boolean).join(" · ")}
           </span>
           <Button onClick={onClose}>Back</Button>
-          <Button submit kind="primary" whyNot={whyNot} busy={action.busy || !(check.data || hasFailed)}>
-            {proposes ? "Propose change" : "Save"}
+          <Button
+            submit
+            autofocus={edits && !verb}
+            kind={overrides || verb ? "danger" : "primary"}
+            {...{ whyNot, busy }}
+          >
+            {proposes ? "Propose change" : `${verb ?? "Save"}${overrides ? " without approvals" : ""}`}
           </Button>
+          {proposes && !needsReview && (
+            <Button submit name="start" kind="primary" {...{ whyNot, busy }}>
+              {terms.publishAt ? "Schedule" : terms.rollout ? "Start rollout" : "Publish now"}
+            </Button>
+          )}
         </>
       }
     >
@@ -146,21 +165,34 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
       <Failure error={check.error} retry={planning.reload} />
       <Failure error={action.error} />
       <Notes tone="danger" notes={problems} />
-      {mayChoose && (
-        <Checkbox label="Propose a change, for a review or a rollout" checked={wantsChange} onInput={setWantsChange} />
+      <Questions of={planning} />
+      {!needsReview && shown && (
+        <Checkbox
+          label="Propose a change: for a review, a schedule, a rollout, or a revert unless confirmed"
+          checked={wantsChange}
+          onInput={setWantsChange}
+        />
       )}
-      {proposes && (
-        <>
-          <Field
-            label="Reason"
-            value={reason}
-            onInput={setReason}
-            required
-            hint={needsReview ? "A policy wants a review of this." : undefined}
-          />
-          <RolloutFields of={stages} />
-        </>
+      {(proposes || overrides) && (
+        <Field
+          autofocus
+          required
+          label={overrides ? "Reason for the override" : "Reason"}
+          value={reason}
+          onInput={setReason}
+          hint={
+            overrides
+              ? "This takes effect at once. The audit log records why."
+              : needsReview
+                ? "A policy wants a review of this."
+                : undefined
+          }
+        />
       )}
+      {needsReview && !lacks("admin", wanted.namespace) && (
+        <Checkbox label="Override the policy as an admin" checked={wantsOverride} onInput={setWantsOverride} />
+      )}
+      {proposes && fields}
       {transactions.length > 1 && (
         <Notice tone="warning">
           This takes {transactions.length} transactions. Readers see the states in between.
@@ -171,5 +203,12 @@ export function SaveDialog({ title, wanted, choices, edits, options, onClose, on
       {shown && steps.length === 0 && problems.length === 0 && <p class="muted">{nothing}</p>}
       <Steps of={planning} />
     </Dialog>
+  );
+}
+
+/** The change exists even if this fails, so it must not be proposed again. */
+async function publish({ id, digest }: Schemas["ChangeRequest"]): Promise<void> {
+  await request("POST", `changes/${id}/publish`, { body: { digest }, idempotencyKey: randomId() }).catch(
+    (error: unknown) => toast(`The change is saved, but publishing it has failed. ${messageOf(error)}`),
   );
 }

@@ -19,6 +19,12 @@ export interface Edit {
   before?: Entry;
   /** Missing for a delete. It needs its `value`, and all labels that the entry is to have. */
   after?: Content;
+  /** The value was not typed, so the review does not ask about its strays. */
+  isExact?: boolean;
+  /** It includes an edit that somebody else has saved in the meantime. */
+  isMerged?: boolean;
+  /** Of a delete: the key of the edit that has the content now. */
+  renamedTo?: string;
 }
 
 /** The entry, unless it is inherited. */
@@ -38,6 +44,14 @@ export function keepingPlace(content: Content, current?: Entry): Content {
 export function labelsText(content?: Content): string {
   const labels = Object.entries(content?.labels ?? {}).map(([name, value]) => `${name}:${value}`);
   return labels.sort().join(", ");
+}
+
+/** Of a label like `promote:Never` or `promote:no`, which looks as if it protected the entry. */
+export function promoteWarning({ labels = {} }: Pick<Content, "labels">): string | undefined {
+  const isSimilar = ([name, value]: [string, string]): boolean =>
+    /(^|[\s,;])promot(e|ion)\s*[:=]/i.test(`${name}:${value}`);
+  if (labels.promote === "never" || !Object.entries(labels).some(isSimilar)) return undefined;
+  return "Only the exact label promote:never keeps an entry out of promotions.";
 }
 
 /** A masked secret equals nothing. */

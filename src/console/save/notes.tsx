@@ -1,10 +1,10 @@
 // The warnings, problems and skipped keys of a plan.
 
 import type { VNode } from "preact";
-import { Checkbox } from "../ui/controls";
 import { count, Notice } from "../ui/layout";
 import { messageOf } from "../ui/load";
-import type { Note, Planning } from "./plan";
+import { promoteWarning } from "./edit";
+import type { Note, Plan, Planning } from "./plan";
 
 const [NOTES_SHOWN, KEYS_SHOWN] = [100, 20];
 
@@ -54,9 +54,32 @@ export function keysText(keys: string[]): string {
 }
 
 /** Lets the user make a plain value a secret. Shows nothing unless the plan offers that. */
-export function Offer({ name, of: { plan, shown, choices, choose } }: { name: string; of: Planning }): VNode | null {
-  const planned = shown?.offers.get(name);
+export function Offer({ name, of, short }: { name: string; of: Planning; short?: boolean }): VNode | null {
+  const planned = of.shown?.offers.get(name);
   if (planned === undefined) return null;
-  const checked = plan ? planned : (choices.get(name) ?? planned);
-  return <Checkbox label={`Store ${name} as a secret`} checked={checked} onInput={(it) => choose(name, it)} />;
+  const label = `Store ${name} as a secret`;
+  return (
+    <label class="checkbox">
+      <input
+        type="checkbox"
+        aria-label={label}
+        checked={of.choices.get(name) ?? planned}
+        onInput={(event) => of.choose(name, event.currentTarget.checked)}
+      />
+      {short ? "Secret" : label}
+    </label>
+  );
+}
+
+/** The warnings of each step, and those that belong to none. */
+export function warningsByKey({ steps, warnings }: Plan): { byKey: Map<string | undefined, Note[]>; others: Note[] } {
+  const byKey = new Map<string | undefined, Note[]>();
+  for (const { key, line, after } of steps) {
+    const message = after && promoteWarning(after);
+    byKey.set(key, message ? [{ kind: "label", key, line, message }] : []);
+  }
+  const keyAt = new Map(steps.flatMap(({ line, key }) => (line ? [[line, key]] : [])));
+  const others: Note[] = [];
+  for (const note of warnings) (byKey.get(note.key ?? keyAt.get(note.line ?? 0)) ?? others).push(note);
+  return { byKey, others };
 }

@@ -1,10 +1,10 @@
 // Plans come from the node: it reads files, and decides what is written in which order.
 
-import { useRef, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { request, type Schemas } from "../api/client";
-import { replacing } from "../api/secrets";
 import { useLoad } from "../ui/load";
 import { type Content, type Edit, labelsText, own } from "./edit";
+import { type Strays, straysIn } from "./strays";
 
 export type Wanted = Schemas["PlanRequest"];
 export type Step = Schemas["PlanStep"];
@@ -15,31 +15,63 @@ export type Choices = Map<string, boolean>;
 export interface Plan extends Readonly<Schemas["Plan"]> {
   /** The plain values that could be secrets, and whether this plan makes them one. */
   offers: Choices;
+  /** The offers that look like a credential, or override a secret. */
+  suspects: Set<string | undefined>;
 }
 
 /** The warnings that storing the value as a secret resolves. */
 const OFFERS = ["overrides-secret", "credential"];
 
-/** The plan has one namespace. Without a choice, a value that overrides a secret becomes one. */
-export async function planOf(wanted: Wanted, choices: Choices, signal?: AbortSignal): Promise<Plan> {
+/** Without a choice, the override of a secret becomes one, and so does a new credential in a file. */
+function isSecretByDefault({ before }: Step, { file }: Wanted): boolean {
+  return before?.secret ?? (file !== undefined && !before);
+}
+
+/** The plan has one namespace. `cleaned` replaces the values of its keys. */
+export async function planOf(
+  wanted: Wanted,
+  choices: Choices,
+  signal?: AbortSignal,
+  cleaned?: Map<string, string>,
+): Promise<Plan> {
   const ask = (body: Wanted): Promise<Schemas["Plan"]> => request("POST", "plans", { body, signal, isRead: true });
   let plan = await ask(wanted);
-  const offered = new Set(plan.warnings.filter(({ kind }) => OFFERS.includes(kind)).map(({ key }) => key));
-  const isOffered = ({ key }: Step): boolean => offered.has(key);
-  const isChosen = ({ key, before }: Step): unknown => replacing({ secret: choices.get(key) }, before).secret;
-  const chosen = new Set(plan.steps.filter((step) => isOffered(step) && isChosen(step)).map(({ key }) => key));
-  const { namespace, file } = wanted;
-  if (chosen.size > 0 && file) {
-    plan = await ask({ namespace, file: { ...file, secretKeys: [...(file.secretKeys ?? []), ...chosen] } });
-  } else if (chosen.size > 0) {
+  const suspects = new Set(plan.warnings.filter(({ kind }) => OFFERS.includes(kind)).map(({ key }) => key));
+  const isChosen = (step: Step): boolean =>
+    choices.get(step.key) ?? (suspects.has(step.key) && isSecretByDefault(step, wanted));
+  const plain = plan.steps.filter(({ deletes, after }) => !deletes && !after?.secret);
+  const offers = new Map(plain.map((step) => [step.key, isChosen(step)]));
+  if (plain.some(isChosen) || cleaned?.size) {
     const edits = writesOf(plan).map(({ key, set }) => ({
       key,
-      set: set && chosen.has(key) ? { ...set, secret: true } : set,
+      set: set && { ...set, value: cleaned?.get(key) ?? set.value, secret: offers.get(key) || set.secret },
     }));
-    const { steps, warnings, problems, transactions } = await ask({ namespace, edits });
-    plan = { ...plan, steps, warnings, problems: [...plan.problems, ...problems], transactions };
+    const { steps, warnings, problems, transactions } = await ask({ namespace: wanted.namespace, edits });
+    // Only the first plan has read the file.
+    const lines = new Map<string | undefined, number | undefined>(plan.steps.map(({ key, line }) => [key, line]));
+    const placed = <T extends Step | Note>(items: T[]): T[] => items.map((it) => ({ ...it, line: lines.get(it.key) }));
+    const isOfFile = ({ kind, key }: Note): boolean =>
+      kind === "file" ||
+      (kind === "credential" && !offers.get(key ?? "") && !warnings.some((it) => it.kind === kind && it.key === key));
+    plan = {
+      ...plan,
+      steps: placed(steps),
+      warnings: [...plan.warnings.filter(isOfFile), ...placed(warnings)],
+      problems: [...plan.problems, ...placed(problems)],
+      transactions,
+    };
   }
-  return { ...plan, offers: new Map(plan.steps.filter(isOffered).map(({ key, after }) => [key, !!after?.secret])) };
+  return { ...plan, offers, suspects };
+}
+
+/** The strays of typed values, and of secrets in a file, which no diff shows. Copies of stored values have none. */
+function straysOf(plan: Plan, wanted: Wanted, edits: Edit[] = []): [string, Strays][] {
+  const [contents, typed] = [contentsOf(plan), new Set(edits.filter((it) => !it.isExact).map(({ key }) => key))];
+  return plan.steps.flatMap(({ key, before }): [string, Strays][] => {
+    const content = contents.get(key);
+    const strays = content && (wanted.file ? content.secret : typed.has(key)) && straysIn(content, before?.value);
+    return strays ? [[key, strays]] : [];
+  });
 }
 
 function writesOf({ transactions }: Schemas["Plan"]): Schemas["PlanEdit"][] {
@@ -63,14 +95,16 @@ export function contentsOf(plan: Plan): Map<string, Content | undefined> {
   );
 }
 
-export function wantedBy(namespace: string, edits: Edit[]): Wanted {
+/** What the review of these edits starts with. */
+export function startOf(namespace: string, edits: Edit[]): { wanted: Wanted; choices: Choices } {
   const setOf = ({ key, before, after }: Edit): Schemas["PlanEdit"]["set"] => {
     if (!after) return undefined;
     if (after.value === undefined) throw new Error(`The value of the secret ${key} is not known.`);
     const labels = labelsText(before) === labelsText(after) ? undefined : (after.labels ?? {});
     return { value: after.value, type: after.type, labels, secret: after.secret || undefined };
   };
-  return { namespace, edits: edits.map((edit) => ({ key: edit.key, set: setOf(edit) })) };
+  const wanted = { namespace, edits: edits.map((edit) => ({ key: edit.key, set: setOf(edit) })) };
+  return { wanted, choices: choicesIn(edits.map(({ key, after }) => [key, after])) };
 }
 
 /** The values that the user has declined to make secrets. */
@@ -93,14 +127,33 @@ export interface Planning {
   reload: () => void;
   choices: Choices;
   choose: (key: string, isSecret: boolean) => void;
+  /** The keys with strays that the user has not decided on. */
+  questions: [string, Strays][];
+  answer: (keys: string[], answer: "keep" | "remove") => void;
+  /** Why the plan cannot be saved yet. */
+  whyNot?: string;
 }
 
 /** A hook: plans again when `wanted` is another object, and after each choice. */
-export function usePlan(wanted: Wanted, initial: Choices = new Map()): Planning {
+export function usePlan(wanted: Wanted, initial: Choices = new Map(), edits?: Edit[]): Planning {
+  const [cleaned, setCleaned] = useState(new Map<string, string>());
+  const [answered, setAnswered] = useState(new Set<string>());
   const [choices, setChoices] = useState(initial);
-  const { data: plan, error, reload } = useLoad((signal) => planOf(wanted, choices, signal), [wanted, choices]);
+  const {
+    data: plan,
+    error,
+    reload,
+  } = useLoad((signal) => planOf(wanted, choices, signal, cleaned), [wanted, choices, cleaned]);
   const shown = useRef<Plan | undefined>(undefined);
   if (plan || error !== undefined) shown.current = plan;
   const choose = (key: string, isSecret: boolean): void => setChoices((old) => new Map(old).set(key, isSecret));
-  return { plan, shown: shown.current, error, reload, choices, choose };
+  const strays = useMemo(() => (shown.current ? straysOf(shown.current, wanted, edits) : []), [shown.current]);
+  const questions = strays.filter(([key]) => !answered.has(key));
+  const answer: Planning["answer"] = (keys, answer) => {
+    setAnswered(new Set([...answered, ...keys]));
+    const values = strays.filter(([key]) => keys.includes(key)).map(([key, it]) => [key, it.cleaned] as const);
+    if (answer === "remove") setCleaned(new Map([...cleaned, ...values]));
+  };
+  const whyNot = questions[0] && `The value of ${questions[0][0]} ${questions[0][1].description}. Remove or keep it.`;
+  return { plan, shown: shown.current, error, reload, choices, choose, questions, answer, whyNot };
 }

@@ -1,28 +1,27 @@
 // The steps of a plan, as applications will see them.
 
 import type { VNode } from "preact";
-import { Notice } from "../ui/layout";
+import { heirsOf } from "../api/environments";
+import { count, Notice } from "../ui/layout";
 import { messageOf } from "../ui/load";
 import { type DiffItem, Diffs } from "./diff";
-import { keysText, Notes, Offer } from "./notes";
-import type { Note, Planning, Step } from "./plan";
+import { keysText, Notes, Offer, warningsByKey } from "./notes";
+import type { Planning, Step } from "./plan";
 
 /** Steps with warnings or a choice come first, because a long list shows only its start. */
 export function Steps({ of }: { of: Planning }): VNode | null {
   if (!of.shown) return null;
-  const { steps, warnings, offers } = of.shown;
-  const byKey = new Map<string | undefined, Note[]>(steps.map(({ key }) => [key, []]));
-  const others: Note[] = [];
-  for (const note of warnings) (byKey.get(note.key) ?? others).push(note);
+  const { steps, suspects } = of.shown;
+  const { byKey, others } = warningsByKey(of.shown);
   const itemOf = (step: Step): DiffItem => {
     const { key, before, after, deletes, reaches = [] } = step;
     const notes = byKey.get(key) ?? [];
-    const footer = (notes.length > 0 || offers.has(key)) && (
+    const footer = (notes.length > 0 || suspects.has(key)) && (
       <>
         {notes.map(({ message }) => (
           <Notice tone="warning">{messageOf(message)}</Notice>
         ))}
-        <Offer name={key} of={of} />
+        {suspects.has(key) && <Offer name={key} of={of} />}
       </>
     );
     const note = (
@@ -37,8 +36,27 @@ export function Steps({ of }: { of: Planning }): VNode | null {
   const items = steps.map(itemOf).sort((a, b) => Number(!a.footer) - Number(!b.footer) || (a.key < b.key ? -1 : 1));
   return (
     <>
+      <Reach steps={steps} />
       <Notes tone="warning" notes={others} />
       <Diffs items={items} />
     </>
+  );
+}
+
+/** A plan may cut a list of namespaces that is this long. */
+const REACHES_MIN = 10;
+
+/** Shows nothing unless the namespace is a parent. */
+function Reach({ steps }: { steps: Step[] }): VNode | null {
+  const reached = new Set(steps.flatMap(({ reaches = [] }) => reaches));
+  const spared = steps[0] ? heirsOf(steps[0].namespace).filter((it) => !reached.has(it)) : [];
+  if (reached.size + spared.length === 0) return null;
+  const mayBeCut = spared.length > 0 && reached.size >= REACHES_MIN;
+  return (
+    <Notice tone="accent">
+      {reached.size > 0 &&
+        `This also changes ${mayBeCut ? "at least " : ""}${count(reached.size, "inheriting namespace")}: ${keysText([...reached].sort())}. `}
+      {spared.length > 0 && !mayBeCut && `Other entries take precedence in ${keysText(spared)}.`}
+    </Notice>
   );
 }

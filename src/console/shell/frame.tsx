@@ -25,6 +25,7 @@ import { Failure, useLoad } from "../ui/load";
 import { link, route } from "../ui/route";
 import { NewNamespace } from "./new-namespace";
 import { Search } from "./search";
+import { Shortcuts } from "./shortcuts";
 import { Tree } from "./tree";
 
 interface Item {
@@ -155,6 +156,7 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
       <main ref={main} tabIndex={-1}>
         <Guarded key={`${screen} ${namespace}`} View={View} />
       </main>
+      <Shortcuts />
       {dialog === "search" && <Search onClose={close} />}
       {dialog === "namespace" && <NewNamespace onClose={close} />}
     </div>

@@ -12,7 +12,7 @@ export function NewNamespace({ onClose }: { onClose: () => void }): VNode {
   const name = values.name.trim();
   const problem = namespaceProblem(name) ?? lacks("writer", name);
   const create = async (): Promise<void> => {
-    const body = { description: values.description, owner: me.get().principal };
+    const body = { description: values.description.trim(), owner: me.get().principal };
     const options = { body, headers: { "If-None-Match": "*" }, idempotencyKey: randomId() };
     await request("PUT", pathOf("namespaces", name), options).catch((error: unknown) => {
       throw error instanceof ApiError && error.status === 412 ? new Error(`${name} exists already.`) : error;

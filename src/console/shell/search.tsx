@@ -27,6 +27,8 @@ async function find(q: string, signal: AbortSignal): Promise<Schemas["SearchList
 export function Search({ onClose }: { onClose: () => void }): VNode {
   const [text, setText] = useState("");
   const [at, setAt] = useState(0);
+  /** Enter was pressed before the results came. */
+  const [isWaiting, setWaiting] = useState(false);
   const q = text.trim();
   const found = useLoad((signal) => find(q, signal), [q]);
   const paths = (namespaces.use() ?? []).filter(({ path }) => path.toLowerCase().includes(q.toLowerCase()));
@@ -37,10 +39,11 @@ export function Search({ onClose }: { onClose: () => void }): VNode {
   useEffect(() => void document.getElementById(`result-${at}`)?.scrollIntoView({ block: "nearest" }), [at]);
   const open = (index: number): void => {
     const result = results[index];
-    if (!result) return;
+    if (!result) return setWaiting(!found.data);
     onClose();
     go(link("entries", { ns: result.namespace, key: result.key }));
   };
+  useEffect(() => void (isWaiting && found.data && open(0)), [found.data]);
   const onKeyDown = (event: KeyboardEvent): void => {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step === undefined || results.length === 0) return;
@@ -77,6 +80,7 @@ export function Search({ onClose }: { onClose: () => void }): VNode {
         onInput={(event) => {
           setText(event.currentTarget.value);
           setAt(0);
+          setWaiting(false);
         }}
       />
       <Failure error={found.error} retry={found.reload} />
@@ -85,7 +89,7 @@ export function Search({ onClose }: { onClose: () => void }): VNode {
           <div
             id={`result-${index}`}
             role="option"
-            class="clip mono"
+            class="mono"
             aria-selected={index === at}
             onClick={() => open(index)}
           >

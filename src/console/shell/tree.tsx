@@ -2,8 +2,10 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { environmentsOf } from "../api/environments";
+import { keptIn, version } from "../screens/entries/storage";
 import { Icon } from "../ui/icon";
-import { go, link } from "../ui/route";
+import { go, link, route } from "../ui/route";
 import { useWindow } from "../ui/table";
 
 /** As in the style sheet. */
@@ -39,7 +41,10 @@ function grow(paths: string[]): Branch {
 /** A small tree is open at first. */
 const OPEN_MAX = 24;
 
-export function Tree({ namespaces, current }: { namespaces: { path: string }[]; current: string }): VNode {
+export function Tree(props: { namespaces: { path: string }[]; current: string }): VNode {
+  const [{ namespaces }, service] = [props, route.use().params.get("service")];
+  const current = service ?? props.current;
+  version.use();
   const root = useMemo(() => grow(namespaces.map(({ path }) => path)), [namespaces]);
   const [toggled, setToggled] = useState(new Map<string, boolean>());
   const [active, setActive] = useState(current);
@@ -60,7 +65,11 @@ export function Tree({ namespaces, current }: { namespaces: { path: string }[]; 
   const toggle = (branch: Branch, open = !isOpen(branch)): void => setToggled(new Map(toggled).set(branch.path, open));
   const choose = (branch: Branch): void => {
     setActive(branch.path);
-    if (branch.exists) go(link("entries", { ns: branch.path }));
+    const ns = environmentsOf(branch.path);
+    if (ns.length > 0) {
+      toggle(branch, true);
+      go(link("compare", { service: branch.path, ns }));
+    } else if (branch.exists) go(link("entries", { ns: branch.path }));
     else toggle(branch);
   };
   // The keys of the tree pattern of WAI-ARIA.
@@ -111,6 +120,7 @@ export function Tree({ namespaces, current }: { namespaces: { path: string }[]; 
           <span class="grow clip" onClick={() => choose(branch)}>
             {branch.name}
           </span>
+          {keptIn(branch.path).edits.size > 0 && <small class="badge warning">unsaved</small>}
         </div>
       ))}
       <div style={{ height: `${(rows.length - end) * HEIGHT}px` }} />

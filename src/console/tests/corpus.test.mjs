@@ -39,6 +39,9 @@ async function importInConsole(page, namespace, name, content) {
   const planned = page.waitForResponse("**/plans");
   await page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: Buffer.from(content) });
   const { warnings, problems } = await (await planned).json();
+  // Only the console proposes secrets.
+  for (const { key } of warnings.filter(({ kind }) => kind === "credential"))
+    await page.getByLabel(`Store ${key} as a secret`).uncheck();
   for (const { message } of [...warnings, ...problems])
     await page.getByRole("dialog").getByText(message).first().waitFor();
   await button(page, "Apply").click();

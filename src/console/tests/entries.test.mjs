@@ -123,11 +123,9 @@ test("many edits survive a reload, and are saved at one revision", async () => {
   await button(page, "Apply").click();
   await shows(page, "5 unsaved edits");
 
-  const asked = page.waitForEvent("dialog").then((dialog) => dialog.dismiss());
-  await page.getByRole("link", { name: "Connect", exact: true }).click();
-  await asked;
-  page.once("dialog", (dialog) => dialog.accept());
+  const asked = page.waitForEvent("dialog").then((dialog) => dialog.accept());
   await page.reload();
+  await asked;
   await shows(page, "5 unsaved edits");
   await inspect(page);
   await save(page);

@@ -1,7 +1,7 @@
 // Buttons and fields.
 
 import type { ComponentChildren, VNode } from "preact";
-import { useId, useState } from "preact/hooks";
+import { useId, useLayoutEffect, useState } from "preact/hooks";
 import { namespaces } from "../api/namespaces";
 import { Icon, type IconName } from "./icon";
 import { toast } from "./toast";
@@ -16,10 +16,16 @@ interface ButtonProps {
   whyNot?: string;
   busy?: boolean;
   submit?: boolean;
+  /** Tells the dialog which button has submitted it. */
+  name?: string;
+  autofocus?: boolean;
+  /** The keys that press it, like `R Control+Enter`. */
+  shortcut?: string;
   onClick?: () => void;
 }
 
-export function Button({ children, kind, icon, label, whyNot, busy, submit, onClick }: ButtonProps): VNode {
+export function Button(props: ButtonProps): VNode {
+  const { children, kind, icon, label, whyNot, busy, submit, onClick } = props;
   const click = (event: Event): void => {
     if (!whyNot && !busy) return onClick?.();
     event.preventDefault();
@@ -29,9 +35,12 @@ export function Button({ children, kind, icon, label, whyNot, busy, submit, onCl
     <button
       type={submit ? "submit" : "button"}
       class={`button ${kind ?? ""} ${children === undefined ? "square" : ""}`}
+      name={props.name}
       aria-label={label}
       aria-disabled={Boolean(whyNot || busy)}
       aria-busy={busy}
+      aria-keyshortcuts={props.shortcut}
+      autofocus={props.autofocus}
       title={whyNot ?? label}
       onClick={click}
     >
@@ -69,16 +78,26 @@ interface FieldProps {
   autofocus?: boolean;
   /** Hides the label, for a toolbar. */
   compact?: boolean;
+  /** The key that focuses it. */
+  shortcut?: string;
+}
+
+function warnOfLines({ clipboardData }: ClipboardEvent): void {
+  const hasLines = clipboardData?.getData("text/plain").trim().includes("\n");
+  if (hasLines) toast("This field has one line. The pasted lines were joined with spaces.");
 }
 
 export function Field(props: FieldProps): VNode {
   const { label, value, onInput, hint, problem, type = "text", options, suggestions, compact } = props;
   const [id, note] = [useId(), problem ?? hint];
+  // The browser ignores `autofocus` in a dialog that is already open.
+  useLayoutEffect(() => void (props.autofocus && document.getElementById(id)?.focus()), []);
   const shared = {
     id,
     value,
     required: props.required,
     autofocus: props.autofocus,
+    "aria-keyshortcuts": props.shortcut,
     "aria-invalid": problem !== undefined,
     "aria-describedby": note && `${id}-note`,
     onInput: (event: Event) => onInput((event.currentTarget as HTMLInputElement).value),
@@ -98,7 +117,13 @@ export function Field(props: FieldProps): VNode {
       ) : type === "multiline" ? (
         <textarea {...typed} rows={3} />
       ) : (
-        <input {...typed} {...({ type } as object)} autocomplete="off" list={suggestions && `${id}-list`} />
+        <input
+          {...typed}
+          {...({ type } as object)}
+          autocomplete="off"
+          onPaste={warnOfLines}
+          list={suggestions && `${id}-list`}
+        />
       )}
       {suggestions && (
         <datalist id={`${id}-list`}>

@@ -9,11 +9,16 @@ interface Props {
   /** The buttons. The last one is the main action. */
   actions?: ComponentChildren;
   onClose?: () => void;
-  /** Runs for Enter in a field, and for a button with `submit`. */
-  onSubmit?: () => void;
+  /** Runs for Enter in a field, and for a button with `submit`. It gets the `name` of that button. */
+  onSubmit?: (button?: string | null) => void;
   /** Whether closing would lose what was typed. If so, it asks first. */
   hasEdits?: boolean;
   wide?: boolean;
+}
+
+/** Presses the main button of the dialog, which may refuse and say why. */
+export function submitAround(element: Element | null): void {
+  element?.closest("dialog")?.querySelector<HTMLElement>("[type=submit]")?.click();
 }
 
 /** A modal dialog, which is open while it is rendered. */
@@ -34,15 +39,23 @@ export function Dialog({ title, children, actions, onClose, onSubmit, hasEdits =
     event.stopPropagation();
     action?.();
   };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.defaultPrevented || event.isComposing) return;
+    if (event.key === "Escape") instead(close)(event);
+    if (event.key !== "Enter") return;
+    // A key that is held down must not confirm the dialog that it has opened.
+    if (event.repeat && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault();
+    else if (event.ctrlKey || event.metaKey) instead(() => submitAround(event.target as Element))(event);
+  };
   return (
     <dialog
       ref={element}
       class={wide ? "wide" : undefined}
       aria-labelledby={id}
-      onKeyDown={(event) => event.key === "Escape" && !event.defaultPrevented && instead(close)(event)}
+      onKeyDown={onKeyDown}
       onCancel={(event) => event.target === element.current && instead(close)(event)}
     >
-      <form onSubmit={instead(onSubmit)}>
+      <form onSubmit={(event) => instead(() => onSubmit?.(event.submitter?.getAttribute("name")))(event)}>
         <header class="row">
           <h2 id={id} class="grow">
             {title}

@@ -36,24 +36,32 @@ export function linkWith(changes: Query): string {
 
 let shown = location.hash;
 let guards = 0;
+let tabHasEdits = (): boolean => false;
 
 function show(): void {
   shown = location.hash;
   route.set(parse(shown));
 }
 
+/** For edits that outlive their screen. While there are some, it asks before the tab closes or signs out. */
+export function guardTab(hasEdits: () => boolean): void {
+  tabHasEdits = hasEdits;
+}
+
 export function mayLeave(): boolean {
-  return guards === 0 || confirm("You have unsaved edits. Leave this page?");
+  return (guards <= 0 && !tabHasEdits()) || confirm("You have unsaved edits. Leave this page?");
 }
 
 /** For a page that is about to be left. */
 export function stopGuards(): void {
   guards = 0;
+  guardTab(() => false);
 }
 
 function mayGo(hash: string): boolean {
   const [from, to] = [route.get(), parse(hash)];
-  return (from.screen === to.screen && from.params.get("ns") === to.params.get("ns")) || mayLeave();
+  const stays = from.screen === to.screen && ["ns", "change"].every((it) => from.params.get(it) === to.params.get(it));
+  return stays || guards <= 0 || mayLeave();
 }
 
 /** A hook: while there are unsaved edits, it asks before the tab closes, or the screen or its namespace changes. */
@@ -70,5 +78,5 @@ addEventListener("hashchange", () => {
   else history.pushState(null, "", shown);
 });
 addEventListener("beforeunload", (event) => {
-  if (guards > 0) event.preventDefault();
+  if (guards > 0 || tabHasEdits()) event.preventDefault();
 });

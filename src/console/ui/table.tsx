@@ -1,5 +1,6 @@
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type Cursor, useCursor } from "./cursor";
 
 /** The height of a row in pixels, as `--row` in the style sheet. */
 export const ROW = 34;
@@ -36,7 +37,7 @@ export interface Column<T> {
   /** A CSS length. The columns without one share the rest. */
   width?: string;
   /** One line. More is cut. */
-  cell: (row: T) => ComponentChildren;
+  cell: (row: T, index: number) => ComponentChildren;
   /** Hidden on a phone. */
   optional?: boolean;
 }
@@ -50,14 +51,26 @@ interface Props<T> {
   classOf?: (row: T) => string | undefined;
   /** The index of a row to scroll to. */
   reveal?: number;
+  /** With it, the arrow keys move the focus. */
+  cursor?: Cursor;
 }
 
 /** A table of any length. It renders only the visible rows. */
-export function Table<T>({ label, columns, rows, keyOf, classOf, reveal }: Props<T>): VNode {
+export function Table<T>({ label, columns, rows, keyOf, classOf, reveal, cursor }: Props<T>): VNode {
   const { ref, onScroll, start, end } = useWindow(rows.length, ROW, reveal);
+  const handlers = useCursor(ref, rows.length, ROW, cursor);
   const optional = (column: Column<T>): string | undefined => (column.optional ? "optional" : undefined);
   return (
-    <div class="table" ref={ref} onScroll={onScroll} tabIndex={0} role="region" aria-label={label}>
+    <div
+      class="table"
+      ref={ref}
+      onScroll={onScroll}
+      tabIndex={0}
+      role="region"
+      aria-label={label}
+      aria-keyshortcuts={cursor && "T"}
+      {...handlers}
+    >
       <table aria-rowcount={rows.length + 1}>
         <thead>
           <tr>
@@ -73,7 +86,7 @@ export function Table<T>({ label, columns, rows, keyOf, classOf, reveal }: Props
           {rows.slice(start, end).map((row, at) => (
             <tr key={keyOf(row)} class={classOf?.(row)} aria-rowindex={start + at + 2}>
               {columns.map((column) => (
-                <td class={optional(column)}>{column.cell(row)}</td>
+                <td class={optional(column)}>{column.cell(row, start + at)}</td>
               ))}
             </tr>
           ))}

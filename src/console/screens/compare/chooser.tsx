@@ -4,7 +4,7 @@ import type { Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem, namespaces } from "../../api/namespaces";
 import { Button, NamespaceField } from "../../ui/controls";
-import { go, linkWith } from "../../ui/route";
+import { go, linkWith, route } from "../../ui/route";
 
 const SUGGESTIONS_MAX = 5;
 
@@ -57,11 +57,12 @@ export function Chooser({ names }: { names: string[] }): VNode {
       ))}
       <NamespaceField compact label="Add a namespace" value={typed} onInput={setTyped} problem={problem} />
       <Button submit>Add</Button>
-      {suggestions.map((name) => (
-        <Button key={name} kind="quiet" icon="add" label={`Add ${name}`} onClick={() => choose([...names, name])}>
-          {name}
-        </Button>
-      ))}
+      {!route.get().params.has("service") &&
+        suggestions.map((name) => (
+          <Button key={name} kind="quiet" icon="add" label={`Add ${name}`} onClick={() => choose([...names, name])}>
+            {name}
+          </Button>
+        ))}
     </form>
   );
 }

@@ -1,22 +1,31 @@
 import type { VNode } from "preact";
+import { getAll, type Schemas } from "../../api/client";
 import { Button } from "../../ui/controls";
 import { Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { route } from "../../ui/route";
 import { Chooser } from "./chooser";
 import { Matrix } from "./matrix";
-import { loadRows } from "./rows";
+import { loadColumns } from "./rows";
 import "./style.css";
+
+/** A watch for each namespace would use up the connections of the browser. */
+const RELOAD_EVERY_MS = 10_000;
 
 export function Compare(): VNode {
   const names = [...new Set(route.use().params.getAll("ns"))].filter(Boolean);
   const isReady = names.length >= 2;
-  const rows = useLoad((signal) => loadRows(isReady ? names : [], signal), [names.join()]);
+  const columns = useLoad((signal) => loadColumns(isReady ? names : [], signal), [names.join()], RELOAD_EVERY_MS);
+  const policies = useLoad((signal) => getAll<Schemas["Policy"]>("policies", {}, signal), [], RELOAD_EVERY_MS).data
+    ?.items;
   return (
-    <Screen title="Compare" actions={isReady && <Button onClick={rows.reload}>Refresh</Button>}>
+    <Screen
+      title={route.get().params.get("service") || "Compare"}
+      actions={isReady && <Button onClick={columns.reload}>Refresh</Button>}
+    >
       <Chooser names={names} />
       {isReady ? (
-        <Loaded of={rows}>{(data) => <Matrix names={names} rows={data} reload={rows.reload} />}</Loaded>
+        <Loaded of={columns}>{(lists) => <Matrix {...{ names, lists, policies }} reload={columns.reload} />}</Loaded>
       ) : (
         <Empty title={names.length === 0 ? "Choose two or more namespaces" : "Choose another namespace"}>
           <p>See their entries side by side, and promote them from one environment to the next.</p>

@@ -1,26 +1,57 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import type { Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
+import { namespaces } from "../../api/namespaces";
+import { rulesIn } from "../../api/policies";
+import type { Saved } from "../../save/dialog";
 import { own } from "../../save/edit";
 import { Button, Checkbox, Field } from "../../ui/controls";
-import { Badge, count, Empty } from "../../ui/layout";
+import { around, Excerpt } from "../../ui/excerpt";
+import { Badge, count, Empty, Notice } from "../../ui/layout";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { toast } from "../../ui/toast";
-import { Promote, type Selection } from "./promote";
-import { matches, type Row } from "./rows";
-import { Cell, Values } from "./values";
+import { draftsOf } from "../entries/drafts";
+import { EntryDialog, type Opening } from "../entries/entry";
+import type { EntryMap } from "../entries/live";
+import { version } from "../entries/storage";
+import { Unsaved } from "../entries/unsaved";
+import { Cell, type Environment, Heading } from "./cell";
+import { directionOf, Promote, type Selection } from "./promote";
+import { matches, type Row, rowsOf } from "./rows";
+import { Values } from "./values";
 
 const TONES = { missing: "danger", different: "warning", unknown: undefined } as const;
 
-/** Keys by namespaces. */
-export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; reload: () => void }): VNode {
+interface Props {
+  names: string[];
+  /** The entries of each name. */
+  lists: EntryMap[];
+  policies?: Schemas["Policy"][];
+  reload: () => void;
+}
+
+/** Keys by namespaces. The unsaved edits are those of the namespaces' own screens. */
+export function Matrix({ names, lists, policies, reload }: Props): VNode {
+  const environments = useMemo(
+    () =>
+      lists.map((entries, at): Environment => {
+        const namespace = names[at] ?? "";
+        return { namespace, entries, drafts: draftsOf(namespace), rules: rulesIn(policies ?? [], namespace) };
+      }),
+    [lists, policies, version.use()],
+  );
+  const added = environments.flatMap(({ drafts, entries }) =>
+    [...drafts.all.keys()].filter((key) => !entries.has(key)),
+  );
+  const rows = useMemo(() => rowsOf(lists, added), [lists, added.join("\n")]);
+  const [editing, setEditing] = useState<string>();
+  const [opening, setOpening] = useState<Opening & { namespace: string }>();
+  const [proposed, setProposed] = useState<string>();
   const { params } = route.use();
   const [filter, onlyDifferences] = [params.get("q") ?? "", params.get("only") === "differences"];
-  const pick = (name: string, among: string[]): string => among.find((it) => it === params.get(name)) ?? among[0] ?? "";
-  const from = pick("from", names);
-  const targets = names.filter((name) => name !== from);
-  const to = pick("to", targets);
+  const { from, to } = useMemo(() => directionOf(names, params), [params, namespaces.use()]);
   // The value says whether the key was selected by itself, which a secret requires.
   const [selected, setSelected] = useState(new Map<string, boolean>());
   const [selection, setSelection] = useState<Selection>();
@@ -43,6 +74,8 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
     if (!isAllSelected && plain.length < shown.length) toast("Secrets are left out. Select each one by itself.");
   };
   const promote = (): void => {
+    const isEdited = [...draftsOf(from).all.keys()].some((key) => selected.has(key));
+    if (isEdited) return toast(`A promotion copies saved values. Save or discard your edits of ${from} first.`);
     const [source, target] = [names.indexOf(from), names.indexOf(to)];
     const chosen = rows.filter(({ key }) => selected.has(key));
     const named = chosen.filter(({ key, entries }) => selected.get(key) && entries.some((entry) => entry?.secret));
@@ -55,6 +88,22 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
   const close = (): void => {
     setSelection(undefined);
     reload();
+  };
+  const saved = ({ change, isStarted }: Saved): void => {
+    if (isStarted) return go(link("changes", { id: change }));
+    setProposed(change);
+    reload();
+  };
+  const cell = (of: Environment, row: Row): VNode => {
+    const name = `${of.namespace} ${row.key}`;
+    return (
+      <Cell
+        {...{ of, row }}
+        isEditing={editing === name}
+        onEditing={(isEditing) => setEditing((old) => (isEditing ? name : old === name ? undefined : old))}
+        onOpen={(it) => setOpening({ ...it, namespace: of.namespace })}
+      />
+    );
   };
   const columns: Column<Row>[] = [
     {
@@ -71,33 +120,28 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
     },
     {
       title: "Key",
-      cell: ({ key }) => (
-        <a class="mono" title={key} href={linkWith({ key })}>
-          {key}
+      width: "var(--key)",
+      cell: ({ key }, at) => (
+        <a class="entries-key mono clip" title={key} aria-label={key} href={linkWith({ key })}>
+          <Excerpt text={key} others={around(shown, at, 30).map((it) => it.key)} />
         </a>
       ),
     },
-    ...names.map((name, at) => ({
-      title: <span title={name}>{name}</span>,
-      cell: ({ entries, reference }: Row) => <Cell entry={entries[at]} reference={reference} />,
-    })),
+    ...environments.map((of) => ({ title: <Heading {...of} />, cell: (row: Row) => cell(of, row) })),
     {
       title: "Difference",
-      width: names.length > 2 ? "156px" : "96px",
+      width: "88px",
       optional: true,
-      cell: ({ marks }) =>
-        marks.length === 0 ? (
-          <span class="muted">same</span>
-        ) : (
-          marks.map((mark) => [<Badge tone={TONES[mark]}>{mark}</Badge>, " "])
-        ),
+      cell: ({ marks: [mark] }) => (mark ? <Badge tone={TONES[mark]}>{mark}</Badge> : <span class="muted">same</span>),
     },
   ];
   const choice = (name: string, value: string, among: string[]) => ({
     value,
-    options: among.map((it) => [it, it] as const),
-    onInput: (value: string) => go(linkWith({ [name]: value }), true),
+    options: among.map((it) => [it, it || "Choose…"] as const),
+    onInput: (value: string) => go(linkWith({ from, to: null, [name]: value }), true),
   });
+  const targets = [...(to ? [] : [""]), ...names.filter((name) => name !== from)];
+  const edited = environments.find(({ namespace }) => namespace === opening?.namespace);
   const opened = rows.find(({ key }) => key === params.get("key"));
   const tally = (["different", "missing", "unknown"] as const).map(
     (mark) => [rows.filter(({ marks }) => marks.includes(mark)).length, mark] as const,
@@ -108,6 +152,7 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
         <Field
           compact
           type="search"
+          shortcut="F"
           label="Filter keys and values"
           value={filter}
           onInput={(q) => go(linkWith({ q }), true)}
@@ -122,21 +167,31 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
           <Field label="To" {...choice("to", to, targets)} />
           <Button
             kind="primary"
-            whyNot={lacks("writer", to) ?? (selected.size > 0 ? undefined : "Select keys first.")}
+            whyNot={
+              (to ? lacks("writer", to) : "Choose the target first.") ??
+              (selected.size > 0 ? undefined : "Select keys first.")
+            }
             onClick={promote}
           >
             Promote{selected.size > 0 && ` ${count(selected.size, "key")}`}…
           </Button>
         </div>
       </div>
+      {proposed && (
+        <Notice tone="accent">
+          Your edits are proposed, and not published yet.{" "}
+          <a href={link("changes", { id: proposed })}>Open the change</a>
+        </Notice>
+      )}
       {shown.length === 0 ? (
         <Empty
           title={rows.length === 0 ? "These namespaces have no entries" : filter ? "No key matches" : "No differences"}
         />
       ) : (
-        <div class="compare-matrix" style={{ "--columns": names.length + 2 }}>
+        <div class="compare-matrix" style={{ "--columns": names.length }}>
           <Table
             label="Comparison"
+            cursor={{ column: 2 }}
             columns={columns}
             rows={shown}
             keyOf={({ key }) => `=${key}`}
@@ -150,6 +205,17 @@ export function Matrix({ names, rows, reload }: { names: string[]; rows: Row[]; 
           {count(rows.length, "key")}
           {tally.map(([number, mark]) => number > 0 && ` · ${count(number, mark, mark)}`)}
         </p>
+      )}
+      {environments.map((it) => (
+        <Unsaved key={it.namespace} isNamed {...it} isCovered={edited === it} onSaved={saved} reload={reload} />
+      ))}
+      {edited && (
+        <EntryDialog
+          {...edited}
+          {...opening}
+          schemasOf={edited.rules.schemasOf}
+          onClose={() => setOpening(undefined)}
+        />
       )}
       {opened && <Values row={opened} names={names} onClose={() => go(linkWith({ key: null }), true)} />}
       {selection && (

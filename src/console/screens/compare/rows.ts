@@ -2,6 +2,7 @@
 
 import { ApiError, type Entry, getAll, pathOf } from "../../api/client";
 import { type Content, isSame, labelsText } from "../../save/edit";
+import type { EntryMap } from "../entries/live";
 
 export interface Row {
   key: string;
@@ -30,16 +31,20 @@ async function entriesOf(namespace: string, signal: AbortSignal): Promise<Entry[
   }
 }
 
-export async function loadRows(names: string[], signal: AbortSignal): Promise<Row[]> {
+export async function loadColumns(names: string[], signal: AbortSignal): Promise<EntryMap[]> {
   const lists = await Promise.all(names.map((name) => entriesOf(name, signal)));
-  const columns = lists.map((list) => new Map(list.map((entry) => [entry.key, entry])));
-  const keys = new Set(lists.flat().map(({ key }) => key));
+  return lists.map((list) => new Map(list.map((entry) => [entry.key, entry])));
+}
+
+/** `added` has the keys that exist only in unsaved edits. */
+export function rowsOf(columns: EntryMap[], added: string[]): Row[] {
+  const keys = new Set([...columns.flatMap((column) => [...column.keys()]), ...added]);
   return [...keys].sort().map((key) => {
     const entries = columns.map((column) => column.get(key));
     const present = entries.filter((entry) => entry !== undefined);
     const reference = present.find((entry) => !entry.secret);
     const marks: Row["marks"] = [];
-    if (present.length < names.length) marks.push("missing");
+    if (present.length < columns.length) marks.push("missing");
     if (present.some((entry) => entry !== reference && difference(reference, entry))) marks.push("different");
     else if (present.length > 1 && present.some((entry) => entry.secret)) marks.push("unknown");
     return { key, entries, reference, marks };

@@ -1,7 +1,6 @@
-// The entries of one key: in a cell, and in full.
+// The entries of one key in full.
 
 import type { VNode } from "preact";
-import type { Entry } from "../../api/client";
 import { TextDiff } from "../../save/diff";
 import { labelsText } from "../../save/edit";
 import { Dialog } from "../../ui/dialog";
@@ -10,36 +9,11 @@ import { Age, Badge } from "../../ui/layout";
 import { link } from "../../ui/route";
 import { difference, type Row } from "./rows";
 
-/** More than a cell can show. */
-const CELL_CHARS_MAX = 200;
-
-function Secret(): VNode {
+export function Secret(): VNode {
   return (
     <span class="muted">
       <Icon name="lock" /> secret
     </span>
-  );
-}
-
-export function Cell({ entry, reference }: { entry?: Entry; reference?: Entry }): VNode {
-  if (!entry) return <em class="problem">missing</em>;
-  const differs = difference(reference, entry);
-  return (
-    <div class="compare-cell">
-      {differs && (
-        <Badge tone="warning" title={`Differs in its ${differs}`}>
-          {differs === "value" ? "≠" : `≠ ${differs}`}
-        </Badge>
-      )}
-      {entry.secret ? (
-        <Secret />
-      ) : entry.value ? (
-        <code class="clip">{entry.value.slice(0, CELL_CHARS_MAX)}</code>
-      ) : (
-        <em class="muted">empty</em>
-      )}
-      {entry.from && <Badge title={`Inherited from ${entry.from}`}>inherited</Badge>}
-    </div>
   );
 }
 
@@ -66,10 +40,12 @@ export function Values({ row, names, onClose }: { row: Row; names: string[]; onC
             </div>
             {entry?.value ? (
               <pre class="text">{entry.value}</pre>
+            ) : entry?.secret ? (
+              <Secret />
             ) : (
-              <Cell entry={entry && { ...entry, from: undefined }} />
+              <em class={entry ? "muted" : "problem"}>{entry ? "empty" : "missing"}</em>
             )}
-            {difference(reference, entry) === "value" && entry?.value?.includes("\n") && (
+            {difference(reference, entry) === "value" && entry?.value && /\n|.{40}/.test(entry.value) && (
               <>
                 <p class="muted">Compared with {names[entries.indexOf(reference)]}:</p>
                 <TextDiff before={reference?.value ?? ""} after={entry.value} />

@@ -5,6 +5,7 @@ import type { Entry } from "../../api/client";
 import { replacing } from "../../api/secrets";
 import { Diffs } from "../../save/diff";
 import { type Content, type Edit, own } from "../../save/edit";
+import { merge } from "../../save/merge";
 import { Button } from "../../ui/controls";
 import { count, Notice } from "../../ui/layout";
 import type { Drafts } from "./drafts";
@@ -23,9 +24,10 @@ export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
   return (
     <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
       <Notice tone="warning">
-        <span class="grow" role="alert">
+        <span class="save-say" role="alert">
           {theirs ? `${theirs.updatedBy} has changed` : "Somebody has deleted"} <code>{name}</code> during your edit.
           The diff goes from their version to yours.
+          {after?.value?.includes("\n") && theirs?.value && " Yours includes their edits of other lines."}
         </span>
         <Button onClick={onTake}>Take theirs</Button>
         <Button onClick={onKeep}>Keep mine</Button>
@@ -39,7 +41,11 @@ export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
 const SHOWN_MAX = 10;
 
 export function Conflicts({ edits, entries, drafts }: { edits: Edit[]; entries: EntryMap; drafts: Drafts }): VNode {
-  const keep = (mine: Edit[]): void => drafts.put(mine.map((it) => ({ ...it, before: own(entries.get(it.key)) })));
+  const rebased = (edit: Edit): Edit => {
+    const before = own(entries.get(edit.key));
+    return { ...edit, before, after: merge(edit.before, edit.after, before).result };
+  };
+  const keep = (mine: Edit[]): void => drafts.put(mine.map(rebased));
   return (
     <div class="entries-conflicts stack">
       {edits.length > 1 && (
@@ -54,7 +60,7 @@ export function Conflicts({ edits, entries, drafts }: { edits: Edit[]; entries: 
           key={edit.key}
           name={edit.key}
           theirs={own(entries.get(edit.key))}
-          mine={edit.after}
+          mine={rebased(edit).after}
           onKeep={() => keep([edit])}
           onTake={() => drafts.drop([edit.key])}
         />

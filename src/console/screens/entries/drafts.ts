@@ -1,11 +1,11 @@
 // The unsaved edits of a namespace, and the rows that result from them.
 
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
 import type { Entry } from "../../api/client";
-import { me } from "../../api/me";
 import { replacing } from "../../api/secrets";
 import { type Content, type Edit, isSame, own } from "../../save/edit";
+import { merge } from "../../save/merge";
 import type { EntryMap } from "./live";
+import { keep, keptIn } from "./storage";
 
 export interface Row {
   key: string;
@@ -17,12 +17,17 @@ export interface Row {
 }
 
 export interface Drafts {
+  /** With the operations of the change that is edited. */
   all: Map<string, Edit>;
+  /** Without them. An edit with neither side removes an operation. */
+  unsaved: Map<string, Edit>;
   /** False if a reload would lose some. */
   areStored: boolean;
   /** Sets drafts. An edit that changes nothing removes its draft. */
   put: (edits: Omit<Edit, "namespace">[]) => void;
-  drop: (keys: Iterable<string>) => void;
+  /** Removes drafts, and the other half of each rename. */
+  drop: (keys: string[]) => void;
+  clear: () => void;
 }
 
 /** The entry that a further edit of the row is based on. */
@@ -37,55 +42,53 @@ export function isOutdated(before: Entry | undefined, current: Entry | undefined
 /** Sorted by key. */
 export function rowsOf(entries: EntryMap, drafts: Map<string, Edit>): Row[] {
   const keys = [...entries.keys(), ...[...drafts.keys()].filter((key) => !entries.has(key))];
-  return keys.sort().flatMap((key) => {
-    const [entry, draft] = [entries.get(key), drafts.get(key)];
-    const content = draft?.after ?? entry ?? draft?.before;
-    return content ? { key, entry, draft, content } : [];
+  return keys.sort().flatMap((key) => rowOf(key, entries.get(key), drafts.get(key)) ?? []);
+}
+
+export function rowOf(key: string, entry?: Entry, draft?: Edit): Row | undefined {
+  const content = draft?.after ?? entry ?? draft?.before;
+  return content && { key, entry, draft, content };
+}
+
+export function stateOf({ draft }: Row): "added" | "changed" | "removed" | undefined {
+  return draft && (!draft.after ? "removed" : draft.before ? "changed" : "added");
+}
+
+/** The drafts as they are now. A component reads them again for each `version` of the storage. */
+export function draftsOf(namespace: string, change?: { id: string; edits: Map<string, Edit> }): Drafts {
+  const scope = change ? `${namespace}#${change.id}` : namespace;
+  const { edits: unsaved, areStored } = keptIn(scope);
+  const all = new Map([...(change?.edits ?? []), ...unsaved]);
+  for (const { key, before, after } of unsaved.values()) if (!before && !after) all.delete(key);
+  const put: Drafts["put"] = (edits) => {
+    const next = new Map(keptIn(scope).edits);
+    for (const edit of edits) {
+      const { key, before } = edit;
+      const { value, type, labels, secret } = edit.after ?? {};
+      const after = type && replacing({ value, type, labels, secret }, before);
+      const [proposed, isVoid] = [change?.edits.get(key), isSame(before, after)];
+      const isKnown = proposed ? isSame(proposed.after, after) && !isOutdated(before, proposed.before) : isVoid;
+      if (isKnown) next.delete(key);
+      else next.set(key, isVoid ? { namespace, key } : { ...edit, namespace, after });
+    }
+    keep(scope, next);
+  };
+  const drop: Drafts["drop"] = (keys) => {
+    const renames = [...all.values()].flatMap(({ key, renamedTo }) => (renamedTo ? [[key, renamedTo]] : []));
+    put([keys, ...renames.filter((pair) => pair.some((key) => keys.includes(key)))].flat().map((key) => ({ key })));
+  };
+  return { all, unsaved, areStored, put, drop, clear: () => keep(scope, new Map()) };
+}
+
+/** Bases the drafts on what others have saved since. Those that remain outdated are conflicts. */
+export function reconcile(drafts: Drafts, entries: EntryMap): void {
+  const edits = [...drafts.all.values()].flatMap((edit) => {
+    const { key, before, after } = edit;
+    const theirs = own(entries.get(key));
+    if (!isOutdated(before, theirs)) return [];
+    if (isSame(theirs, after)) return { key };
+    const { result, isClean } = merge(before, after, theirs);
+    return isClean ? { ...edit, before: theirs, after: result, isMerged: true } : [];
   });
-}
-
-/** A hook. `entries` is missing until all are loaded. */
-export function useDrafts(namespace: string, entries?: EntryMap): Drafts {
-  const name = `confman ${location.pathname} draft ${namespace} ${me.get().principal}`;
-  const [all, setAll] = useState(() => restore(name));
-  const areStored = useMemo(() => store(name, [...all.values()]), [all]);
-  const put: Drafts["put"] = (edits) =>
-    setAll((old) => {
-      const next = new Map(old);
-      for (const { key, before, after: content } of edits) {
-        const { value, type, labels, secret } = content ?? {};
-        const after = type && replacing({ value, type, labels, secret }, before);
-        if (isSame(before, after)) next.delete(key);
-        else next.set(key, { namespace, key, before, after });
-      }
-      return next;
-    });
-  const drop: Drafts["drop"] = (keys) => put([...keys].map((key) => ({ key })));
-  // The same edit by somebody else leaves nothing to save.
-  useLayoutEffect(() => {
-    const done = [...all.values()].filter(({ key, after }) => entries && isSame(own(entries.get(key)), after));
-    if (done.length > 0) drop(done.map(({ key }) => key));
-  }, [entries]);
-  return { all, areStored, put, drop };
-}
-
-function restore(name: string): Map<string, Edit> {
-  try {
-    return new Map((JSON.parse(sessionStorage.getItem(name) ?? "[]") as Edit[]).map((edit) => [edit.key, edit]));
-  } catch {
-    return new Map();
-  }
-}
-
-/** Returns whether all edits are stored. Secrets never are. */
-function store(name: string, edits: Edit[]): boolean {
-  const plain = edits.filter(({ after }) => !after?.secret);
-  sessionStorage.removeItem(name);
-  try {
-    if (plain.length > 0) sessionStorage.setItem(name, JSON.stringify(plain));
-    return plain.length === edits.length;
-  } catch {
-    // The storage is full.
-    return false;
-  }
+  if (edits.length > 0) drafts.put(edits);
 }

@@ -6,50 +6,61 @@ import { lacks } from "../../api/me";
 import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
 import { Editor } from "../../editor/editor";
 import { type Content, keepingPlace, own } from "../../save/edit";
+import { merge } from "../../save/merge";
+import { straysIn } from "../../save/strays";
 import { Button, Checkbox, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
-import { go, linkWith } from "../../ui/route";
 import { Conflict } from "./conflict";
 import { baseOf, type Drafts, isOutdated, type Row } from "./drafts";
-import { keyProblem, labelLines, parseLabels, valueProblem } from "./fields";
+import { keyProblem, labelLines, parseLabels, valueProblem, withValue } from "./fields";
 import type { EntryMap } from "./live";
 
 const TYPES = ["string", "number", "boolean", "json", "yaml"].map((type) => [type, type] as const);
 
-interface Props {
-  namespace: string;
+/** What the dialog opens with. */
+export interface Opening {
   /** As it was when the dialog opened. Missing for a new entry. */
   row?: Row;
+  /** What the user has begun in the table, or what a new entry starts with. */
+  start?: Partial<Content> & { key?: string };
+}
+
+interface Props extends Opening {
+  namespace: string;
+  onAdded?: (key: string) => void;
   entries: EntryMap;
   drafts: Drafts;
   schemasOf: (key: string) => unknown[];
   onClose: () => void;
 }
 
-export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClose }: Props): VNode {
+export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf, onAdded, onClose }: Props): VNode {
   const [initial] = useState({
-    key: row?.key ?? "",
+    key: row?.key ?? start?.key ?? "",
     value: row?.content.value ?? "",
-    type: row?.content.type ?? "string",
+    type: row?.content.type ?? start?.type ?? "string",
     labels: labelLines(row?.content).join("\n"),
     /** Missing until the user chooses. */
-    secret: row?.draft?.after?.secret,
+    secret: row?.draft?.after?.secret ?? start?.secret,
   });
-  const { values, set, bind } = useForm(initial);
+  const { values, set, bind } = useForm({ ...initial, value: start?.value ?? initial.value });
   const [before, setBefore] = useState(baseOf(row));
   const [atOpen] = useState(entries);
   const reveal = useAction();
 
-  const { key, value, type } = values;
+  const [key, { value, type }] = [values.key.trim(), values];
   const current = entries.get(key);
   const inherited = current?.from === undefined ? undefined : current;
-  const { labels, problem: labelProblem } = parseLabels(values.labels);
-  const after = replacing({ value, type, labels, secret: values.secret }, before ?? inherited);
+  const { labels, problem: labelProblem, warning } = parseLabels(values.labels, row?.content);
+  const after = replacing(withValue({ type, labels, secret: values.secret }, value), before ?? inherited);
   const secret = after.secret ?? false;
+  const strays = straysIn(after, current?.value);
+  const isLine = type !== "json" && type !== "yaml" && !value.includes("\n");
 
   const exists = !row && (own(atOpen.get(key)) || drafts.all.has(key));
+  const merged = !exists && isOutdated(before, current) ? merge(before, after, own(current)) : undefined;
   const nameProblem = exists ? "This key exists. Edit it in the table." : keyProblem(key);
   const isMasked = row?.content.secret && row.content.value === undefined;
   const needsValue = isMasked && value === "";
@@ -59,8 +70,12 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   const apply = (): void => {
     if (whyNot) return;
     drafts.put([{ key, before, after: row ? after : keepingPlace(after, current) }]);
-    if (!row) go(linkWith({ key, filter: null }), true);
+    if (!row) onAdded?.(key);
     onClose();
+  };
+  const keep = (): void => {
+    setBefore(own(current));
+    set({ value: merged?.result?.value, labels: labelLines(merged?.result).join("\n") });
   };
   const take = (): void => {
     drafts.drop([key]);
@@ -72,6 +87,8 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
       {...bind("value")}
       language={type === "string" ? "text" : type === "yaml" ? "yaml" : "json"}
       schemas={needsValue ? undefined : schemasOf(key)}
+      enterSubmits={isLine}
+      autofocus={start ? "end" : row && (isLine ? "all" : "start")}
       readOnly={whyNotWrite !== undefined}
       problems={problem && value !== "" ? [{ line: 1, message: problem }] : undefined}
     />
@@ -87,7 +104,11 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
   return (
     <Dialog
       wide
-      title={row ? `${row.entry?.from && !row.draft ? "Override" : "Edit"} ${key}` : "Add an entry"}
+      title={
+        row
+          ? `${row.entry?.from && !row.draft ? "Override" : "Edit"} ${key} in ${namespace}`
+          : `Add an entry to ${namespace}`
+      }
       hasEdits={JSON.stringify(values) !== JSON.stringify(initial)}
       onClose={onClose}
       onSubmit={apply}
@@ -100,18 +121,17 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
         </>
       }
     >
-      {!exists && isOutdated(before, current) && (
-        <Conflict name={key} theirs={own(current)} mine={after} onKeep={() => setBefore(own(current))} onTake={take} />
+      {merged?.isClean && (
+        <Notice tone="accent">{current?.updatedBy} has changed other parts of this entry. You get both edits.</Notice>
+      )}
+      {merged?.isClean === false && (
+        <Conflict name={key} theirs={own(current)} mine={merged.result} onKeep={keep} onTake={take} />
       )}
       <div class="entries-fields">
-        {!row && <Field label="Key" {...bind("key")} autofocus problem={key === "" ? undefined : nameProblem} />}
-        <Field
-          label="Type"
-          value={type}
-          onInput={(type) => set({ type: type as Content["type"] })}
-          options={TYPES}
-          autofocus={row !== undefined}
-        />
+        {!row && (
+          <Field label="Key" {...bind("key")} autofocus={!start} problem={key === "" ? undefined : nameProblem} />
+        )}
+        <Field label="Type" value={type} onInput={(type) => set({ type: type as Content["type"] })} options={TYPES} />
       </div>
       {inherited && <Notice tone="accent">This overrides the entry of {inherited.from}.</Notice>}
       {isMasked && current?.secret && (
@@ -129,8 +149,17 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
       )}
       <Failure error={reveal.error} />
       <div class="field">
-        <h3>Value</h3>
+        <div class="row">
+          <h3 class="grow">Value</h3>
+          <small class="muted">{isLine ? "Enter applies. Shift+Enter adds a line." : "Ctrl+Enter applies."}</small>
+        </div>
         {editor}
+        <small class="entries-strays row" role="status">
+          {strays && [
+            `The value ${strays.description}.`,
+            <Button onClick={() => set({ value: strays.cleaned })}>Remove it</Button>,
+          ]}
+        </small>
       </div>
       <Field
         label="Labels"
@@ -139,6 +168,7 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
         hint="One name:value per line."
         problem={labelProblem}
       />
+      {warning && !labelProblem && <Notice tone="warning">{warning}</Notice>}
       {before?.secret ? (
         <p class="muted">This entry is a secret. To make it plain, delete it and save first.</p>
       ) : (
@@ -146,7 +176,8 @@ export function EntryDialog({ namespace, row, entries, drafts, schemasOf, onClos
       )}
       {secret && before && !before.secret && (
         <Notice tone="warning">
-          The old values remain readable in the history, the audit log and backups. Use a new value.
+          The old values remain readable in the history, the audit log and backups. Use a new value. After saving, an
+          admin can erase the old ones in the menu of the row.
         </Notice>
       )}
       {!secret && inherited?.secret && (

@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { replacing } from "../../api/secrets";
 import { keepingPlace, own } from "../../save/edit";
 import { contentsOf } from "../../save/plan";
+import { hasInvisible } from "../../save/strays";
 import { Button } from "../../ui/controls";
 import { toast } from "../../ui/toast";
 import { baseOf, type Drafts, type Row } from "./drafts";
@@ -82,14 +83,16 @@ export function TextEdit({ rows, drafts, ...props }: Props): VNode {
       const after = content && replacing({ ...content, secret: content.secret ?? choices.get(key) }, row?.draft?.after);
       // For an import, the node has decided on the place.
       const isTypedAnew = after && entries?.has(key) === false;
-      return { key, before: baseOf(row), after: isTypedAnew ? keepingPlace(after, row?.entry) : after };
+      // A file has its own syntax for white space. No diff shows that of a secret.
+      const isExact = !after?.secret && !hasInvisible(after?.value ?? "");
+      return { key, isExact, before: baseOf(row), after: isTypedAnew ? keepingPlace(after, row?.entry) : after };
     });
     // A draft without a step was undone in the text.
     const planned = new Set(plan.steps.map(({ key }) => key));
     const undone = [...opened.values()].filter(
       ({ key, draft, content }) => draft && !content.secret && !planned.has(key),
     );
-    if (entries) drafts.drop(undone.map(({ key }) => key));
+    if (entries) drafts.put(undone.map(({ key }) => ({ key })));
     drafts.put(edits);
     props.onClose();
   };

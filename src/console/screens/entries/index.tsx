@@ -3,34 +3,44 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { ApiError } from "../../api/client";
+import { peersOf } from "../../api/environments";
 import { lacks, me } from "../../api/me";
+import { namespaces } from "../../api/namespaces";
 import { rulesOf } from "../../api/policies";
-import { SaveEdits } from "../../save/dialog";
-import type { Edit } from "../../save/edit";
+import type { Saved } from "../../save/dialog";
+import { editsIn, readChange } from "../../save/revise";
 import { Button, Field } from "../../ui/controls";
 import { Badge, count, Empty, NamespaceTabs, Notice, Screen } from "../../ui/layout";
-import { Failure, Loading, messageOf, useLoad } from "../../ui/load";
-import { go, link, linkWith, route, useLeaveGuard } from "../../ui/route";
-import { toast } from "../../ui/toast";
-import { Conflicts } from "./conflict";
-import { isOutdated, type Row, rowsOf, useDrafts } from "./drafts";
+import { Failure, Loaded, Loading, messageOf, useLoad } from "../../ui/load";
+import { Menu } from "../../ui/menu";
+import { go, link, linkWith, route } from "../../ui/route";
+import { type Change, lacksFor } from "../changes/steps";
+import { DeleteNamespace } from "./delete";
+import { draftsOf, rowsOf } from "./drafts";
 import { EntryDialog } from "./entry";
+import { Erase } from "./erase";
+import { Export } from "./export";
 import { ImportButton, type Source, TextEdit } from "./import";
 import { useEntries } from "./live";
 import { NamespaceDialog, readDetails, Summary } from "./namespace";
+import { Rename } from "./rename";
+import { version } from "./storage";
 import "./style.css";
-import { EntryTable } from "./table";
+import { EntryTable, type RowDialog } from "./table";
+import { Unsaved } from "./unsaved";
 
 /** The watch reports only entries. Settings and policies are polled. */
 const SETTINGS_EVERY_MS = 10_000;
 
-type Open = { entry: Row | undefined } | { text: Source } | { review: Edit[] } | { settings: true };
+type Open = RowDialog | { text: Source } | { settings: true } | { export: true } | { delete: true };
 
 const noSchemas = (): unknown[] => [];
 
 export function Entries(): VNode {
   const [namespace, { principal }] = [route.use().params.get("ns"), me.use()];
   const whyNot = namespace ? lacks("reader", namespace) : "Choose a namespace in the tree.";
+  const id = route.get().params.get("change");
+  if (namespace && !whyNot && id) return <ChangeEntries key={id} namespace={namespace} id={id} />;
   if (namespace && !whyNot) return <NamespaceEntries key={principal} namespace={namespace} />;
   return (
     <Screen title={namespace || "Entries"}>
@@ -39,36 +49,67 @@ export function Entries(): VNode {
   );
 }
 
-function NamespaceEntries({ namespace }: { namespace: string }): VNode {
+/** The table shows the conflicts of its own namespace. */
+function whyNotRevise(change: Change, namespace: string): string | undefined {
+  if (change.state !== "draft" && change.state !== "scheduled") return `It is ${change.state}.`;
+  const stale = change.diff.filter((it) => it.stale);
+  const isStaleElsewhere = change.stale && (stale.length === 0 || stale.some((it) => it.namespace !== namespace));
+  return lacksFor("writer", change) ?? (isStaleElsewhere ? "It is stale. Rebase it first." : undefined);
+}
+
+/** The entries as a change would leave them. */
+function ChangeEntries({ namespace, id }: { namespace: string; id: string }): VNode {
+  const load = useLoad((signal) => readChange(id, signal), []);
+  const whyNot = load.data && whyNotRevise(load.data, namespace);
+  if (load.data && !whyNot)
+    return <NamespaceEntries namespace={namespace} change={load.data} reloadChange={load.reload} />;
+  return (
+    <Screen title={namespace}>
+      <Loaded of={load}>
+        {() => (
+          <Empty title="You cannot edit this change">
+            {whyNot} <a href={link("changes", { id })}>Back to the change</a>
+          </Empty>
+        )}
+      </Loaded>
+    </Screen>
+  );
+}
+
+interface Props {
+  namespace: string;
+  change?: Change;
+  reloadChange?: () => void;
+}
+
+function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
   const { entries, isComplete, error, reload } = useEntries(namespace);
-  const drafts = useDrafts(namespace, isComplete ? entries : undefined);
+  const drafts = useMemo(
+    () => draftsOf(namespace, change && { id: change.id, edits: editsIn(change, namespace) }),
+    [change, version.use()],
+  );
+  const peers = useMemo(() => peersOf(namespace), [namespaces.use()]);
   const details = useLoad((signal) => readDetails(namespace, {}, signal), [namespace], SETTINGS_EVERY_MS);
   const rules = useLoad((signal) => rulesOf(namespace, signal), [namespace], SETTINGS_EVERY_MS).data;
   const [open, setOpen] = useState<Open>();
   const [proposed, setProposed] = useState<string>();
   const filter = route.use().params.get("filter") ?? "";
   const rows = useMemo(() => (entries ? rowsOf(entries, drafts.all) : []), [entries, drafts.all]);
-  const edits = rows.flatMap(({ draft }) => draft ?? []);
-  useLeaveGuard(drafts.all.size > 0);
 
-  const conflicts = isComplete ? edits.filter(({ key, before }) => isOutdated(before, entries?.get(key))) : [];
   const whyNotWrite = lacks("writer", namespace);
-  const whyNot = whyNotWrite ?? (isComplete ? undefined : "The entries are loading.");
+  const isLoading = isComplete ? undefined : "The entries are loading.";
+  const whyNot = whyNotWrite ?? isLoading;
+  const comment = change?.comments.at(-1);
   const isFatal = !isComplete || (error instanceof ApiError && error.status === 403);
   const close = (): void => setOpen(undefined);
   const shared = { namespace, drafts, schemasOf: rules?.schemasOf ?? noSchemas, onClose: close };
-  const discard = (): void => {
-    if (confirm(`Discard ${count(edits.length, "edit")}?`)) drafts.drop(drafts.all.keys());
-  };
-  const saved = ({ change }: { change?: string }): void => {
-    setProposed(change);
-    drafts.drop(drafts.all.keys());
-    close();
+  const saved = (result: Saved): void => {
+    if (change || result.isStarted) return go(link("changes", { id: result.change }));
+    setProposed(result.change);
     details.reload();
   };
   const outrun = (): void => {
-    close();
-    toast("Somebody else was faster. Nothing was saved.");
+    reloadChange?.();
     reload("linearizable");
   };
 
@@ -79,7 +120,7 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
       tabs={<NamespaceTabs namespace={namespace} />}
       actions={
         <>
-          <a class="button" href={link("compare", { ns: namespace })}>
+          <a class="button" href={link("compare", { ns: peers })}>
             Compare
           </a>
           <Button
@@ -89,13 +130,39 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
           >
             Settings
           </Button>
+          <Menu
+            label="More for this namespace"
+            items={[
+              { title: "Export…", whyNot: isLoading, onClick: () => setOpen({ export: true }) },
+              { title: "Erase old values…", whyNot: lacks("admin", namespace), onClick: () => setOpen({ erase: "" }) },
+              {
+                title: "Delete namespace…",
+                whyNot: whyNot ?? (details.data === null ? "The namespace does not exist." : undefined),
+                onClick: () => setOpen({ delete: true }),
+              },
+            ]}
+          />
         </>
       }
     >
+      {change && (
+        <Notice tone="accent">
+          <div class="save-say">
+            You are editing the change <strong>{change.reason}</strong>. Its rows are marked.
+            {comment && (
+              <div class="entries-comment">
+                {comment.author}: {comment.text}
+              </div>
+            )}
+          </div>
+          <a href={link("changes", { id: change.id })}>Back to the change</a>
+        </Notice>
+      )}
       <div class="entries-filter row">
         <Field
           compact
           label="Filter"
+          shortcut="F"
           type="search"
           placeholder="Filter by key, value or label"
           value={filter}
@@ -115,7 +182,7 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
         <Button whyNot={whyNot} onClick={() => setOpen({ text: {} })}>
           Edit as text
         </Button>
-        <Button icon="add" whyNot={whyNot} onClick={() => setOpen({ entry: undefined })}>
+        <Button icon="add" shortcut="A" whyNot={whyNot} onClick={() => setOpen({ entry: {} })}>
           Add entry
         </Button>
       </div>
@@ -126,39 +193,37 @@ function NamespaceEntries({ namespace }: { namespace: string }): VNode {
         </Notice>
       )}
       {isFatal && <Failure error={error} retry={() => reload()} />}
-      {entries && !open && conflicts.length > 0 && <Conflicts edits={conflicts} entries={entries} drafts={drafts} />}
       {!entries ? (
         error === undefined && <Loading />
       ) : rows.length === 0 && isComplete ? (
         <Empty title="No entries yet">{whyNotWrite ?? "Add an entry, paste text, or drop a file here."}</Empty>
       ) : (
-        <EntryTable {...{ namespace, rows, drafts, isComplete }} onEdit={(entry) => setOpen({ entry })} />
+        <EntryTable {...{ namespace, rows, drafts, isComplete }} onOpen={setOpen} />
       )}
-      {edits.length > 0 && (
-        <div class="entries-bar row" role="region" aria-label="Unsaved edits">
-          <strong>{count(edits.length, "unsaved edit")}</strong>
-          <span class="grow muted">{!drafts.areStored && "A reload would lose secrets and very large edits."}</span>
-          <Button onClick={discard}>Discard all</Button>
-          <Button
-            kind="primary"
-            whyNot={whyNot ?? (conflicts.length > 0 ? "Resolve the conflicts first." : undefined)}
-            onClick={() => setOpen({ review: edits })}
-          >
-            Review
-          </Button>
-        </div>
-      )}
-      {open && entries && "entry" in open && <EntryDialog {...shared} row={open.entry} entries={entries} />}
-      {open && "text" in open && <TextEdit {...shared} {...open.text} rows={rows} />}
-      {open && "review" in open && (
-        <SaveEdits
-          title={`Review the edits of ${namespace}`}
-          namespace={namespace}
-          edits={open.review}
-          onClose={close}
+      {entries && isComplete && (
+        <Unsaved
+          {...{ namespace, entries, drafts, rules, change }}
+          isCovered={open !== undefined}
           onSaved={saved}
-          onConflict={outrun}
+          reload={outrun}
         />
+      )}
+      {open && entries && (
+        <>
+          {"entry" in open && (
+            <EntryDialog
+              {...shared}
+              {...open.entry}
+              entries={entries}
+              onAdded={(key) => go(linkWith({ key, filter: null }), true)}
+            />
+          )}
+          {"rename" in open && <Rename {...shared} row={open.rename} entries={entries} />}
+          {"erase" in open && <Erase {...shared} name={open.erase} entries={entries} />}
+          {"text" in open && <TextEdit {...shared} {...open.text} rows={rows} />}
+          {"export" in open && <Export {...shared} entries={entries} />}
+          {"delete" in open && details.data && <DeleteNamespace {...shared} details={details.data} entries={entries} />}
+        </>
       )}
       {open && "settings" in open && (
         <NamespaceDialog

@@ -3,12 +3,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError, get, pathOf, type Query, randomId, request, type Schemas } from "../../api/client";
+import { heirsOf } from "../../api/environments";
 import { lacks, me } from "../../api/me";
-import { namespaceProblem } from "../../api/namespaces";
+import { namespaceProblem, namespaces, reloadNamespaces } from "../../api/namespaces";
 import { TextDiff } from "../../save/diff";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
-import { Notice } from "../../ui/layout";
+import { count, Notice } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
 import { link } from "../../ui/route";
 import { toast } from "../../ui/toast";
@@ -26,17 +27,25 @@ export async function readDetails(namespace: string, query?: Query, signal?: Abo
   }
 }
 
+const HEIRS_SHOWN = 4;
+
 export function Summary({ details }: { details?: Details }): VNode {
+  namespaces.use();
   if (!details) return <>{details === null ? "The first entry creates this namespace." : "\u00a0"}</>;
+  const links = (title: string, names: string[] = []): VNode[] =>
+    names.map((ns, at) => (
+      <>
+        {at === 0 ? ` · ${title} ` : ", "}
+        {lacks("reader", ns) ? ns : <a href={link("entries", { ns })}>{ns}</a>}
+      </>
+    ));
+  const heirs = heirsOf(details.path);
   return (
     <>
       {details.description && `${details.description} · `}Owner: {details.owner}
-      {details.parents?.map((ns, at) => (
-        <>
-          {at === 0 ? " · Inherits from " : ", "}
-          {lacks("reader", ns) ? ns : <a href={link("entries", { ns })}>{ns}</a>}
-        </>
-      ))}
+      {links("Inherits from", details.parents)}
+      {links("Inherited by", heirs.slice(0, HEIRS_SHOWN))}
+      {heirs.length > HEIRS_SHOWN && ` and ${count(heirs.length - HEIRS_SHOWN, "other")}`}
     </>
   );
 }
@@ -80,7 +89,11 @@ export function NamespaceDialog({ namespace, details, needsApprovals, onClose }:
     try {
       await request("PUT", pathOf("namespaces", namespace), {
         query: needsOverride ? reason.values : {},
-        body: { ...values, parents: hasNewParents ? parents : undefined },
+        body: {
+          description: typed.description?.trim() ?? stored.description,
+          owner: typed.owner?.trim() ?? stored.owner,
+          parents: hasNewParents ? parents : undefined,
+        },
         headers: base.details ? { "If-Match": `"${base.details.revision}"` } : { "If-None-Match": "*" },
         idempotencyKey: randomId(),
       });
@@ -89,6 +102,8 @@ export function NamespaceDialog({ namespace, details, needsApprovals, onClose }:
       if (!(error instanceof ApiError) || error.status !== 412) throw error;
       return setBase({ details: await readDetails(namespace, { consistency: "linearizable" }), isNewer: true });
     }
+    // If this fails, the next poll finds the new parents.
+    reloadNamespaces().catch(() => undefined);
     toast(`Saved ${namespace}.`);
     onClose();
   };

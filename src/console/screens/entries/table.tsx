@@ -3,34 +3,37 @@ import { useMemo, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { labelsText, own } from "../../save/edit";
 import { Button } from "../../ui/controls";
+import { around, Excerpt } from "../../ui/excerpt";
 import { Icon } from "../../ui/icon";
 import { Age, Badge, Empty } from "../../ui/layout";
+import { Menu } from "../../ui/menu";
 import { link, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
-import type { Drafts, Row } from "./drafts";
-import { labelLines, valueProblem } from "./fields";
-import { fitsInPlace, InPlace, Preview, Secret } from "./value";
+import { type Drafts, type Row, stateOf } from "./drafts";
+import type { Opening } from "./entry";
+import { labelLines } from "./fields";
+import { whyNotRename } from "./rename";
+import { ValueCell } from "./value";
+
+/** The dialogs of a row. */
+export type RowDialog = { entry: Opening } | { rename: Row } | { erase: string };
 
 interface Props {
   namespace: string;
   rows: Row[];
   drafts: Drafts;
   isComplete?: boolean;
-  onEdit: (row: Row) => void;
+  onOpen: (dialog: RowDialog) => void;
 }
 
 const STATES = { added: "success", changed: "warning", removed: "danger" } as const;
-
-function stateOf({ draft }: Row): keyof typeof STATES | undefined {
-  return draft && (!draft.after ? "removed" : draft.before ? "changed" : "added");
-}
 
 function matches({ key, content }: Row, filter: string): boolean {
   const texts = [key, content.secret ? "" : (content.value ?? ""), ...labelLines(content)];
   return texts.some((text) => text.toLowerCase().includes(filter));
 }
 
-export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }: Props): VNode {
+export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }: Props): VNode {
   const { params } = route.use();
   const [filter, marked] = [params.get("filter")?.toLowerCase(), params.get("key")];
   const [editing, setEditing] = useState<string>();
@@ -41,29 +44,26 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
   // Changes by others move the marked row. They must not scroll the table.
   const index = marked === null ? -1 : rows.findIndex(({ key }) => key === marked);
   const reveal = useMemo(() => index, [marked, index < 0, isComplete]);
+  const jump = useMemo(() => (index < 0 ? undefined : { row: index }), [params, index < 0]);
+  const hasLongKeys = all.some(({ key }) => key.length > 26);
   const whyNot = lacks("writer", namespace);
   const hasLabels = all.some(({ content }) => content.labels && labelsText(content));
   const hasInherited = all.some(({ entry }) => entry?.from);
 
-  const value = (row: Row): VNode => {
-    const { key, entry, draft, content } = row;
-    const done = (): void => setEditing((old) => (old === key ? undefined : old));
-    if (key === editing) return <InPlace row={row} drafts={drafts} onDone={done} />;
-    if (content.secret) return <Secret key={`${entry?.revision} ${stateOf(row)}`} row={row} />;
-    const isInPlace = !whyNot && fitsInPlace(row);
-    const problem = draft?.after && valueProblem(draft.after);
-    return (
-      <button
-        type="button"
-        class={`entries-value mono clip ${problem ? "problem" : ""}`}
-        title={problem}
-        disabled={stateOf(row) === "removed"}
-        onClick={() => (isInPlace ? setEditing(key) : onEdit(row))}
-      >
-        <Preview value={content.value} />
-      </button>
-    );
-  };
+  const name = ({ key }: Row, at: number): VNode => (
+    <code class="entries-key clip" title={key}>
+      <Excerpt text={key} others={around(rows, at, 30).map((it) => it.key)} />
+    </code>
+  );
+  const value = (row: Row, at: number): VNode => (
+    <ValueCell
+      {...{ namespace, row, drafts }}
+      others={around(rows, at, 3).map(({ content }) => (content.secret ? undefined : content.value))}
+      isEditing={row.key === editing}
+      onEditing={(isEditing) => setEditing((old) => (isEditing ? row.key : old === row.key ? undefined : old))}
+      onOpen={(entry) => onOpen({ entry })}
+    />
+  );
   const actions = (row: Row): VNode => {
     const { key, entry, draft } = row;
     const source = entry?.from ?? namespace;
@@ -75,11 +75,13 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
           icon="edit"
           label={`${entry?.from && !draft ? "Override" : "Edit"} ${key}`}
           whyNot={whyNot}
-          onClick={() => onEdit(row)}
+          shortcut="E"
+          onClick={() => onOpen({ entry: { row } })}
         />
         {(draft || canDelete) && (
           <Button
             kind="quiet"
+            shortcut={draft ? "U" : "Delete"}
             icon={draft ? "undo" : "delete"}
             label={`${draft ? "Undo the edit of" : "Delete"} ${key}`}
             whyNot={draft ? undefined : whyNot}
@@ -89,6 +91,7 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
         {entry && !lacks("reader", source) && (
           <a
             class="button quiet square"
+            aria-keyshortcuts="H"
             href={link("history", { ns: source, key })}
             aria-label={`History of ${key}`}
             title={`History of ${key}`}
@@ -96,22 +99,41 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onEdit }:
             <Icon name="history" />
           </a>
         )}
+        <Menu
+          label={`More for ${key}`}
+          shortcut="M"
+          items={[
+            { title: "Rename…", whyNot: whyNot ?? whyNotRename(row), onClick: () => onOpen({ rename: row }) },
+            {
+              title: "Erase old values…",
+              whyNot: lacks("admin", namespace) ?? (entry?.from && `The entry is inherited. Erase them in ${source}.`),
+              onClick: () => onOpen({ erase: key }),
+            },
+          ]}
+        />
       </div>
     );
   };
   const columns: Column<Row>[] = [
-    { title: "Key", width: "21%", cell: ({ key }) => <code title={key}>{key}</code> },
+    { title: "Key", width: `var(--key, ${hasLongKeys ? 27 : 19}%)`, cell: name },
     { title: "Value", cell: value },
     { title: "Type", width: "76px", optional: true, cell: ({ content }) => <span class="muted">{content.type}</span> },
-    ...(hasLabels ? [{ title: "Labels", width: "13%", optional: true, cell: labels }] : []),
+    ...(hasLabels ? [{ title: "Labels", width: "11%", optional: true, cell: labels }] : []),
     ...(hasInherited ? [{ title: "From", width: "10%", optional: true, cell: origin }] : []),
-    { title: "Author", width: "9%", optional: true, cell: author },
+    { title: "Author", width: "8%", optional: true, cell: author },
     { title: "Changed", width: "92px", optional: true, cell: age },
-    { title: "", width: "96px", cell: actions },
+    { title: "", width: "var(--actions, 120px)", cell: actions },
   ];
   if (rows.length === 0 && isComplete) return <Empty title="No entry matches the filter" />;
   const classOf = (row: Row): string | undefined => stateOf(row) ?? (row.key === marked ? "selected" : undefined);
-  return <Table label="Entries" {...{ columns, rows, classOf, reveal }} keyOf={({ key }) => key} />;
+  return (
+    <Table
+      label="Entries"
+      {...{ columns, rows, classOf, reveal }}
+      cursor={{ column: 1, jump }}
+      keyOf={({ key }) => key}
+    />
+  );
 }
 
 function labels({ content }: Row): VNode {
@@ -146,6 +168,6 @@ function author({ entry, draft }: Row): VNode {
 
 function age(row: Row): VNode {
   const state = stateOf(row);
-  if (state) return <Badge tone={STATES[state]}>{state}</Badge>;
+  if (state) return <Badge tone={STATES[state]}>{row.draft?.renamedTo ? "renamed" : state}</Badge>;
   return <span class="muted">{row.entry && <Age time={row.entry.updatedAt} />}</span>;
 }

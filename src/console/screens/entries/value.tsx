@@ -2,27 +2,79 @@
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { lacks } from "../../api/me";
 import { readSecret, whyNotReveal } from "../../api/secrets";
+import { loadEditor } from "../../editor/load";
 import { Button, CopyButton } from "../../ui/controls";
+import { Excerpt } from "../../ui/excerpt";
 import { messageOf, useAction } from "../../ui/load";
 import { toast } from "../../ui/toast";
-import { baseOf, type Drafts, type Row } from "./drafts";
-import { valueProblem } from "./fields";
+import { baseOf, type Drafts, type Row, stateOf } from "./drafts";
+import type { Opening } from "./entry";
+import { valueProblem, withValue } from "./fields";
 
 /** More characters do not fit into a row. */
 const SHOWN_MAX = 300;
 
-export function fitsInPlace({ content }: Row): boolean {
+function fitsInPlace({ content }: Row): boolean {
   const { value = "", secret } = content;
   return !secret && value.length <= SHOWN_MAX && !/[\r\n]/.test(value);
 }
 
-export function Preview({ value = "" }: { value?: string }): VNode {
-  return value === "" ? <i class="muted">empty</i> : <>{value.slice(0, SHOWN_MAX)}</>;
+type Others = (string | undefined)[];
+
+export function Preview({ value = "", others = [] }: { value?: string; others?: Others }): VNode {
+  return value === "" ? <i class="muted">empty</i> : <Excerpt text={value} others={others} />;
+}
+
+interface Props {
+  namespace: string;
+  row: Row;
+  drafts: Drafts;
+  /** The values to tell this one from. */
+  others: Others;
+  /** Shown instead of a secret, which then cannot be revealed. */
+  mask?: VNode;
+  isEditing: boolean;
+  onEditing: (isEditing: boolean) => void;
+  onOpen: (opening: Opening) => void;
+}
+
+export function ValueCell(props: Props): VNode {
+  const { namespace, row, others, mask, isEditing, onEditing, onOpen } = props;
+  const { entry, draft, content } = row;
+  if (isEditing) return <InPlace {...props} />;
+  const problem = draft?.after?.value === undefined ? undefined : valueProblem(draft.after);
+  const mayWrite = !lacks("writer", namespace);
+  const edit = (): void => (mayWrite && fitsInPlace(row) ? onEditing(true) : onOpen({ row }));
+  const press = (event: KeyboardEvent): void => {
+    const hasControl = event.ctrlKey || event.metaKey;
+    // The field gets the focus in time for the pasted text.
+    if (event.key === (hasControl ? "v" : "F2")) edit();
+    if (event.key !== "e" || hasControl || event.altKey) return;
+    event.preventDefault();
+    onOpen({ row });
+  };
+  const button = (text: VNode): VNode => (
+    <button
+      type="button"
+      class={`entries-value mono clip ${problem ? "problem" : ""} ${stateOf(row) ?? ""}`}
+      title={problem ?? (content.secret ? undefined : content.value?.slice(0, SHOWN_MAX))}
+      onClick={content.secret && !mayWrite ? undefined : edit}
+      onKeyDown={press}
+      // The dialog reports a failure.
+      onFocus={() => void loadEditor().catch(() => undefined)}
+    >
+      {text}
+    </button>
+  );
+  if (!content.secret)
+    return button(<Preview value={content.value} others={draft && entry ? [entry.value] : others} />);
+  return mask ? button(mask) : <Secret key={`${entry?.revision} ${stateOf(row)}`} row={row} button={button} />;
 }
 
 /** The plain text ends with the component, which is mounted anew for each revision. */
-export function Secret({ row: { key, entry, draft } }: { row: Row }): VNode {
+function Secret({ row: { key, entry, draft }, button }: { row: Row; button: (text: VNode) => VNode }): VNode {
   const [fetched, setFetched] = useState<string>();
   const { run, busy } = useAction();
   const typed = draft?.after?.value;
@@ -32,16 +84,21 @@ export function Secret({ row: { key, entry, draft } }: { row: Row }): VNode {
     else if (typed !== undefined) setFetched("");
     else if (entry) run(() => readSecret(entry).then(setFetched, (error) => toast(messageOf(error))));
   };
+  const whyNot = draft?.after ? "The secret of a change cannot be read." : entry && whyNotReveal(entry);
   return (
     <div class="entries-line">
-      <span class={`mono clip ${text === undefined ? "muted" : ""}`}>
-        {text === undefined ? "••••••••" : <Preview value={text} />}
-      </span>
+      {text === undefined ? (
+        button(<span class="muted">••••••••</span>)
+      ) : (
+        <span class="mono clip">
+          <Preview value={text} />
+        </span>
+      )}
       <Button
         kind="quiet"
         icon={text === undefined ? "reveal" : "lock"}
         label={`${text === undefined ? "Reveal" : "Hide"} ${key}`}
-        whyNot={entry && typed === undefined ? whyNotReveal(entry) : undefined}
+        whyNot={typed === undefined ? whyNot : undefined}
         busy={busy}
         onClick={toggle}
       />
@@ -51,31 +108,47 @@ export function Secret({ row: { key, entry, draft } }: { row: Row }): VNode {
 }
 
 /** Each keystroke goes into the draft, so that the row can scroll out of view. Escape restores the earlier one. */
-export function InPlace({ row, drafts, onDone }: { row: Row; drafts: Drafts; onDone: () => void }): VNode {
+function InPlace({ row, drafts, onEditing, onOpen }: Props): VNode {
+  const onDone = (): void => onEditing(false);
   const [opened] = useState(row);
-  const [value, setValue] = useState(opened.content.value);
-  const element = useRef<HTMLInputElement>(null);
+  const [value, setValue] = useState(opened.content.value ?? "");
+  const element = useRef<HTMLTextAreaElement>(null);
   useLayoutEffect(() => {
     element.current?.focus();
     element.current?.select();
     return onDone;
   }, []);
   const input = (value: string): void => {
+    if (/[\r\n]/.test(value)) {
+      onDone();
+      return onOpen({ row: opened, start: { value } });
+    }
     setValue(value);
-    drafts.put([{ key: row.key, before: baseOf(opened), after: { ...opened.content, value } }]);
+    drafts.put([{ key: row.key, before: baseOf(opened), after: withValue(opened.content, value) }]);
+  };
+  // The field would drop carriage returns.
+  const paste = (event: ClipboardEvent): void => {
+    const text = event.clipboardData?.getData("text/plain") ?? "";
+    if (!/[\r\n]/.test(text)) return;
+    event.preventDefault();
+    const whole = value.slice(0, element.current?.selectionStart) + text + value.slice(element.current?.selectionEnd);
+    input(withValue(opened.content, whole).value ?? "");
   };
   const press = (event: KeyboardEvent): void => {
-    if (event.isComposing || (event.key !== "Enter" && event.key !== "Escape")) return;
-    event.preventDefault();
+    if (event.isComposing || event.shiftKey || (event.key !== "Enter" && event.key !== "Escape")) return;
+    // With Ctrl, the key goes on to open the review.
+    if (!event.ctrlKey && !event.metaKey) event.preventDefault();
     if (event.key === "Escape") drafts.put([opened.draft ?? { key: row.key }]);
-    const cell = element.current?.parentElement;
     onDone();
-    // The button replaces the field in a microtask.
-    setTimeout(() => document.activeElement === document.body && cell?.querySelector("button")?.focus());
   };
-  const problem = valueProblem({ ...opened.content, value });
+  const problem = valueProblem(withValue(opened.content, value));
+  // An `input` would turn the line breaks of a text into spaces.
   return (
-    <input
+    <textarea
+      rows={1}
+      wrap="off"
+      autocapitalize="off"
+      onPaste={paste}
       ref={element}
       class="entries-value mono"
       aria-label={`Value of ${row.key}`}

@@ -52,7 +52,7 @@ export function InstanceTable({ rows }: { rows: Instance[] }): VNode {
         <Dialog title={opened.name} onClose={() => go(linkWith({ name: null, principal: null }), true)}>
           <Rejections items={[opened]} />
           <dl class="instances-facts">
-            {FACTS.map(({ title, cell }) => [<dt class="muted">{title}</dt>, <dd>{cell(opened)}</dd>])}
+            {FACTS.map(({ title, cell }) => [<dt class="muted">{title}</dt>, <dd>{cell(opened, 0)}</dd>])}
           </dl>
         </Dialog>
       )}

@@ -70,7 +70,7 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
           label="Namespace"
           placeholder="shop/prod"
           value={namespace}
-          onInput={onNamespace}
+          onInput={(name) => onNamespace(name.trim())}
           problem={problem ?? (file && !namespace ? `Name the namespace for ${file.name}.` : undefined)}
           hint="A namespace is created with its first entry."
         />

@@ -6,13 +6,14 @@ import type { Language } from "../../../editor/check";
 import { Editor } from "../../../editor/editor";
 import { loadEditor } from "../../../editor/load";
 import type { Content } from "../../../save/edit";
-import { keysText, Notes, noteText, Offer, Skipped } from "../../../save/notes";
+import { keysText, Notes, noteText, Skipped } from "../../../save/notes";
 import { type Choices, choicesIn, contentsOf, type Plan, planOf, usePlan, type Wanted } from "../../../save/plan";
 import { Button, Checkbox, Field } from "../../../ui/controls";
 import { Dialog } from "../../../ui/dialog";
 import { Notice, count } from "../../../ui/layout";
 import { Failure, Loading, useAction, useLoad } from "../../../ui/load";
 import { toast } from "../../../ui/toast";
+import { Rows } from "./rows";
 import { type Source, sourceOf, typedPart, writeNamespace } from "./source";
 
 /** A text that has no problems, and whose warnings the user has seen. */
@@ -46,7 +47,6 @@ const FORMATS = Object.entries({
   etcd: "etcd",
   azure: "Azure",
 });
-const OFFERS_SHOWN = 100;
 
 export function TextDialog(props: Props): VNode {
   const { namespace, file, pasted = "", entries, onClose } = props;
@@ -104,7 +104,7 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
     const plan = (text === settled && planning.plan) || (await planOf(wanted, choices, signal));
     const [[problem], seen] = [plan.problems, new Set(warnings.map(noteText))];
     const { steps, warnings: latest } = partOf(plan);
-    const hasNewOffer = steps.some(({ key }) => plan.offers.has(key) && !shown?.offers.has(key));
+    const hasNewOffer = steps.some(({ key }) => plan.suspects.has(key) && !shown?.suspects.has(key));
     if (problem) toast(problem.line ? `Correct line ${problem.line} first.` : "Correct the problems first.");
     else if (hasNewOffer || latest.some((it) => !seen.has(noteText(it)))) {
       toast("Read the new warnings, then apply again.");
@@ -123,7 +123,6 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
   const secrets = entries
     ? [...entries].filter(([, { secret }]) => secret).map(([key]) => key)
     : steps.filter(({ before }) => before?.secret && !before.from).map(({ key }) => key);
-  const offered = steps.filter(({ key }) => shown?.offers.has(key));
   const detected = FORMATS.find(([name]) => name === shown?.format)?.[1] ?? shown?.format;
   const automatic = ["", detected && !format ? `Detected: ${detected}` : "Detect the format"] as const;
   const isBinary = source.text.includes("\0") && problems.length > 0;
@@ -164,7 +163,8 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
       )}
       {!isBinary && (
         <Editor
-          tall
+          tall={entries !== undefined}
+          autofocus={entries && "start"}
           unchecked
           label="Text"
           value={text}
@@ -173,13 +173,7 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
           problems={marked}
         />
       )}
-      <Notes tone="warning" notes={warnings} />
-      {offered.slice(0, OFFERS_SHOWN).map(({ key, before }) => (
-        <div key={key} class="row">
-          <Offer name={key} of={planning} />
-          {before?.secret && <span class="muted">It overrides a secret of {before.from}.</span>}
-        </div>
-      ))}
+      {shown && <Rows plan={shown} planning={planning} />}
       {/* The text of a namespace starts without its settings. */}
       {(!entries || /^(description|parents):/m.test(settled)) && <Skipped notes={skipped} />}
     </Dialog>

@@ -1,0 +1,41 @@
+// The times and stages of a new change.
+
+import type { VNode } from "preact";
+import type { Schemas } from "../api/client";
+import { RolloutFields, useRolloutForm } from "../rollout/fields";
+import { durationMs } from "../rollout/syntax";
+import { clusterNow } from "../screens/changes/clock";
+import { Field, useForm } from "../ui/controls";
+
+export type Terms = Pick<Schemas["DraftRequest"], "publishAt" | "confirmWithin" | "rollout">;
+
+/** A hook. The terms are valid unless there is a problem. */
+export function useTerms(): { terms: Terms; problem?: string; fields: VNode } {
+  const [{ values, bind }, stages] = [useForm({ at: "", within: "" }), useRolloutForm()];
+  const [at, within] = [Date.parse(values.at), values.within.trim()];
+  const badTime = values.at && !(at > clusterNow()) ? "Choose a time in the future." : undefined;
+  const badDuration = within && !durationMs(within) ? "Use a number and a unit: 30s, 10m, 1h." : undefined;
+  const publishAt = at ? new Date(at).toISOString() : undefined;
+  const fields = (
+    <div class="save-terms">
+      <Field
+        label="Publish at"
+        type="datetime-local"
+        hint={`Optional. In ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`}
+        problem={badTime}
+        {...bind("at")}
+      />
+      <Field
+        label="Confirm within"
+        hint="Optional, like 10m. It is reverted unless somebody confirms it in time."
+        problem={badDuration}
+        {...bind("within")}
+      />
+      <div class="stack">
+        <RolloutFields of={stages} />
+      </div>
+    </div>
+  );
+  const terms = { publishAt, confirmWithin: within || undefined, rollout: stages.rollout };
+  return { terms, problem: badTime ?? badDuration ?? stages.problem, fields };
+}

@@ -1,0 +1,109 @@
+// One environment in the matrix: its heading, and its entry of a key.
+
+import type { VNode } from "preact";
+import { lacks } from "../../api/me";
+import type { Rules } from "../../api/policies";
+import { Button } from "../../ui/controls";
+import { Icon } from "../../ui/icon";
+import { Badge, count } from "../../ui/layout";
+import { link, route } from "../../ui/route";
+import { toast } from "../../ui/toast";
+import { type Drafts, rowOf, stateOf } from "../entries/drafts";
+import type { Opening } from "../entries/entry";
+import type { EntryMap } from "../entries/live";
+import { ValueCell } from "../entries/value";
+import { difference, type Row } from "./rows";
+import { Secret } from "./values";
+
+export interface Environment {
+  namespace: string;
+  entries: EntryMap;
+  drafts: Drafts;
+  rules: Rules;
+}
+
+export function Heading({ namespace, rules: { approvals } }: Environment): VNode {
+  const [prefix, whyNot] = [`${route.get().params.get("service") ?? ""}/`, lacks("writer", namespace)];
+  return (
+    <div class="compare-cell">
+      <a class="clip" title={namespace} href={link("entries", { ns: namespace })}>
+        {namespace.startsWith(prefix) ? namespace.slice(prefix.length) : namespace}
+      </a>
+      {approvals > 0 && (
+        <Badge tone="accent" title={`Edits need ${count(approvals, "approval")}`}>
+          reviewed
+        </Badge>
+      )}
+      {whyNot && (
+        <span role="img" aria-label="Read only" title={whyNot}>
+          <Icon name="lock" />
+        </span>
+      )}
+    </div>
+  );
+}
+
+interface Props {
+  of: Environment;
+  row: Row;
+  isEditing: boolean;
+  onEditing: (isEditing: boolean) => void;
+  onOpen: (opening: Opening) => void;
+}
+
+export function Cell({ of, row: { key, entries, reference }, ...editing }: Props): VNode {
+  const { namespace, drafts } = of;
+  const [row, whyNot] = [rowOf(key, of.entries.get(key), drafts.all.get(key)), lacks("writer", namespace)];
+  if (!row) {
+    // A key that is a secret in one environment is one in all.
+    const start = { key, type: entries.find(Boolean)?.type, secret: entries.some((it) => it?.secret) || undefined };
+    return (
+      <button
+        type="button"
+        class="entries-value problem"
+        title={whyNot ?? `Add ${key} to ${namespace}`}
+        onClick={() => (whyNot ? toast(whyNot) : editing.onOpen({ start }))}
+      >
+        <em>missing</em>
+      </button>
+    );
+  }
+  const { entry, draft } = row;
+  const isSaved = !draft && !editing.isEditing;
+  const differs = isSaved && difference(reference, entry);
+  const press = (event: KeyboardEvent): void => {
+    if (editing.isEditing || whyNot || event.ctrlKey || event.metaKey) return;
+    if (event.key === "u") drafts.drop([key]);
+    if (event.key === "Delete" && !draft && !entry?.from) drafts.put([{ key, before: entry }]);
+  };
+  return (
+    <div class={`compare-cell ${stateOf(row) ?? ""}`} onKeyDown={press}>
+      {differs && (
+        <Badge tone="warning" title={`Differs in its ${differs}`}>
+          {differs === "value" ? "≠" : `≠ ${differs}`}
+        </Badge>
+      )}
+      <div class="grow">
+        <ValueCell
+          {...{ namespace, row, drafts }}
+          {...editing}
+          mask={<Secret />}
+          others={entries.map((it) => it?.value)}
+        />
+      </div>
+      {isSaved && entry?.from && (
+        <small class="muted" title={`Inherited from ${entry.from}`}>
+          inherited
+        </small>
+      )}
+      {draft && (
+        <Button
+          kind="quiet"
+          icon="undo"
+          label={`Undo the edit of ${key} in ${namespace}`}
+          onClick={() => drafts.drop([key])}
+        />
+      )}
+    </div>
+  );
+}

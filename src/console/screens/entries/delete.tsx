@@ -1,0 +1,91 @@
+// Deletes a namespace like `confman namespaces delete --recursive`: first its entries, with a review.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { pathOf, randomId, request, type Schemas } from "../../api/client";
+import { heirsOf } from "../../api/environments";
+import { lacks } from "../../api/me";
+import { reloadNamespaces } from "../../api/namespaces";
+import { slugOf } from "../../save/check";
+import { type Saved, SaveEdits } from "../../save/dialog";
+import { own } from "../../save/edit";
+import { keysText } from "../../save/notes";
+import { Button, Field, useForm } from "../../ui/controls";
+import { Dialog } from "../../ui/dialog";
+import { count, Notice } from "../../ui/layout";
+import { Failure, useAction } from "../../ui/load";
+import { go, link } from "../../ui/route";
+import { toast } from "../../ui/toast";
+import type { Drafts } from "./drafts";
+import type { EntryMap } from "./live";
+
+interface Props {
+  details: Schemas["Namespace"];
+  entries: EntryMap;
+  drafts: Drafts;
+  onClose: () => void;
+}
+
+export function DeleteNamespace({ details: { path: namespace, parents }, entries, drafts, onClose }: Props): VNode {
+  const { values, bind } = useForm({ name: "", override: "" });
+  const [isReviewing, setReviewing] = useState(false);
+  const { run, busy, error } = useAction();
+  const edits = [...entries.values()].filter(own).map((before) => ({ namespace, key: before.key, before }));
+  const heirs = heirsOf(namespace);
+  const obstacle =
+    heirs.length > 0
+      ? `It is inherited by ${keysText(heirs)}. Change their parents first.`
+      : parents && lacks("admin", namespace);
+  const remove = async (override = values.override.trim()): Promise<void> => {
+    await request("DELETE", pathOf("namespaces", namespace), { query: { override }, idempotencyKey: randomId() });
+    drafts.clear();
+    toast(`Deleted ${namespace}.`);
+    go(link("start"));
+    await reloadNamespaces();
+  };
+  const emptied = ({ change, override }: Saved): void => {
+    setReviewing(false);
+    if (!change) return run(() => remove(override));
+    toast("This change deletes the entries. Delete the empty namespace once it is published.");
+    go(link("changes", { id: change }));
+  };
+  if (isReviewing) {
+    const back = (): void => setReviewing(false);
+    return (
+      <SaveEdits
+        title={`Delete ${namespace}`}
+        verb="Delete"
+        {...{ namespace, edits }}
+        onClose={back}
+        onSaved={emptied}
+      />
+    );
+  }
+  const whyNot = obstacle ?? (values.name.trim() === namespace ? undefined : "Type the name of the namespace.");
+  return (
+    <Dialog
+      title={`Delete ${namespace}?`}
+      onClose={onClose}
+      onSubmit={() => (edits.length > 0 ? setReviewing(true) : run(remove))}
+      actions={
+        <Button submit kind="danger" {...{ busy, whyNot }}>
+          {edits.length > 0 ? "Review the deletion" : "Delete"}
+        </Button>
+      }
+    >
+      <p>
+        This deletes the namespace{edits.length > 0 && ` and its ${count(edits.length, "entry", "entries")}`}. Its
+        history and the namespaces below it remain.
+      </p>
+      {obstacle ? (
+        <Notice tone="warning">{obstacle}</Notice>
+      ) : (
+        <Field autofocus label="Name" hint={`Type ${namespace} to confirm.`} {...bind("name")} />
+      )}
+      <Failure error={error} />
+      {(slugOf(error) === "change-required" || values.override) && (
+        <Field required label="Reason for the override" {...bind("override")} />
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,57 @@
+// Where unsaved edits are kept. All are in memory, and those without secrets also in the session storage.
+
+import { me } from "../../api/me";
+import type { Edit } from "../../save/edit";
+import { guardTab } from "../../ui/route";
+import { Store } from "../../ui/store";
+
+export interface Kept {
+  edits: Map<string, Edit>;
+  /** False if a reload would lose some. */
+  areStored: boolean;
+}
+
+const memory = new Map<string, Kept>();
+/** Counts the calls of {@link keep}. */
+export const version = new Store(0);
+
+guardTab(() => [...memory.values()].some(({ edits }) => edits.size > 0));
+
+/** `scope` names a namespace, or its part of a change. */
+function nameOf(scope: string): string {
+  return `confman ${location.pathname} draft ${scope} ${me.get().principal}`;
+}
+
+export function keptIn(scope: string): Kept {
+  const name = nameOf(scope);
+  const kept = memory.get(name) ?? { edits: restore(name), areStored: true };
+  memory.set(name, kept);
+  return kept;
+}
+
+export function keep(scope: string, edits: Map<string, Edit>): void {
+  const name = nameOf(scope);
+  memory.set(name, { edits, areStored: store(name, edits) });
+  version.set(version.get() + 1);
+}
+
+function restore(name: string): Map<string, Edit> {
+  try {
+    return new Map((JSON.parse(sessionStorage.getItem(name) ?? "[]") as Edit[]).map((edit) => [edit.key, edit]));
+  } catch {
+    return new Map();
+  }
+}
+
+function store(name: string, edits: Map<string, Edit>): boolean {
+  // Half of a rename would only delete the secret.
+  const plain = [...edits.values()].filter(({ key, renamedTo = key }) => !edits.get(renamedTo)?.after?.secret);
+  sessionStorage.removeItem(name);
+  try {
+    if (plain.length > 0) sessionStorage.setItem(name, JSON.stringify(plain));
+    return plain.length === edits.size;
+  } catch {
+    // The storage is full.
+    return false;
+  }
+}

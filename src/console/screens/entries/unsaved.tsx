@@ -1,0 +1,109 @@
+// The unsaved edits of one namespace: their conflicts, their errors, and the way to their review.
+
+import type { VNode } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { heirsOf } from "../../api/environments";
+import { lacks } from "../../api/me";
+import type { Rules } from "../../api/policies";
+import { loadEditor } from "../../editor/load";
+import { type Saved, SaveEdits } from "../../save/dialog";
+import type { Edit } from "../../save/edit";
+import { keysText } from "../../save/notes";
+import { Revise } from "../../save/revise";
+import { Button } from "../../ui/controls";
+import { count } from "../../ui/layout";
+import { useLoad } from "../../ui/load";
+import { toast } from "../../ui/toast";
+import type { Change } from "../changes/steps";
+import { Conflicts } from "./conflict";
+import { type Drafts, isOutdated, reconcile } from "./drafts";
+import { valueProblem } from "./fields";
+import type { EntryMap } from "./live";
+
+interface Props {
+  namespace: string;
+  entries: EntryMap;
+  drafts: Drafts;
+  rules?: Rules;
+  /** The change that the edits go into. */
+  change?: Change;
+  /** Names the namespace, for a screen with several. */
+  isNamed?: boolean;
+  /** Whether a dialog is open, which shows its conflict itself. */
+  isCovered?: boolean;
+  onSaved: (result: Saved) => void;
+  /** Reads the entries again, after somebody else was faster. */
+  reload: () => void;
+}
+
+/** The dry run of the review has the last word. */
+async function firstProblem(edits: Edit[], rules?: Rules): Promise<string | undefined> {
+  for (const { key, after } of edits) {
+    if (after?.value === undefined || after.secret) continue;
+    const schemas = rules?.schemasOf(key) ?? [];
+    const problem = valueProblem(after) ?? (schemas.length > 0 && (await loadEditor()).violationsOf(after, schemas)[0]);
+    if (problem) return `${key}: ${problem}`;
+  }
+}
+
+export function Unsaved(props: Props): VNode {
+  const { namespace, entries, drafts, rules, change, isNamed, isCovered } = props;
+  const [isReviewing, setReviewing] = useState(false);
+  useLayoutEffect(() => reconcile(drafts, entries), [entries, drafts.all]);
+  const edits = [...drafts.unsaved.values()];
+  const problem = useLoad(() => firstProblem(edits, rules), [drafts.unsaved, !rules]).data;
+  const conflicts = [...drafts.all.values()].filter(({ key, before }) => isOutdated(before, entries.get(key)));
+  const merged = edits.filter(({ isMerged }) => isMerged).map(({ key }) => key);
+  const heirs = edits.length > 0 ? heirsOf(namespace) : [];
+  const review = {
+    namespace,
+    edits,
+    onClose: () => setReviewing(false),
+    onSaved: (result: Saved) => {
+      setReviewing(false);
+      drafts.clear();
+      props.onSaved(result);
+    },
+    onConflict: () => {
+      setReviewing(false);
+      toast("Somebody else was faster. Nothing was saved. Review your edits again.");
+      props.reload();
+    },
+  };
+  const where = isNamed ? ` in ${namespace}` : "";
+  return (
+    <>
+      {!isCovered && !isReviewing && conflicts.length > 0 && <Conflicts edits={conflicts} {...{ entries, drafts }} />}
+      {edits.length > 0 && (
+        <div class="entries-bar row" role="region" aria-label={`Unsaved edits${where}`}>
+          <div class="save-say">
+            <strong>{count(edits.length, "unsaved edit") + where}</strong>
+            <span class="muted" role="status">
+              {problem && <span class="problem">{problem} </span>}
+              {merged.length > 0 && `Merged with somebody else's edit: ${keysText(merged)}. `}
+              {heirs.length > 0 && `Inherited by ${count(heirs.length, "namespace")}. `}
+              {!drafts.areStored && "A reload would lose secrets and very large edits."}
+            </span>
+          </div>
+          <Button onClick={() => confirm(`Discard ${count(edits.length, "edit")}?`) && drafts.clear()}>
+            Discard all
+          </Button>
+          <Button
+            kind="primary"
+            shortcut="R Control+Enter"
+            whyNot={lacks("writer", namespace) ?? (conflicts.length > 0 ? "Resolve the conflicts first." : undefined)}
+            onClick={() => setReviewing(true)}
+          >
+            Review
+          </Button>
+        </div>
+      )}
+      {isReviewing &&
+        (change ? (
+          <Revise key={change.revision} change={change} {...review} />
+        ) : (
+          <SaveEdits title={`Review the edits of ${namespace}`} {...review} />
+        ))}
+    </>
+  );
+}
