@@ -68,7 +68,8 @@ export function useCursor(
     const one = target.closest("td") ? 1 : 0;
     const down = { ArrowDown: one, ArrowUp: -one, PageDown: page, PageUp: -page, End: length, Home: -length }[key];
     const right = { ArrowRight: one, ArrowLeft: -one }[key];
-    if (down !== undefined) move(place.row + down);
+    const enters = target === ref.current && key === "Enter";
+    if (down !== undefined || enters) move(place.row + (down ?? 0), one ? place.column : cursor.column);
     else if (right) {
       const controls = controlsOf(target.closest("tr")).filter((it) => it.offsetParent);
       controls[controls.indexOf(target) + right]?.focus();
