@@ -1,6 +1,8 @@
 // Requests to the REST API of the node that has served the page.
 
-import { credential, expired } from "./credential";
+import { Store } from "../ui/store";
+import { setClock } from "./clock";
+import { expired, signIn } from "./credential";
 import type { components } from "./schema";
 
 export type Schemas = components["schemas"];
@@ -46,7 +48,7 @@ export interface Options {
   signal?: AbortSignal;
   /** With a key, a write is repeated like a read. Only writes of entries, namespaces and changes accept one. */
   idempotencyKey?: string;
-  /** Marks a POST that writes nothing. */
+  /** Marks a POST that writes nothing. A dry run needs no mark. */
   isRead?: boolean;
   /** Fails at the first error. */
   once?: boolean;
@@ -63,9 +65,16 @@ export interface Reply {
 /** Makes each read at least as new as the writes of this page, also at another node. */
 let written: Record<string, string> = {};
 
+/** Counts the writes of this page. */
+export const writes = new Store(0);
+
+function writesNothing(method: string, { isRead, query }: Options): boolean {
+  return method === "GET" || Boolean(isRead || query?.dryRun);
+}
+
 /** Sends a request to a path below `/api/v1/`. Throws an {@link ApiError}. */
 export async function send(method: string, path: string, options: Options = {}): Promise<Reply> {
-  const mayRepeat = !options.once && (method === "GET" || options.isRead || options.idempotencyKey !== undefined);
+  const mayRepeat = !options.once && (writesNothing(method, options) || options.idempotencyKey !== undefined);
   const deadline = performance.now() + RETRY_MS;
   for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
     try {
@@ -82,12 +91,14 @@ export async function send(method: string, path: string, options: Options = {}):
 }
 
 async function attempt(method: string, path: string, options: Options): Promise<Reply> {
-  const { body, signal, idempotencyKey, isRead = method === "GET" } = options;
+  const { body, signal, idempotencyKey } = options;
+  const isRead = writesNothing(method, options);
   // Secrets are masked, unless a request asks for them.
-  const query = isRead && /^(config|diff|watch)\b/.test(path) ? { reveal: false, ...options.query } : options.query;
+  const query =
+    method === "GET" && /^(config|diff|watch)\b/.test(path) ? { reveal: false, ...options.query } : options.query;
   const isReplicated = method === "GET" && !/^(me|sign-in|cluster|groups)\b/.test(path);
   const headers: Record<string, string> = { ...(isReplicated && written) };
-  const secret = credential.get();
+  const secret = signIn.get()?.secret ?? null;
   if (secret !== null) headers["Authorization"] = `Bearer ${secret}`;
   if (body !== undefined) headers["Content-Type"] = "application/json";
   if (idempotencyKey !== undefined) headers["Idempotency-Key"] = idempotencyKey;
@@ -103,24 +114,33 @@ async function attempt(method: string, path: string, options: Options): Promise<
       // Values do not belong in the cache on the disk.
       cache: "no-store",
     }).finally(() => clearTimeout(timer));
+    if (path.startsWith("changes")) setClock(response.headers);
     reply = { status: response.status, headers: response.headers, text: await response.text() };
   } catch {
     signal?.throwIfAborted();
-    throw new ApiError(`The node does not respond.${isRead ? "" : " It may have executed the request."}`, 0);
+    throw unanswered(isRead, 0);
   }
   if (reply.status >= 400) {
-    if (reply.status === 401 && secret !== null && secret === credential.get() && !options.headers?.Authorization)
+    if (reply.status === 401 && secret !== null && secret === signIn.get()?.secret && !options.headers?.Authorization)
       expired.set(true);
     const isProblem = reply.headers.get("Content-Type")?.includes("problem+json");
     const problem = isProblem ? (JSON.parse(reply.text) as Schemas["Problem"]) : undefined;
+    // A proxy has given up, or a node has given up on a dry run and describes it as a write.
+    const isUnanswered = problem ? isRead && reply.status === 504 : [502, 504].includes(reply.status);
+    if (isUnanswered) throw unanswered(isRead, reply.status);
     throw new ApiError(problem?.detail ?? `The server responded with ${reply.status}.`, reply.status, problem);
   }
   if (!isRead) {
     const [session, version] = ["Session", "Version"].map((name) => reply.headers.get(`X-Confman-${name}`));
     if (session) written = { "X-Confman-Session": session };
     else if (version && !("X-Confman-Session" in written)) written = { "X-Confman-Min-Version": version };
+    writes.set(writes.get() + 1);
   }
   return reply;
+}
+
+function unanswered(isRead: boolean, status: number): ApiError {
+  return new ApiError(`The node does not respond.${isRead ? "" : " It may have executed the request."}`, status);
 }
 
 /** Like {@link send}, and decodes the response. */

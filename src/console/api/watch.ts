@@ -26,13 +26,15 @@ export async function watch({ query, read, onEvents, onStatus }: Watcher, signal
     try {
       from ??= await read();
       // A short poll shows at once that the watch has recovered. A cluster before its first write has no revision.
-      const wait = failures > 0 || !from ? "1ms" : `${WAIT_MS}ms`;
+      // All tabs share six connections to a node, so a hidden one holds none.
+      const { hidden } = document;
+      const wait = failures > 0 || !from || hidden ? "1ms" : `${WAIT_MS}ms`;
       const options = { query: { ...query, from, wait }, signal, once: true, headersMs: HEADERS_MS };
       const { events, next } = await request<Schemas["WatchPage"]>("GET", "watch", options);
       signal.throwIfAborted();
       if (events.length > 0) onEvents(events);
       if (from) from = next;
-      else await sleep(PAUSE_MS_MAX);
+      if (!from || (hidden && events.length === 0)) await sleep(PAUSE_MS_MAX);
       failures = 0;
       onStatus();
     } catch (error) {

@@ -3,28 +3,20 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { ApiError, get, type Schemas } from "../api/client";
-import { credential, expired } from "../api/credential";
+import { expired, signIn } from "../api/credential";
 import { me } from "../api/me";
 import { namespaces } from "../api/namespaces";
 import { Dialog } from "../ui/dialog";
 import { Loading, useLoad } from "../ui/load";
-import { mayLeave, stopGuards } from "../ui/route";
+import { mayLeave } from "../ui/route";
 import { Toast } from "../ui/toast";
 import { Frame, Logo } from "./frame";
 import { SignIn } from "./sign-in";
-
-function signOut(): void {
-  if (!mayLeave()) return;
-  stopGuards();
-  const names = Object.keys(sessionStorage).filter((name) => name.startsWith(`confman ${location.pathname} `));
-  names.forEach((name) => sessionStorage.removeItem(name));
-  // This also clears the memory of the page.
-  location.reload();
-}
+import { signOutAll } from "./tabs";
 
 /** `error` is why a sign-in at the identity provider has failed. */
 export function App({ error }: { error?: unknown }): VNode {
-  const [secret, isExpired] = [credential.use(), expired.use()];
+  const [secret, isExpired] = [signIn.use()?.secret ?? null, expired.use()];
   const caller = useLoad(async (signal) => (secret === null ? null : get<Schemas["Me"]>("me", {}, signal)), [secret]);
   const [principal, setPrincipal] = useState<string>();
   useLayoutEffect(() => {
@@ -38,7 +30,7 @@ export function App({ error }: { error?: unknown }): VNode {
   return (
     <>
       {principal !== undefined ? (
-        <Frame key={principal} onSignOut={signOut} />
+        <Frame key={principal} onSignOut={() => mayLeave() && signOutAll()} />
       ) : secret !== null && !caller.error ? (
         <Loading />
       ) : (

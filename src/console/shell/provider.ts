@@ -1,9 +1,8 @@
 // Signing in at the identity provider: the authorization code flow with PKCE (RFC 7636).
 
-import { base, get, randomId, type Schemas } from "../api/client";
-import { credential, setCredential } from "../api/credential";
-
-type Provider = Schemas["IdentityProvider"] & { sendAudience?: boolean };
+import { base, get, randomId, type Schemas, sleep } from "../api/client";
+import { type Provider, type Renewal, SCOPE, signIn } from "../api/credential";
+import { signInAll } from "./tabs";
 
 /** What the page needs when the provider sends the user back. */
 interface Attempt {
@@ -14,18 +13,10 @@ interface Attempt {
   hash: string;
 }
 
-interface Renewal extends Pick<Attempt, "provider" | "tokenEndpoint"> {
-  token: string;
-  /** Milliseconds since 1970. */
-  due: number;
-}
-
-const [ATTEMPT, RENEWAL] = [`confman ${location.pathname} attempt`, `confman ${location.pathname} renewal`];
+const ATTEMPT = `${SCOPE}attempt`;
 const REDIRECT_URI = `${base}ui`;
-
-function stored<T>(name: string): T | null {
-  return JSON.parse(sessionStorage.getItem(name) ?? "null") as T | null;
-}
+/** The time between two attempts to renew one token. */
+const RETRY_MS = 20_000;
 
 export async function identityProvider(signal: AbortSignal): Promise<Provider | null> {
   const { identityProvider: provider, sendAudience } = await get<Schemas["SignIn"]>("sign-in", {}, signal);
@@ -81,7 +72,8 @@ export async function beginSignIn(provider: Provider): Promise<void> {
 
 /** If the provider has sent the user back, gets the token. */
 export async function finishSignIn(): Promise<void> {
-  const [params, attempt] = [new URLSearchParams(location.search), stored<Attempt>(ATTEMPT)];
+  const params = new URLSearchParams(location.search);
+  const attempt = JSON.parse(sessionStorage.getItem(ATTEMPT) ?? "null") as Attempt | null;
   if (!params.has("state")) return;
   sessionStorage.removeItem(ATTEMPT);
   history.replaceState(null, "", REDIRECT_URI + (attempt?.hash ?? ""));
@@ -107,30 +99,36 @@ function claims(token = ""): { aud?: string | string[]; exp?: number; iat?: numb
 }
 
 async function getToken(from: Attempt | Renewal, form: Record<string, string>): Promise<void> {
-  const [{ provider, tokenEndpoint }, before] = [from, credential.get()];
+  const [{ provider, tokenEndpoint }, before] = [from, signIn.get()];
   const tokens = await ask(tokenEndpoint, { ...form, client_id: provider.clientId });
   // The user has signed out in the meantime.
-  if (credential.get() !== before) return;
+  if (signIn.get() !== before) return;
   // Some providers issue access tokens only for their own services.
   const token = [tokens.access_token, tokens.id_token].find((it) =>
     [claims(it).aud].flat().includes(provider.audience),
   );
   if (!token) throw new Error(`The identity provider has issued no token for the audience ${provider.audience}.`);
-  setCredential(token);
   const { exp = 0, iat = Date.now() / 1000 } = claims(token);
   const refresh = tokens.refresh_token ?? form.refresh_token;
-  const renewal = refresh && { provider, tokenEndpoint, token: refresh, due: Date.now() + (exp - iat) * 500 };
-  sessionStorage.setItem(RENEWAL, JSON.stringify(renewal ?? null));
+  const due = Date.now() + (exp - iat) * 500;
+  signInAll(token, refresh ? { provider, tokenEndpoint, token: refresh, due } : undefined);
 }
 
 /** Gets a new token after half the life of the old one. If that fails until it expires, the user signs in again. */
 export async function renewIfDue(): Promise<void> {
-  const renewal = stored<Renewal>(RENEWAL);
+  const { id, version, renewal } = signIn.get() ?? {};
   if (!renewal || renewal.due > Date.now()) return;
-  sessionStorage.setItem(RENEWAL, JSON.stringify({ ...renewal, due: Date.now() + 20_000 }));
+  // A provider may accept a refresh token only once. One tab spends it, and the others get the result from that tab.
+  if (!(await claim(`${SCOPE}renewal ${id} ${version}`))) return;
   await getToken(renewal, { grant_type: "refresh_token", refresh_token: renewal.token }).catch(() => undefined);
 }
 
-export function forgetRenewal(): void {
-  sessionStorage.removeItem(RENEWAL);
+/** True for one caller in all tabs, and then for none until it is time to retry. */
+function claim(name: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    void navigator.locks.request(name, { ifAvailable: true }, async (lock) => {
+      resolve(lock !== null);
+      if (lock) await sleep(RETRY_MS);
+    });
+  });
 }

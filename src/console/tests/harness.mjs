@@ -17,6 +17,8 @@ import { bundle } from "../build.mjs";
 
 const BINARY = process.env.CONFMAN_BIN ?? join(import.meta.dirname, "../../../target/release/confman");
 const PREFIX = "/tools/confman";
+/** To a browser, this is another cluster of the same origin. */
+export const OTHER_PREFIX = "/tools/other";
 const PATIENCE_MS = 60_000;
 
 /** For each field that a user can write. It must appear as text. */
@@ -34,12 +36,18 @@ export async function eventually(check) {
 }
 
 export class Cluster {
-  /** `settings` is added to the configuration file of each node. */
-  static async start({ settings } = {}) {
+  /** `settings` is added to the configuration file of each node. With `demo`, it has the data of `dev --demo`. */
+  static async start({ settings, demo } = {}) {
     const cluster = new Cluster();
     cluster.folder = mkdtempSync(join(tmpdir(), "console-"));
     process.on("exit", () => cluster.dev.kill());
-    await cluster.startNodes();
+    const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
+    // Without a graphics card, emulating one costs more than drawing directly.
+    const args = ["--disable-gpu", "--disable-software-rasterizer"];
+    [cluster.browser] = await Promise.all([
+      chromium.launch({ executablePath, args }),
+      cluster.startNodes(demo ? ["--demo"] : []),
+    ]);
     if (settings) {
       await cluster.stopNodes();
       for (const { config } of cluster.nodes) appendFileSync(resolve(cluster.folder, config), settings);
@@ -49,8 +57,6 @@ export class Cluster {
     cluster.proxy = http.createServer((request, response) => cluster.forward(request, response)).listen(0, "127.0.0.1");
     await once(cluster.proxy, "listening");
     cluster.url = `http://127.0.0.1:${cluster.proxy.address().port}${PREFIX}`;
-    const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
-    cluster.browser = await chromium.launch({ executablePath });
     return cluster;
   }
 
@@ -58,10 +64,10 @@ export class Cluster {
   /** What the pages have done wrong. */
   faults = [];
 
-  async startNodes() {
+  async startNodes(args = []) {
     const port = String(24000 + (process.pid % 400) * 10);
     const options = { cwd: this.folder, stdio: ["ignore", "pipe", "ignore"] };
-    this.dev = spawn(BINARY, ["dev", "--json", "--port", port], options);
+    this.dev = spawn(BINARY, ["dev", "--json", "--port", port, ...args], options);
     const lines = createInterface(this.dev.stdout)[Symbol.asyncIterator]();
     Object.assign(this, JSON.parse((await lines.next()).value));
   }
@@ -80,8 +86,9 @@ export class Cluster {
 
   /** Like a load balancer: each request goes to the next node. */
   forward(request, response) {
-    if (!request.url.startsWith(`${PREFIX}/`)) return response.writeHead(404).end();
-    const path = request.url.slice(PREFIX.length);
+    const prefix = [PREFIX, OTHER_PREFIX].find((it) => request.url.startsWith(`${it}/`));
+    if (!prefix) return response.writeHead(404).end();
+    const path = request.url.slice(prefix.length);
     const file = this.files.get(path.replace("/ui/", ""));
     const type = { js: "text/javascript", css: "text/css" }[path.split(".").at(-1)] ?? "text/plain";
     if (file !== undefined) return response.writeHead(200, { "content-type": type }).end(file);
@@ -144,9 +151,9 @@ export class Cluster {
     const page = await context.newPage();
     // Chromium logs each response with an error status. Those of the API are expected.
     const isStatus = (message) => /^Failed to load/.test(message.text()) && message.location().url.includes("/api/v1/");
-    page.on("console", (it) => it.type() === "error" && !isStatus(it) && this.faults.push(it.text()));
-    page.on("pageerror", (error) => this.faults.push(error.stack));
-    page.on("request", (it) => new URL(it.url()).hostname === "127.0.0.1" || this.faults.push(`loads ${it.url()}`));
+    context.on("console", (it) => it.type() === "error" && !isStatus(it) && this.faults.push(it.text()));
+    context.on("weberror", (it) => this.faults.push(it.error().stack));
+    context.on("request", (it) => new URL(it.url()).hostname === "127.0.0.1" || this.faults.push(`loads ${it.url()}`));
     await page.goto(`${this.url}/ui#${key ? `key=${key}&` : ""}/${screen}`);
     return page;
   }
@@ -163,11 +170,22 @@ export async function clusterForTests(options) {
   return cluster;
 }
 
+/** The other rules cannot fail a test. */
+const SERIOUS_RULES = axe._audit.rules
+  .filter(
+    ({ enabled, impact, tags }) =>
+      enabled && !["minor", "moderate"].includes(impact) && !tags.some((tag) => axe._audit.tagExclude.includes(tag)),
+  )
+  .map(({ id }) => id);
+
 /** Fails on a serious violation of accessibility in either theme, and if text has become markup. */
 export async function inspect(page) {
   assert.equal(await page.locator("#injected, img[src=x]").count(), 0);
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-  for (const [colorScheme, runOnly] of [["dark", ["color-contrast"]], ["light"]]) {
+  for (const [colorScheme, runOnly] of [
+    ["dark", ["color-contrast"]],
+    ["light", SERIOUS_RULES],
+  ]) {
     await page.emulateMedia({ colorScheme });
     const options = { runOnly, resultTypes: ["violations"], preload: false };
     const { violations } = await page.evaluate((options) => window.axe.run(options), options);

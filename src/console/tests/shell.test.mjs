@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { generate } from "../api/generate.mjs";
-import { MARKUP, clusterForTests, eventually, inspect } from "./harness.mjs";
+import { MARKUP, clusterForTests, eventually, inspect, OTHER_PREFIX } from "./harness.mjs";
 
 /** An identity provider that signs in everybody as alice. Its token endpoint has an origin of its own. */
 async function startProvider() {
@@ -35,10 +35,10 @@ async function startProvider() {
       const challenge = createHash("sha256")
         .update(form.get("code_verifier") ?? "")
         .digest("base64url");
-      const isRenewal = form.get("refresh_token") === "again";
+      const isRenewal = form.get("refresh_token") === `again-${provider.renewals}`;
       provider.renewals += Number(isRenewal);
       if (!isRenewal && challenge !== provider.asked.code_challenge) return response.writeHead(400).end();
-      return json({ access_token: "opaque", id_token: token(), refresh_token: "again" });
+      return json({ access_token: "opaque", id_token: token(), refresh_token: `again-${provider.renewals}` });
     }
     const [authorization_endpoint, jwks_uri] = [`${provider.url}/authorize`, `${provider.url}/keys`];
     json({ issuer: provider.url, authorization_endpoint, jwks_uri, token_endpoint: `${provider.other}/token` });
@@ -68,6 +68,12 @@ role = "writer"
 });
 await cluster.set("shop/prod", { "db.host": "db.prod.example.org", banner: MARKUP });
 await cluster.set("shop/staging", { "db.host": "db.staging.example.org" });
+
+async function newTab(page, url = `${cluster.url}/ui#/quotas`) {
+  const tab = await page.context().newPage();
+  await tab.goto(url);
+  return tab;
+}
 
 test("the types are those of the OpenAPI document", async () => {
   assert.equal(readFileSync(new URL("../api/schema.ts", import.meta.url), "utf8"), await generate(cluster.url));
@@ -109,7 +115,7 @@ test("an API key signs in, and a revoked one is replaced without losing the page
   await signIn("wrong");
   await page.getByText("Invalid API key.").waitFor();
   await inspect(page);
-  await signIn(` ${key} `);
+  await signIn(` export CONFMAN_KEY="${key}" `);
   await page.getByRole("button", { name: "New namespace" }).click({ force: true });
   await page.getByText("Requires the role writer.").first().waitFor();
   const prod = page.getByRole("tree").getByText("prod", { exact: true });
@@ -125,7 +131,39 @@ test("an API key signs in, and a revoked one is replaced without losing the page
   assert.equal(await page.evaluate(() => sessionStorage.length + localStorage.length), 0);
 });
 
-test("the identity provider signs in with PKCE, and the token is renewed", async () => {
+test("a new tab gets the sign-in of its cluster, and signing out ends all tabs", async () => {
+  const [key, otherKey] = [await cluster.key("carol", ["admin"]), await cluster.key("dave", ["reader"])];
+  const isSignedIn = (tab, who) => tab.getByRole("banner").getByText(who).waitFor();
+  const form = (tab) => tab.getByLabel("API key", { exact: true });
+  const page = await cluster.open("keys", { key });
+  await isSignedIn(page, "carol");
+  const other = await newTab(page, new URL(`${OTHER_PREFIX}/ui#/quotas`, cluster.url).href);
+  await form(other).fill(otherKey);
+  await form(other).press("Enter");
+  const [tab, away] = [await newTab(page), await newTab(page)];
+  for (const it of [tab, away]) await isSignedIn(it, "carol");
+  assert.deepEqual(await page.context().storageState({ indexedDB: true }), { cookies: [], origins: [] });
+  await away.goto("about:blank");
+
+  await page.getByRole("button", { name: "Rotate carol" }).click();
+  await page.getByRole("button", { name: "Rotate key" }).click();
+  const rotated = await page.getByRole("dialog").locator("pre").textContent();
+  await tab.waitForFunction((secret) => JSON.stringify(sessionStorage).includes(secret), rotated);
+  await tab.getByRole("button", { name: "Sign out" }).click();
+  await form(page).waitFor();
+  await away.goBack();
+  for (const it of [page, tab, away]) {
+    await form(it).waitFor();
+    assert.equal(await it.evaluate(() => sessionStorage.length), 0);
+  }
+  await other.reload();
+  await isSignedIn(other, "dave");
+  await form(page).fill(key);
+  await form(page).press("Enter");
+  await isSignedIn(tab, "carol");
+});
+
+test("the identity provider signs in with PKCE, and one tab renews the token for all", async () => {
   for (const { url } of cluster.nodes) {
     const policy = async () => (await fetch(`${url}/ui`)).headers.get("content-security-policy");
     await eventually(async () => assert.ok((await policy()).includes(provider.other)));
@@ -143,8 +181,11 @@ test("the identity provider signs in with PKCE, and the token is renewed", async
   assert.equal(page.url(), `${cluster.url}/ui#/entries?ns=shop/staging`);
   assert.deepEqual([provider.asked.client_id, provider.asked.scope], ["console", "openid profile email"]);
   assert.equal(provider.asked.audience, "confman");
+  const tab = await newTab(page);
+  await tab.getByText("oidc:alice").waitFor();
   await page.clock.setFixedTime(Date.now() + 40 * 60_000);
-  await eventually(() => assert.equal(provider.renewals, 1));
+  for (const it of [page, tab]) await it.waitForFunction(() => JSON.stringify(sessionStorage).includes("again-1"));
+  assert.equal(provider.renewals, 1);
 
   const other = await cluster.open("", { key: null });
   await other.goto(`${cluster.url}/ui?code=c&state=${provider.asked.state}`);

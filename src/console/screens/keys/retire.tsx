@@ -3,8 +3,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { request, type Schemas } from "../../api/client";
-import { setCredential } from "../../api/credential";
 import { me } from "../../api/me";
+import { signInAll } from "../../shell/tabs";
 import { Field } from "../../ui/controls";
 import { Notice } from "../../ui/layout";
 import { Prompt } from "../../ui/prompt";
@@ -36,13 +36,13 @@ export function RotateKey({ of, onClose, onRotated }: RotateProps): VNode {
   const rotate = async (): Promise<void> => {
     const body = { keepOld: keepOld || undefined };
     const rotated = await request<Schemas["ApiKeySecret"]>("POST", `keys/${of.name}/rotate`, { body });
-    if (isOwn(of)) setCredential(rotated.secret);
+    if (isOwn(of)) signInAll(rotated.secret);
     onRotated(rotated);
   };
   return (
     <Prompt title={`Rotate ${of.name}`} action="Rotate key" work={rotate} onClose={onClose}>
-      <p>The key gets a new secret, and keeps its grants.{isOwn(of) && " This tab continues with the new secret."}</p>
-      <Field label="Accept the old secret" autofocus options={GRACE} value={keepOld} onInput={setKeepOld} />
+      <p>The key gets a new secret, and keeps its grants.{isOwn(of) && " Your tabs continue with the new secret."}</p>
+      <Field label="Accept the old secret" options={GRACE} value={keepOld} onInput={setKeepOld} />
     </Prompt>
   );
 }
