@@ -6,8 +6,8 @@ import { Age, Badge, count, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
 import { go, link } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
-import { DeleteHook, SetHook } from "./form";
-import { eventsOf, type Hook, hookPath, hostOf, resultOf, State } from "./state";
+import { DeleteHook, SetHook, SkipMessage } from "./form";
+import { eventsOf, failureOf, type Hook, hookPath, hostOf, resultOf, State } from "./state";
 
 type Delivery = Schemas["HookResponse"];
 
@@ -37,7 +37,7 @@ function Deliveries({ of }: { of: Hook }): VNode {
           A backup was restored, which pauses all hooks. Edit and save this one to resume it.
         </Notice>
       ) : (
-        rows[0]?.delivered === false && (
+        failureOf(of) && (
           <Notice tone="danger">
             Check the receiver, and hooks.allow on each node. The leader repeats the message, so no event is lost.
           </Notice>
@@ -65,12 +65,18 @@ export function HookDetail({ name }: { name: string }): VNode {
   };
   const test = async (): Promise<void> => {
     setTested(undefined);
-    setTested(await request<Delivery>("POST", `${hookPath(name)}/test`));
+    setTested(await request<Delivery>("POST", `${hookPath(name)}/test`, { isRead: true, once: true }));
   };
   const { data } = hook;
   const remove = (): void =>
     setDialog(<DeleteHook name={name} onClose={close} onDeleted={() => go(link("hooks"), true)} />);
+  const last = data && failureOf(data);
   const actions = data && [
+    last && (
+      <Button onClick={() => setDialog(<SkipMessage name={name} revision={last.revision} onClose={close} />)}>
+        Skip…
+      </Button>
+    ),
     <Button kind="danger" onClick={remove}>
       Delete
     </Button>,

@@ -1,10 +1,11 @@
 import type { VNode } from "preact";
-import { request, type Schemas } from "../../api/client";
+import { ApiError, request, type Schemas } from "../../api/client";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
+import { trimmed } from "../../ui/trimmed";
 import { type Hook, hookPath } from "./state";
 
 const FORMATS: [Schemas["HookFormat"], string][] = [
@@ -28,16 +29,24 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
     namespace: (of ? of.namespace : administered) ?? "",
     actions: of?.actions.join(", ") ?? "",
     format: (of?.format ?? "json") as string,
+    effective: of?.effective ?? false,
     values: of?.values ?? false,
   };
   const { values: form, set, bind } = useForm(initial);
-  const { name, namespace, values } = form;
+  const { name, url, namespace, format, effective, values } = trimmed(form);
+  const urlProblem = /[\s\p{Cf}]/u.test(url)
+    ? "The URL has a space, a line break or an invisible character."
+    : undefined;
   const nameProblem = taken?.includes(name) ? "A hook with this name exists already." : undefined;
   const scopeProblem = (namespace ? namespaceProblem(namespace) : undefined) ?? lacks("admin", namespace);
   const save = async (): Promise<void> => {
     const actions = form.actions.split(/[\s,]+/).filter(Boolean);
-    const body = { url: form.url.trim(), namespace: namespace || undefined, actions, format: form.format, values };
-    const hook = await request<Hook>("PUT", hookPath(name), { body });
+    const body = { url, namespace: namespace || undefined, actions, format, effective, values };
+    const headers = of && { "If-Match": `"${of.revision}"` };
+    const hook = await request<Hook>("PUT", hookPath(name), { body, headers }).catch((error: unknown) => {
+      const isOutrun = error instanceof ApiError && error.status === 412;
+      throw isOutrun ? new Error("Somebody has changed this hook. Close this and edit it again.") : error;
+    });
     if (!hook.secret) toast(`Saved ${name}.`);
     onSaved(hook);
   };
@@ -47,7 +56,7 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
       action="Save hook"
       work={save}
       onClose={onClose}
-      whyNot={nameProblem ?? scopeProblem}
+      whyNot={nameProblem ?? urlProblem ?? scopeProblem}
       hasEdits={JSON.stringify(form) !== JSON.stringify(initial)}
     >
       {!of && <Field label="Name" required autofocus problem={nameProblem} {...bind("name")} />}
@@ -57,9 +66,17 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
         autofocus={!!of}
         placeholder="https://ci.example.org/confman"
         hint="The setting hooks.allow of the nodes must name this receiver."
+        problem={urlProblem}
         {...bind("url")}
       />
       <NamespaceField label="Namespace" placeholder="All namespaces" problem={scopeProblem} {...bind("namespace")} />
+      {namespace && (
+        <Checkbox
+          label="Include the events of what it inherits"
+          checked={effective}
+          onInput={(effective) => set({ effective })}
+        />
+      )}
       <Field
         label="Actions"
         placeholder="All actions"
@@ -86,6 +103,17 @@ export function DeleteHook(props: { name: string; onClose: () => void; onDeleted
   return (
     <Prompt danger title={`Delete ${name}?`} action="Delete hook" work={remove} onClose={onClose}>
       <p>Events that wait for delivery are not sent.</p>
+    </Prompt>
+  );
+}
+
+/** It names the message that the user has seen fail, so it skips no later one. */
+export function SkipMessage(props: { name: string; revision: string; onClose: () => void }): VNode {
+  const { name, revision, onClose } = props;
+  const skip = (): Promise<void> => request("POST", `${hookPath(name)}/skip`, { body: { revision } }).then(onClose);
+  return (
+    <Prompt danger title="Skip the message that fails?" action="Skip message" work={skip} onClose={onClose}>
+      <p>The receiver never gets the events of revision {revision}. The hook continues with the next message.</p>
     </Prompt>
   );
 }

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import type { Schemas } from "../../api/client";
 import { Badge } from "../../ui/layout";
+import { indexOf, isRevision } from "../history/moment";
 
 export type Hook = Schemas["Hook"];
 
@@ -21,10 +22,16 @@ export function resultOf({ status, error }: Schemas["HookResponse"]): string {
   return error ?? `HTTP ${status}`;
 }
 
+/** The last attempt, if its message still waits. A skipped message stays in the list, and the position passes it. */
+export function failureOf({ responses: [last], position }: Hook): Schemas["HookResponse"] | undefined {
+  if (!last || last.delivered) return undefined;
+  return isRevision(position) && indexOf(position) >= indexOf(last.revision) ? undefined : last;
+}
+
 export function State({ of }: { of: Hook }): VNode {
   const [last] = of.responses;
   if (of.paused) return <Badge tone="warning">paused</Badge>;
-  if (!last) return <Badge>idle</Badge>;
+  if (!last || !(last.delivered || failureOf(of))) return <Badge>idle</Badge>;
   return (
     <Badge tone={last.delivered ? "success" : "danger"} title={resultOf(last)}>
       {last.delivered ? "active" : "failing"}

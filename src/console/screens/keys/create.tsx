@@ -4,6 +4,7 @@ import { lacks, me, type Role, ROLES } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Button, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
+import { trimmed } from "../../ui/trimmed";
 
 const DAY_MS = 86_400_000;
 const LIFETIMES = [1, 7, 30, 90, 365].map((days) => [`${days}`, days === 1 ? "In 1 day" : `In ${days} days`] as const);
@@ -13,29 +14,42 @@ interface Props {
   onCreated: (created: Schemas["ApiKeySecret"]) => void;
 }
 
+function problemOf(prefix: string): string | undefined {
+  return prefix === "*" ? lacks("admin", "") : (namespaceProblem(prefix) ?? lacks("admin", prefix));
+}
+
 export function CreateKey({ onClose, onCreated }: Props): VNode {
   const fresh = { role: "reader" as Role, prefix: me.get().grants.find(({ role }) => role === "admin")?.prefix ?? "" };
-  const { values, set, bind } = useForm({ name: "", principal: "", grants: [fresh], secrets: "", days: "" });
-  const { name, grants } = values;
+  const initial = { name: "", principal: "", grants: [fresh], secrets: "", days: "" };
+  const { values, set, bind } = useForm(initial);
+  const { name, principal, grants } = trimmed(values);
   const secrets = values.secrets.split(/[\s,]+/).filter(Boolean);
-  const problemOf = (prefix: string): string | undefined =>
-    (prefix ? namespaceProblem(prefix) : undefined) ?? lacks("admin", prefix);
-  const secretsProblem = secrets.map((prefix) => problemOf(prefix === "*" ? "" : prefix)).find(Boolean);
-  const grantsProblem = grants.map(({ prefix }) => problemOf(prefix)).find(Boolean);
+  const secretsProblem = secrets.map(problemOf).find(Boolean);
+  const granted = grants.map(trimmed);
+  const grantsProblem = granted.map(({ prefix }) => prefix && problemOf(prefix)).find(Boolean);
+  // A field that was overlooked must not grant everything.
+  const unnamed = granted.every(({ prefix }) => prefix) ? undefined : "Give each grant a namespace, or * for all.";
   const change = (at: number, grant: typeof fresh): void => set({ grants: grants.with(at, grant) });
   const create = async (): Promise<void> => {
     const body: Schemas["CreateApiKeyRequest"] = {
       name,
-      principal: values.principal || undefined,
-      grants: grants.map(({ role, prefix }) => ({ role, prefix: prefix || undefined })),
+      principal: principal || undefined,
+      grants: granted.map(({ role, prefix }) => ({ role, prefix: prefix === "*" ? undefined : prefix })),
       secrets,
       expiresAt: values.days ? new Date(Date.now() + Number(values.days) * DAY_MS).toISOString() : undefined,
     };
     onCreated(await request("POST", "keys", { body }));
   };
-  const whyNot = grantsProblem ?? secretsProblem;
+  const whyNot = grantsProblem ?? unnamed ?? secretsProblem;
   return (
-    <Prompt title="New API key" action="Create key" work={create} onClose={onClose} whyNot={whyNot} hasEdits={!!name}>
+    <Prompt
+      title="New API key"
+      action="Create key"
+      work={create}
+      onClose={onClose}
+      whyNot={whyNot}
+      hasEdits={JSON.stringify(values) !== JSON.stringify(initial)}
+    >
       <Field label="Name" placeholder="payments-ci" required autofocus {...bind("name")} />
       {lacks("admin", "") ? (
         <p class="muted">The name is also the principal. Another one requires the role admin on everything.</p>
@@ -56,7 +70,7 @@ export function CreateKey({ onClose, onCreated }: Props): VNode {
             <NamespaceField
               compact
               label={`Namespace ${at + 1}`}
-              placeholder="All namespaces"
+              placeholder="A namespace, or * for all"
               value={grant.prefix}
               onInput={(prefix) => change(at, { ...grant, prefix })}
             />

@@ -117,7 +117,7 @@ export function Keys(): VNode {
   ];
   const list = (all: ApiKey[]): VNode => {
     const words = (key: ApiKey): string => [key.name, key.principal, ...rightsOf(key)].join(" ").toLowerCase();
-    const rows = all.filter((key) => words(key).includes(filter.toLowerCase()));
+    const rows = all.filter((key) => words(key).includes(filter.trim().toLowerCase()));
     if (whyNot) return <Empty title="You cannot manage API keys">{whyNot}</Empty>;
     if (rows.length > 0) return <Table label="API keys" columns={columns} rows={rows} keyOf={(key) => key.name} />;
     if (all.length > 0) return <Empty title="No key matches the filter" />;

@@ -4,21 +4,29 @@ import { ApiError, randomId, request, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Editor } from "../../editor/editor";
+import { stagesText } from "../../rollout/syntax";
+import { termsText } from "../../rollout/track";
 import { TextDiff } from "../../save/diff";
 import { Button, Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
+import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
 import { Prompt, reveal } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
+import { trimmed } from "../../ui/trimmed";
 import { type Policy, policyPath, readPolicy } from "./policy";
-import { policyText, type Schema, schemasProblem } from "./source";
+import { useDefaultRollout } from "./rollout";
+import { isDoubtful, policyText, type Schema, schemasProblem } from "./source";
 import { Violations } from "./violations";
 
 const LINEARIZABLE = { headers: { "X-Confman-Consistency": "linearizable" } };
 
-function summary(policy: Pick<Policy, "approvals" | "selfApproval" | "schemas"> | null): string {
+function summary(policy: Pick<Policy, "approvals" | "selfApproval" | "schemas" | "rollout"> | null): string {
   if (!policy) return "";
   const schemas = policy.schemas.map(({ pattern, text }) => `${pattern}: ${text}\n`);
-  return `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n${schemas.join("")}`;
+  const rollout = policy.rollout
+    ? `rollout: ${stagesText(policy.rollout.stages)} ${termsText(policy.rollout, "")}\n`
+    : "";
+  return `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n${rollout}${schemas.join("")}`;
 }
 
 interface Props {
@@ -35,9 +43,17 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
     schemas: (of?.schemas ?? []).map((schema) => ({ ...schema, id: schema.pattern })),
   };
   const { values, set, bind } = useForm(initial);
-  const { prefix, selfApproval, schemas } = values;
+  const { prefix, selfApproval, schemas } = trimmed(values);
   const approvals = Number(values.approvals);
-  const body = policyText(approvals, selfApproval, schemas);
+  const defaults = useDefaultRollout(of?.rollout);
+  // Without the member, the node keeps the rollout.
+  const rollout = defaults.isEdited ? defaults.rollout : undefined;
+  const meant = schemas.map(trimmed);
+  const body = policyText({ approvals, selfApproval, rollout }, meant);
+  const [literal, setLiteral] = useState(() => initial.schemas.map(({ pattern }) => pattern));
+  const doubtful = meant.find(({ pattern }) => isDoubtful(pattern) && !literal.includes(pattern));
+  const doubt = doubtful && `Correct or confirm the pattern ${doubtful.pattern}`;
+  const [warnings, setWarnings] = useState<string[]>();
   // The consent to overwrite or to force holds only for what the user was shown.
   const [conflict, setConflict] = useState<{ prefix: string; stored: Policy | null }>();
   const [refusal, setRefusal] = useState<{ of: string; violations: Schemas["Violation"][] }>();
@@ -46,11 +62,13 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const violations = refusal?.of === prefix + body ? refusal.violations : undefined;
   const force = violations !== undefined && forced === refusal;
   const save = async (): Promise<void> => {
-    // The API cannot write a policy conditionally. This read leaves only a short gap.
     const stored = await readPolicy(prefix, LINEARIZABLE);
     if (stored?.revision !== (newer === undefined ? of : newer)?.revision) return setConflict({ prefix, stored });
     try {
-      await request("PUT", policyPath(prefix), { body, query: { force: force || undefined } });
+      const headers = stored ? { "If-Match": `"${stored.revision}"` } : undefined;
+      const query = { force: force || undefined };
+      const { warnings } = await request<Schemas["Policy"]>("PUT", policyPath(prefix), { body, headers, query });
+      if (warnings?.length) return setWarnings(warnings);
     } catch (error) {
       if (!(error instanceof ApiError && error.problem?.violations)) throw error;
       return setRefusal({ of: prefix + body, violations: error.problem.violations });
@@ -63,7 +81,16 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const add = (): void =>
     set({ schemas: [...schemas, { id: randomId(), pattern: "", text: '{\n  "type": "integer"\n}' }] });
   const prefixProblem = prefix ? (namespaceProblem(prefix) ?? lacks("admin", prefix)) : undefined;
-  const approvalsProblem = /^(\d\d?|100)$/.test(values.approvals) ? undefined : "Enter a number from 0 to 100.";
+  const approvalsProblem = /^(\d\d?|100)$/.test(values.approvals.trim()) ? undefined : "Enter a number from 0 to 100.";
+  if (warnings) {
+    return (
+      <Dialog title="Saved, with warnings" onClose={() => onSaved(prefix)}>
+        {warnings.map((warning) => (
+          <Notice tone="warning">{warning}</Notice>
+        ))}
+      </Dialog>
+    );
+  }
   return (
     <Prompt
       wide
@@ -71,8 +98,8 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
       action={newer === undefined ? "Save policy" : "Overwrite policy"}
       work={save}
       onClose={onClose}
-      whyNot={prefixProblem ?? approvalsProblem ?? schemasProblem(schemas)}
-      hasEdits={JSON.stringify(values) !== JSON.stringify(initial)}
+      whyNot={prefixProblem ?? approvalsProblem ?? defaults.problem ?? schemasProblem(meant) ?? doubt}
+      hasEdits={defaults.isEdited || JSON.stringify(values) !== JSON.stringify(initial)}
     >
       {!of && <NamespaceField label="Namespace" required autofocus problem={prefixProblem} {...bind("prefix")} />}
       <Field
@@ -87,11 +114,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
         checked={selfApproval}
         onInput={(selfApproval) => set({ selfApproval })}
       />
-      {of?.rollout && (
-        <p class="muted">
-          Its settings for rollouts are kept. Change them with <code>confman policy update</code>.
-        </p>
-      )}
+      {defaults.fields}
       {schemas.map(({ id, pattern, text }, at) => (
         <div key={id} class="card stack">
           <div class="row policies-pattern">
@@ -111,6 +134,14 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
               onClick={() => set({ schemas: schemas.toSpliced(at, 1) })}
             />
           </div>
+          {doubtful?.id === id && (
+            <Notice tone="warning">
+              <p class="grow">
+                This is one pattern, and only * is special. It matches only keys with all its other characters.
+              </p>
+              <Button onClick={() => setLiteral([...literal, doubtful.pattern])}>Keep it</Button>
+            </Notice>
+          )}
           <Editor label={`Schema ${at + 1}`} language="json" value={text} onInput={(text) => change(at, { text })} />
         </div>
       ))}
@@ -126,7 +157,15 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
             Not saved: {newer ? `${newer.updatedBy} has set this policy` : "this policy was deleted"}
             {of ? " since you opened it" : " already"}. Overwriting it makes these changes:
           </Notice>
-          <TextDiff before={summary(newer)} after={summary({ approvals, selfApproval, schemas })} />
+          <TextDiff
+            before={summary(newer)}
+            after={summary({
+              approvals,
+              selfApproval,
+              schemas: meant,
+              rollout: defaults.isEdited ? rollout : newer?.rollout,
+            })}
+          />
         </div>
       )}
       {violations && (

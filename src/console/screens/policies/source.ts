@@ -1,5 +1,7 @@
 // Reads schemas from the text of a response. JSON.parse would round their large numbers.
 
+import type { Schemas } from "../../api/client";
+
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 
 const opens = (token?: string): boolean => token === "{" || token === "[";
@@ -41,9 +43,15 @@ export function schemasIn(policy: string): Schema[] {
   return [...schemas].map(([pattern, tokens]) => ({ pattern, text: indented(tokens) }));
 }
 
+/** Whether a pattern looks like a list, a regular expression or a quotation. It would then protect no key. */
+export function isDoubtful(pattern: string): boolean {
+  return /[\s,;|?\\{\p{Cf}]|^["'^]|^\.\*|\$$/u.test(pattern);
+}
+
 /** Says why the schemas cannot be sent, or returns `undefined`. */
 export function schemasProblem(schemas: Schema[]): string | undefined {
   for (const [at, { pattern, text }] of schemas.entries()) {
+    if (!pattern) return `Schema ${at + 1} needs a key pattern.`;
     if (schemas.findIndex((other) => other.pattern === pattern) < at) return `Two schemas have the pattern ${pattern}.`;
     try {
       JSON.parse(text);
@@ -54,7 +62,7 @@ export function schemasProblem(schemas: Schema[]): string | undefined {
 }
 
 /** The body of a request. The schemas have no {@link schemasProblem}. */
-export function policyText(approvals: number, selfApproval: boolean, schemas: Schema[]): string {
+export function policyText(settings: Schemas["SetPolicyRequest"], schemas: Schema[]): string {
   const pairs = schemas.map(({ pattern, text }) => `${JSON.stringify(pattern)}:${text}`);
-  return `{"approvals":${approvals},"selfApproval":${selfApproval},"schemas":{${pairs.join()}}}`;
+  return JSON.stringify({ ...settings, schemas: {} }).replace(/}}$/, () => `${pairs.join()}}}`);
 }

@@ -5,6 +5,7 @@ import { namespaceProblem } from "../../api/namespaces";
 import { Field, NamespaceField, useForm } from "../../ui/controls";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
+import { trimmed } from "../../ui/trimmed";
 import { parseSize, sizeText } from "./size";
 
 type Quota = Schemas["Quota"];
@@ -21,10 +22,10 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
     size: of?.maxBytes === undefined ? "" : sizeText(of.maxBytes, true),
   };
   const { values, bind } = useForm(initial);
-  const { path, entries, size } = values;
+  const { path, entries, size } = trimmed(values);
   const taken = !of && all.some((quota) => quota.path === path) ? "This namespace has a quota already." : undefined;
   const pathProblem = path ? (namespaceProblem(path) ?? lacksQuota(path) ?? taken) : undefined;
-  const entriesProblem = /^\d*$/.test(entries) ? undefined : "Enter a whole number.";
+  const entriesProblem = /^\d{0,15}$/.test(entries) ? undefined : "Enter a whole number, with digits only.";
   const sizeProblem = size && isNaN(parseSize(size)) ? "Enter a size like 500 KiB, 50 MiB or 1 GiB." : undefined;
   const save = async (): Promise<void> => {
     const body = { maxEntries: entries ? Number(entries) : undefined, maxBytes: size ? parseSize(size) : undefined };
@@ -46,6 +47,7 @@ export function SetQuota({ of, all, onClose }: { of?: Quota; all: Quota[]; onClo
         label="Maximum entries"
         placeholder="Unlimited"
         autofocus={!!of}
+        hint={Number(entries || 1) === 0 ? "0 refuses every new entry. Leave it empty for no limit." : undefined}
         problem={entriesProblem}
         {...bind("entries")}
       />

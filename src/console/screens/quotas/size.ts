@@ -7,8 +7,8 @@ export function sizeText(bytes: number, isExact = false): string {
   return `${Number((bytes / 1024 ** power).toFixed(1))} ${UNITS[power]}`;
 }
 
-/** Reads a size like "50 MiB" or "2000". Returns NaN for an invalid one. */
+/** Reads a size like "50 MiB". Returns NaN if it is invalid or ambiguous, like "50" and "1.000 KiB". */
 export function parseSize(text: string): number {
-  const [, number, unit = "B"] = /^(\d+(?:\.\d+)?) *([KMGT]iB|B)?$/i.exec(text.trim()) ?? [];
+  const [, number, unit = ""] = /^(\d{1,15}(?:\.\d\d?)?)\s*([KMGT]iB|B)$/i.exec(text) ?? [];
   return Math.round(Number(number) * 1024 ** UNITS.findIndex((known) => known.toLowerCase() === unit.toLowerCase()));
 }
