@@ -31,11 +31,16 @@ export function worstFirst(items: Instance[]): Instance[] {
   return STATES.flatMap((state) => items.filter((it) => stateOf(it) === state));
 }
 
-/** A bar with the share of each state. */
-export function Tally({ items }: { items: Instance[] }): VNode {
-  const parts = STATES.map((state) => ({ state, size: items.filter((it) => stateOf(it) === state).length }))
+/** How many instances have each state, the best first. */
+export function sharesOf(items: Instance[]): { state: State; size: number }[] {
+  return STATES.map((state) => ({ state, size: items.filter((it) => stateOf(it) === state).length }))
     .filter(({ size }) => size > 0)
     .reverse();
+}
+
+/** A bar with the share of each state. */
+export function Tally({ items }: { items: Instance[] }): VNode {
+  const parts = sharesOf(items);
   return (
     <div class="rollout-tally">
       <div>

@@ -1,12 +1,12 @@
 // The navigation around the current screen.
 
 import type { VNode } from "preact";
-import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { lacks, me } from "../api/me";
 import { namespaces, refreshNamespaces } from "../api/namespaces";
 import { Audit } from "../screens/audit";
 import { Changes } from "../screens/changes";
-import { waitingForMe } from "../screens/changes/waiting";
+import { useWaiting } from "../screens/changes/waiting";
 import { Cluster } from "../screens/cluster";
 import { Compare } from "../screens/compare";
 import { Connect } from "../screens/connect";
@@ -69,10 +69,9 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
   const [dialog, setDialog] = useState<"search" | "namespace">();
   const [isMenuOpen, setMenuOpen] = useState(false);
   const [list, refresh] = [namespaces.use(), useLoad(refreshNamespaces, [], 5000)];
-  const waiting = useLoad(waitingForMe, [], 10_000);
+  const waiting = useWaiting(`${screen} ${namespace}`);
   const main = useRef<HTMLElement>(null);
   useLayoutEffect(() => setMenuOpen(false), [screen, params]);
-  useEffect(() => void (screen === "changes" && waiting.reload()), [screen, params]);
   useLayoutEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
       const isTyping = (event.target as Element).closest("input:not([type=checkbox]), textarea, select");
@@ -90,9 +89,9 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
       <a href={link(name)} aria-current={screen === name ? "page" : undefined}>
         <Icon name={icon} />
         <span class="grow">{title}</span>
-        {name === "changes" && !!waiting.data?.length && (
+        {name === "changes" && waiting > 0 && (
           <Badge tone="accent" title="Changes that wait for you">
-            {waiting.data.length}
+            {waiting}
           </Badge>
         )}
       </a>

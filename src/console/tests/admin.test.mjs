@@ -40,16 +40,18 @@ test("an API key is created, rotated and revoked", async () => {
   await sees(page, "No API keys yet");
   await button(page, "New key").click();
   await field(page, "Name").fill(MARKUP);
-  await field(page, "Principal").fill("<b/id=injected>");
+  await field(page, "Principal").fill("<b/id=injected> ");
   await field(page, "Role 1").selectOption("writer");
-  await field(page, "Namespace 1").fill("shop/prod");
+  await field(page, "Namespace 1").fill(" shop/prod ");
   await button(page, "Add grant").click();
+  await page.getByTitle("Give each grant a namespace").waitFor();
+  await field(page, "Namespace 2").fill("*");
   await field(page, "May read the secrets of").fill("shop/prod, shared");
   await field(page, "Expires").selectOption("30");
   await button(page, "Create key").click();
   await page.getByRole("dialog").getByRole("alert").waitFor();
   await inspect(page);
-  await field(page, "Name").fill("ci");
+  await field(page, "Name").fill("ci ");
   await page.keyboard.press("Enter");
   const first = await takeSecret(page);
   const { grants, secrets, expiresAt } = await cluster.api("GET keys/ci");
@@ -66,6 +68,12 @@ test("an API key is created, rotated and revoked", async () => {
   await button(page, "Rotate key").click();
   const second = await takeSecret(page);
   for (const key of [first, second]) await cluster.api("GET namespaces", undefined, key);
+  for (const name of ["Rotate ci", "Revoke ci"]) {
+    await button(page, name).click();
+    await page.keyboard.press("Enter");
+    await closed(page);
+  }
+  await cluster.api("GET namespaces", undefined, first);
   await button(page, "Revoke ci").click();
   await submit(page, "Revoke key");
   await isRefused(second);
@@ -79,6 +87,7 @@ test("the admin of a team gets reasons, and rotates the key in use", async () =>
   await button(page, "New key").click();
   await field(page, "Namespace 1").fill("shop");
   await sees(page.getByRole("dialog"), "Requires the role admin on shop.");
+  page.once("dialog", (question) => question.accept());
   await page.keyboard.press("Escape");
   await button(page, "Rotate alice").click();
   await field(page, "Accept the old secret").selectOption("");
@@ -109,10 +118,12 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
   const page = await cluster.open("policies");
   await button(page, "New policy").click();
   await field(page, "Namespace").fill("shop/prod");
-  for (const [at, pattern] of ["*.port", "__proto__"].entries()) {
+  for (const [at, pattern] of ["*.port, *.host", "__proto__"].entries()) {
     await button(page, "Add schema").click();
     await field(page, `Key pattern ${at + 1}`).fill(pattern);
   }
+  await page.getByTitle("Correct or confirm the pattern").waitFor();
+  await field(page, "Key pattern 1").fill("*.port ");
   const editor = page.getByRole("textbox", { name: "Schema 1" });
   await retype(editor, "{");
   await page.getByTitle("Schema 1 is invalid JSON.").waitFor();
@@ -136,7 +147,9 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
   await button(page, "Save policy").click();
   await sees(page, "since you opened it");
   assert.equal((await cluster.api("GET policies/shop%2Fprod")).approvals, 1);
-  await submit(page, "Overwrite policy");
+  await button(page, "Overwrite policy").click();
+  await sees(page.getByRole("dialog", { name: "Saved, with warnings" }), "Spring");
+  await submit(page, "Close");
   const stored = await (await read("policies/shop%2Fprod")).text();
   assert.match(stored, /"maximum":9007199254740993\b/);
   const { approvals, selfApproval, schemas } = JSON.parse(stored);
@@ -157,10 +170,12 @@ test("a quota shows its use", async () => {
   await cluster.set("teams/search", { a: "1", b: "2", c: "3", d: "4" });
   const page = await cluster.open("quotas");
   await button(page, "New quota").click();
-  await field(page, "Namespace").fill("teams/search");
-  await field(page, "Maximum entries").fill("5");
-  await field(page, "Maximum size").fill(MARKUP);
-  await sees(page, "Enter a size like");
+  await field(page, "Namespace").fill("teams/search ");
+  await field(page, "Maximum entries").fill(" 5");
+  for (const unclear of [MARKUP, "50", "1.000 KiB"]) {
+    await field(page, "Maximum size").fill(unclear);
+    await sees(page, "Enter a size like");
+  }
   await field(page, "Maximum size").fill("1.5 MiB");
   await submit(page, "Save quota");
   assert.equal(await page.getByRole("meter", { name: "Entries of teams/search" }).getAttribute("aria-valuenow"), "80");
@@ -188,34 +203,46 @@ test("a hook is created, tested, seen to fail, repaired and deleted", async (t) 
 
   const page = await cluster.open("hooks");
   await button(page, "New hook").click();
-  await field(page, "Name").fill("deploy");
+  await field(page, "Name").fill("deploy ");
+  await field(page, "URL").fill(`${origin}/creden tial`);
+  await sees(page, "The URL has a space");
   await field(page, "URL").fill(`${origin}/credential`);
-  await field(page, "Namespace").fill("web");
+  await field(page, "Namespace").fill("web ");
+  await field(page, "Include the events of what it inherits").check();
   await field(page, "Actions").fill(MARKUP);
   await button(page, "Save hook").click();
   await sees(page.getByRole("alert"), "<img");
   await inspect(page);
-  await field(page, "Actions").fill("");
+  await field(page, "Actions").fill("config.* ");
   await button(page, "Save hook").click();
   const secret = await takeSecret(page);
   await cluster.set("web", { colour: "green" });
-  await page.getByRole("link", { name: "deploy" }).click();
+  await eventually(async () => assert.ok((await cluster.api("GET hooks/deploy")).responses.length));
+  await visit(page, "start");
+  await page.getByRole("link", { name: "Hook deploy is failing" }).click();
   await sees(page.getByRole("region", { name: "Last deliveries" }), "HTTP 500");
   await sees(page, "failing");
   await sees(page, /Lag: [1-9]/);
   assert.ok(!(await page.content()).includes("/credential"));
   await inspect(page);
 
+  await button(page, "Skip…").click();
+  await submit(page, "Skip message");
+  await sees(page, /^idle$/);
   await button(page, "Edit").click();
   await field(page, "URL").fill(`${origin}/working`);
   await submit(page, "Save hook");
+  await page.route("**/test", (route) => route.abort(), { times: 1 });
+  await button(page, "Send test").click();
+  await sees(page, /^The node does not respond\.$/);
   await button(page, "Send test").click();
   await sees(page, "The test message was delivered: HTTP 204");
   const { headers, body } = messages.find(({ body }) => JSON.parse(body).type === "hook.test");
   const signature = createHmac("sha256", Buffer.from(secret.replace("whsec_", ""), "base64"));
   signature.update(`${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`);
   assert.equal(headers["webhook-signature"], `v1,${signature.digest("base64")}`);
-  assert.equal((await cluster.api("GET hooks/deploy")).namespace, "web");
+  const { namespace, effective } = await cluster.api("GET hooks/deploy");
+  assert.deepEqual([namespace, effective], ["web", true]);
   await button(page, "Delete").click();
   await submit(page, "Delete hook");
   await sees(page, "No hooks yet");
@@ -235,6 +262,8 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   for (const text of expected) await sees(page, text);
   await page.getByRole("cell", { name: "learner lag 12,000" }).waitFor();
   await inspect(page);
+  await visit(page, "start");
+  await sees(page.getByRole("region", { name: "Health" }), `Damaged store (node 2). ${MARKUP}`);
 });
 
 test("the picture follows a split and the loss of the leader", async () => {
@@ -265,4 +294,6 @@ test("the picture follows a split and the loss of the leader", async () => {
   await eventually(showsLeaders);
   assert.equal(await page.getByRole("cell", { name: "voter down" }).count(), 2);
   await inspect(page);
+  await visit(page, "start");
+  await page.getByRole("link", { name: `Node ${killed} is unreachable` }).waitFor();
 });

@@ -140,13 +140,37 @@ test("restores secrets only with the right, and proposes under a policy", async 
   await cluster.api(`POST changes/${id}/publish`, { digest });
   assert.equal((await values())[0], "a");
   await page.goBack();
-  await revisions(page)
-    .first()
-    .getByRole("link", { name: `Change ${id}` })
-    .waitFor();
+  await revisions(page).first().getByRole("link", { name: MARKUP }).waitFor();
 });
 
-test("filters the audit log across pages, and verifies its chain once", async () => {
+test("includes what is inherited, under the reason of its change", async () => {
+  await cluster.set("base", { timeout: "30", hidden: "1" });
+  await cluster.set("heir", { hidden: "own" });
+  await cluster.api("PUT namespaces/heir", { parents: ["base"] });
+  const ops = ["timeout", "hidden"].map((key) => ({ set: { namespace: "base", key, value: "60" } }));
+  const { id, digest } = await cluster.api("POST changes", { reason: "Slow bank", ops });
+  await cluster.api(`POST changes/${id}/publish`, { digest });
+  await cluster.api(`POST changes/${id}/revert`);
+  const page = await cluster.open("history?ns=heir");
+  await page.getByRole("heading", { name: "Revert: Slow bank" }).waitFor();
+  await shows(revisions(page).locator(".history-keys code"), ["timeout", "timeout", "parents: base", "hidden"]);
+  await shows(page.locator(".diff-lines > div"), ["−60", "+30"]);
+  await follow(page.locator(".diff"), "base");
+  await hasCount(revisions(page), 3);
+
+  // The dry run gets no response, and the clock of the page then ends its retries.
+  await page.route(/dryRun=true/, async (route) => {
+    await page.evaluate(() => {
+      const later = performance.now() + 60_000;
+      performance.now = () => later;
+    });
+    await route.abort();
+  });
+  await page.getByRole("button", { name: /^Restore timeout to/ }).click();
+  await page.getByText(/^The node does not respond\.$/).waitFor();
+});
+
+test("the node filters the audit log, and verifies its chain once", async () => {
   await cluster.set("log", { needle: "before" });
   await cluster.api(`PUT config/log/-/needle?override=${encodeURIComponent(MARKUP)}`, { value: MARKUP });
   await cluster.set("log", Object.fromEntries(Array.from({ length: 600 }, (_, at) => [`k${at}`, "v"])));
@@ -157,9 +181,11 @@ test("filters the audit log across pages, and verifies its chain once", async ()
   await page.route("**/audit/verify", (route) => verifications.push(route.fulfill({ json: broken })));
 
   const rows = page.getByRole("region", { name: "Events" }).getByRole("link");
-  await page.getByText(/^Read 500 events, back to/).waitFor();
-  await page.getByLabel("Key", { exact: true }).fill("NEEDLE");
-  await page.getByText("Read the whole log: 603 events.").waitFor();
+  await page.getByText("500 events so far.").waitFor();
+  const paged = [];
+  page.on("request", (it) => it.url().includes("cursor=") && paged.push(it.url()));
+  await page.getByLabel("Key", { exact: true }).fill("NEEDLE ");
+  await page.getByText("2 matching events in all.").waitFor();
   await hasCount(rows, 2);
   await inspect(page);
   await rows.first().click();
@@ -185,6 +211,7 @@ test("filters the audit log across pages, and verifies its chain once", async ()
   await page.getByLabel("Action").selectOption("namespace");
   await hasCount(rows, 1);
 
+  assert.deepEqual(paged, []);
   assert.equal(verifications.length, 0);
   await button(page, "Verify again").click();
   await page.getByText("The chain is broken at event 1:4:0.").waitFor();
@@ -195,7 +222,7 @@ test("filters the audit log across pages, and verifies its chain once", async ()
   await reader.getByRole("heading", { name: "Choose a namespace" }).waitFor();
   await reader.getByRole("search", { name: "Events" }).getByLabel("Namespace").fill("log");
   await button(reader, "Load older").click();
-  await reader.getByText("Read the whole log").waitFor();
+  await reader.getByText("603 events in all.").waitFor();
   await reader.getByRole("region", { name: "Events" }).getByRole("link").nth(1).click();
   await reader.getByRole("dialog").getByRole("link").click();
   // The revision of 512 entries spans two pages.

@@ -129,6 +129,7 @@ test("a change is reviewed on a phone with a wrong clock", async () => {
   await button(page, "I have read it").click();
   await button(page, "Approve").click();
   await see(page, "1 of 1 approval");
+  await see(page, /^approved$/);
   await button(page, "Publish").click();
   assert.match(await page.getByRole("timer").innerText(), /^in (10:0|9:\d)\d$/);
   assert.equal((await entry("pay", "limit")).value, value);
@@ -146,9 +147,43 @@ test("a change is reviewed on a phone with a wrong clock", async () => {
   await page.getByRole("link", { name: "Reviews" }).last().click();
   await see(page, "Nothing waits for you");
   await page.getByRole("link", { name: "All", exact: true }).click();
-  await see(page, `Revert ${id}`);
+  await see(page, `Revert: ${reason}`);
   await page.getByLabel("Filter by namespace").fill("pay/eu");
   await see(page, "No changes in pay/eu");
+});
+
+test("a namespace shows its changes, and an admin overrides the revert of a rotation", async () => {
+  await cluster.set("bank", { password: { value: "old", secret: true } });
+  await cluster.api("PUT namespaces/branch", { parents: ["bank"] });
+  const rotation = { ...draft("Rotate it", "bank", "password", "new", { secret: true }), confirmWithin: "1h" };
+  const { id, digest } = await cluster.api("POST changes", rotation);
+  await cluster.api(`POST changes/${id}/publish`, { digest });
+  await cluster.api("PUT policies/bank", { approvals: 1 });
+  const page = await cluster.open("entries?ns=branch", { viewport: PHONE });
+  const open = page.getByRole("list", { name: "Open changes" }).getByRole("link");
+  assert.match(await open.innerText(), /Rotate it[^]*reverts in [\d:]+\s+unconfirmed/);
+  await fitsPhone(page);
+  await open.click();
+  await page.getByRole("heading", { name: "Rotate it", level: 1 }).waitFor();
+  await page.getByLabel("Your comment").fill("Unsent");
+  await page.getByRole("main").getByRole("link", { name: "Reviews" }).click();
+  await page.getByRole("link", { name: "Rotate it" }).click();
+  assert.equal(await page.getByLabel("Your comment").inputValue(), "Unsent");
+  await button(page, "Confirm").click();
+  await button(page, "Revert…").click();
+  await refuses(page, "Propose revert", /old secrets/);
+  await page.getByLabel("Bring back the old secrets").check();
+  await page.getByLabel("Override the policy").check();
+  await page.getByLabel("Reason for the override").fill(" ");
+  await refuses(page, "Override and revert", /reason/);
+  await page.getByLabel("Reason for the override").fill("Outage #7 & more ");
+  await button(page, "Override and revert").click();
+  await see(page, /^reverted$/);
+  assert.equal((await entry("bank", "password")).value, "old");
+  await page.getByLabel("Your comment").fill("");
+  await page.evaluate(() => (location.hash = "#/audit?ns=bank&action=override&key=pass"));
+  await see(page, "1 matching event in all.");
+  assert.equal((await cluster.api("GET audit/bank?action=config")).items[0].override, "Outage #7 & more");
 });
 
 test("a stale change is rebased and scheduled, and a lost response repeats no step", async () => {

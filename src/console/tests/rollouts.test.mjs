@@ -31,8 +31,9 @@ async function submit(page, opener, action, fields = {}) {
 
 test("edits neither lose nor pin stages, and a publisher can skip them", async () => {
   const rollout = { stages: [{ percent: 5, bake: "5m" }], toleratePercent: 0, principals: ["app"] };
-  await cluster.api("PUT policies/pay", { approvals: 0, rollout });
+  await cluster.api("PUT policies/pay", { approvals: 0 });
   const page = await cluster.open("policies?prefix=pay");
+  await submit(page, "Edit", "Save policy", { "Default stages": "5%:5m ", "Principals of canaries": " app" });
   await says(page.getByRole("main"), /5%\s+for 5m[^]*Only the instances of app/);
   await submit(page, "Edit", "Save policy");
   assert.deepEqual((await cluster.api("GET policies/pay")).rollout, rollout);
@@ -48,7 +49,10 @@ test("edits neither lose nor pin stages, and a publisher can skip them", async (
   await see(page, "7% of the canaries");
   await submit(page, "Schedule…", "Save schedule", { "Confirm within": "1h" });
   await submit(page, "Stages…", "Save stages", { Stages: "20%" });
-  await cluster.api("PUT policies/pay", { approvals: 0, rollout: { principals: ["next"] } });
+  await show(page, "policies?prefix=pay");
+  await see(page, "Policy of pay");
+  await submit(page, "Edit", "Save policy", { "Default stages": "", "Principals of canaries": "next" });
+  await show(page, `changes?id=${own}`);
   const edited = await changeOf(own);
   assert.deepEqual(edited.rollout, {
     stages: [{ percent: 20 }],
@@ -114,7 +118,7 @@ test("a proposal gets stages, and its rollout is advanced, rejected and aborted"
   await see(card, `${MARKUP} is too small`);
 
   await submit(page, "Publish…", "Start rollout");
-  await submit(page, "Abort…", "Abort", { Reason: "More errors." });
+  await submit(page, "Abort…", "Abort", { Reason: " More errors. " });
   await see(page, /^The rollout was aborted at stage 1 of 2: More errors\.$/);
 });
 
@@ -146,7 +150,8 @@ test("the instances of a namespace are listed, with rejections and unreachable n
   t.after(() => fleet.stop());
   fleet.reject(name, { key: "pool", error: MARKUP });
   const page = await cluster.open("entries?ns=web", { key: app, viewport: PHONE });
-  await page.getByRole("link", { name: "Instances" }).click();
+  await says(page.getByRole("region", { name: "Activity" }), /2 current\s+1 rejected/);
+  await page.getByRole("link", { name: "3 instances" }).click();
   await says(page.getByRole("main"), /2 current\s+1 rejected/);
   process.kill(follower.pid, "SIGKILL");
   await inspect(page);

@@ -1,4 +1,5 @@
 import type { VNode } from "preact";
+import { useEffect } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Field, NamespaceField } from "../../ui/controls";
@@ -8,12 +9,14 @@ import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { Chain } from "./chain";
 import { detailOf, EventDialog } from "./event";
+import { useFilter } from "./filter";
 import { type AuditEvent, Progress, timeText, useLog } from "./log";
 import "./style.css";
 
-const FILTERS = ["actor", "action", "key", "since", "until"];
+/** The search goes on until it has this many events, and as many again for each click. */
+const STEP = 50;
 const ACTIONS =
-  "config config.set config.delete change change.abort change.no-rollout namespace key policy quota hook keyring group override".split(
+  "config config.set config.delete config.erase change change.approve change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group override".split(
     " ",
   );
 
@@ -62,7 +65,7 @@ export function Audit(): VNode {
     value: bind(name).value && timeText(bind(name).value).slice(0, 16).replace(" ", "T"),
     onInput: (value: string) => bind(name).onInput(new Date(value).toJSON() ?? ""),
   });
-  const [namespace, mayReadAll] = [bind("ns").value, !lacks("admin")];
+  const [namespace, mayReadAll] = [bind("ns").value.trim(), !lacks("admin")];
   const whyNot = namespace
     ? (namespaceProblem(namespace) ?? lacks("reader", namespace))
     : mayReadAll
@@ -86,46 +89,39 @@ export function Audit(): VNode {
 }
 
 function Events({ namespace, params }: { namespace: string; params: URLSearchParams }): VNode {
-  const filters = FILTERS.map((name) => params.get(name) ?? "");
-  const [actor = "", action = "", key = "", since = "", until = ""] = filters;
-  const [start, end, id] = [Date.parse(since), Date.parse(until), params.get("event")];
-  const has = (text: string, part: string): boolean => text.toLowerCase().includes(part.toLowerCase());
-  const isEarly = (event?: AuditEvent): boolean => Date.parse(event?.timestamp ?? "") < start;
-  const matches = (event: AuditEvent): boolean =>
-    has(event.actor, actor) &&
-    has(event.key ?? "", key) &&
-    (action === "override" ? event.override !== undefined : !action || `${event.action}.`.startsWith(`${action}.`)) &&
-    !isEarly(event) &&
-    !(Date.parse(event.timestamp) > end);
+  const [filter, id] = [useFilter(params), params.get("event")];
+  const isFiltered = Object.values(filter).some(Boolean);
   const log = useLog(
     namespace,
-    JSON.stringify([filters, id]),
-    (events, wanted) =>
-      (!id || events.some((event) => event.id === id)) &&
-      (isEarly(events.at(-1)) || events.filter(matches).length >= wanted),
+    filter,
+    (events, round) => events.length >= STEP * round && (!id || events.some((it) => it.id === id)),
   );
+  const isMissing = Boolean(id && log.data?.cursor && !log.data.events.some((it) => it.id === id));
+  useEffect(() => void (isMissing && log.more()), [id]);
   return (
     <Loaded of={log}>
       {({ events, cursor }) => {
-        const [rows, opened] = [events.filter(matches), events.find((event) => event.id === id)];
-        const hasMore = Boolean(cursor) && !isEarly(events.at(-1));
+        const [opened, hasMore] = [events.find((event) => event.id === id), Boolean(cursor)];
         return (
           <>
             {id && !opened && !log.busy && (
               <Notice tone="warning">Event {id} is not among the events that were read.</Notice>
             )}
-            {filters.some(Boolean) && (
-              <p class="muted">
-                {count(rows.length, "matching event")}
-                {hasMore && " so far"}. <a href={link("audit", { ns: namespace })}>Clear the filters</a>
+            {isFiltered && (
+              <p>
+                <a href={link("audit", { ns: namespace })}>Clear the filters</a>
               </p>
             )}
-            {rows.length > 0 ? (
-              <Table label="Events" columns={COLUMNS} rows={rows} keyOf={(it) => it.id} />
+            {events.length > 0 ? (
+              <Table label="Events" columns={COLUMNS} rows={events} keyOf={(it) => it.id} />
             ) : (
               <Empty title={log.busy ? "Searching…" : "No events"}>{hasMore && "Older events may match."}</Empty>
             )}
-            <Progress log={log} hasMore={hasMore} />
+            <Progress
+              log={log}
+              found={count(events.length, isFiltered ? "matching event" : "event")}
+              hasMore={hasMore}
+            />
             {opened && <EventDialog event={opened} onClose={() => go(linkWith({ event: null }))} />}
           </>
         );

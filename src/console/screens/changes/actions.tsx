@@ -3,10 +3,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Button } from "../../ui/controls";
+import { Icon } from "../../ui/icon";
 import { Age, Notice } from "../../ui/layout";
 import { Failure, messageOf, useAction } from "../../ui/load";
+import { link } from "../../ui/route";
 import { Countdown, localTime } from "./clock";
-import { Rebase, Reject, Revert, Schedule, type StepProps } from "./dialogs";
+import { Rebase, Reject, Schedule, type StepProps } from "./dialogs";
+import { Revert } from "./revert";
 import { RolloutCard } from "./rollout/card";
 import { Abort, Advance, EditStages, Publish } from "./rollout/dialogs";
 import {
@@ -15,6 +18,7 @@ import {
   lacksFor,
   lacksPublisher,
   missingApprovals,
+  namespacesOf,
   type Policy,
   takeStep,
   whyNotApprove,
@@ -32,6 +36,27 @@ interface Props {
 function noticeText(notice: string): string {
   const text = notice.startsWith("not ") ? `The change was ${notice}` : messageOf(notice);
   return /[.!?]$/.test(text) ? text : `${text}.`;
+}
+
+/** A change is edited in the table of each of its namespaces. */
+function EditLinks({ change }: { change: Change }): VNode {
+  const [all, whyNot] = [namespacesOf(change), whyNotEdit(change)];
+  if (whyNot)
+    return (
+      <Button icon="edit" whyNot={whyNot}>
+        Edit
+      </Button>
+    );
+  return (
+    <>
+      {all.map((ns) => (
+        <a class="button changes-edit" href={link("entries", { ns, change: change.id })}>
+          <Icon name="edit" />
+          <span class="clip">{all.length > 1 ? `Edit ${ns}` : "Edit"}</span>
+        </a>
+      ))}
+    </>
+  );
 }
 
 export function Actions({ change, policies, onDone }: Props): VNode {
@@ -123,6 +148,7 @@ export function Actions({ change, policies, onDone }: Props): VNode {
               </Button>
             </>
           )}
+          <EditLinks change={change} />
           <Button icon="history" whyNot={noEdit} onClick={open(Schedule)}>
             Schedule…
           </Button>

@@ -1,19 +1,8 @@
-// Countdowns by the clock of the cluster. That of the browser may be wrong.
+// Countdowns by the clock of the cluster.
 
 import type { VNode } from "preact";
+import { clusterNow } from "../../api/clock";
 import { useNow } from "../../ui/layout";
-
-let offsetMs = Date.now() - performance.now();
-
-export function setClock(headers: Headers): void {
-  // The header has whole seconds. Following each one would make a countdown jump.
-  const seen = Date.parse(headers.get("Date") ?? "") + 500 - performance.now();
-  if (Math.abs(seen - offsetMs) > 1500) offsetMs = seen;
-}
-
-export function clusterNow(): number {
-  return performance.now() + offsetMs;
-}
 
 export function localTime(time: string): string {
   return new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "long" });

@@ -2,12 +2,12 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { ApiError, type Entry, get, pathOf, type Schemas } from "../../api/client";
+import { clusterNow } from "../../api/clock";
 import { Diffs } from "../../save/diff";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { count, Notice } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
-import { clusterNow } from "./clock";
 import { contentAfter } from "./entries";
 import { type Change, isMine, rewrite, takeStep } from "./steps";
 
@@ -25,10 +25,22 @@ interface FrameProps extends StepProps {
   whyNot?: string;
   danger?: boolean;
   wide?: boolean;
+  hasEdits?: boolean;
   children: ComponentChildren;
 }
 
-export function Frame({ title, action, work, whyNot, danger, wide, children, onClose, onDone }: FrameProps): VNode {
+export function Frame({
+  title,
+  action,
+  work,
+  whyNot,
+  danger,
+  wide,
+  hasEdits,
+  children,
+  onClose,
+  onDone,
+}: FrameProps): VNode {
   const { run, busy, error } = useAction();
   const actions = (
     <>
@@ -39,7 +51,7 @@ export function Frame({ title, action, work, whyNot, danger, wide, children, onC
     </>
   );
   return (
-    <Dialog {...{ title, wide, actions, onClose }} onSubmit={() => run(async () => onDone(await work()))}>
+    <Dialog {...{ title, wide, actions, hasEdits, onClose }} onSubmit={() => run(async () => onDone(await work()))}>
       <Failure error={error} />
       {children}
     </Dialog>
@@ -92,7 +104,14 @@ export function Schedule(props: StepProps): VNode {
   };
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
   return (
-    <Frame {...props} title="Schedule" action="Save schedule" work={work} whyNot={isPast ?? invalid ?? unchanged}>
+    <Frame
+      {...props}
+      title="Schedule"
+      action="Save schedule"
+      work={work}
+      whyNot={isPast ?? invalid ?? unchanged}
+      hasEdits={!unchanged}
+    >
       <Field
         autofocus
         label="Publish at"
@@ -165,26 +184,6 @@ export function Reject(props: StepProps): VNode {
   return (
     <Frame {...props} danger title="Reject this change?" action="Reject" work={() => takeStep(props.change, "reject")}>
       <p>It is closed without publishing, and cannot be opened again.</p>
-    </Frame>
-  );
-}
-
-export function Revert(props: StepProps): VNode {
-  const { change } = props;
-  const needsReview = change.approvalsNeeded > 0;
-  const items = change.diff
-    .filter(({ base, proposed }) => base ?? proposed)
-    .map(({ namespace, key, base, proposed }) => ({
-      namespace,
-      key,
-      before: contentAfter(proposed, base),
-      after: base,
-    }));
-  const action = needsReview ? "Propose revert" : "Revert";
-  return (
-    <Frame {...props} wide title="Revert this change?" action={action} work={() => takeStep(change, "revert")}>
-      <p>{needsReview ? "A policy requires approvals, so this creates a new draft." : "This takes effect at once."}</p>
-      <Diffs items={items} />
     </Frame>
   );
 }

@@ -1,5 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { me } from "../../api/me";
 import { Button, Field } from "../../ui/controls";
 import { Icon } from "../../ui/icon";
 import { Age, count } from "../../ui/layout";
@@ -7,15 +8,23 @@ import { Failure, useAction } from "../../ui/load";
 import { useLeaveGuard } from "../../ui/route";
 import { type Change, countedApprovals, lacksFor, namespacesOf, takeStep } from "./steps";
 
+/** Unsent comments, by principal and change. A look at another change must not lose one. */
+const unsent = new Map<string, string>();
+
 /** The approvals and comments of a change. */
 export function Discussion({ change, onDone }: { change: Change; onDone: (change: Change) => void }): VNode {
   const { approvals, approvalsNeeded, comments } = change;
-  const [text, setText] = useState("");
+  const name = `${me.get().principal} ${change.id}`;
+  const [text, show] = useState(unsent.get(name) ?? "");
+  const setText = (text: string): void => {
+    unsent.set(name, text);
+    show(text);
+  };
   const { run, busy, error } = useAction();
   useLeaveGuard(text.trim() !== "");
   const comment = async (): Promise<void> => {
-    onDone(await takeStep(change, "comments", { text }));
-    setText((now) => (now === text ? "" : now));
+    onDone(await takeStep(change, "comments", { text: text.trimEnd() }));
+    if (unsent.get(name) === text) setText("");
   };
   const forbidden = lacksFor("writer", change);
   const needed = `${countedApprovals(change)} of ${count(approvalsNeeded, "approval")}`;

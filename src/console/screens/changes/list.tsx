@@ -3,11 +3,11 @@ import { get, type Page } from "../../api/client";
 import { isWithin } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { NamespaceField } from "../../ui/controls";
-import { Age, count, Empty, Screen, Tabs } from "../../ui/layout";
+import { Empty, Screen, Tabs } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { go, link, linkWith, route } from "../../ui/route";
-import { Status } from "./status";
-import { type Change, countedApprovals, namespacesOf } from "./steps";
+import { Items } from "./items";
+import type { Change } from "./steps";
 import { openChanges, waitingForMe } from "./waiting";
 
 const TABS = [
@@ -20,13 +20,13 @@ export function List(): VNode {
   const { params } = route.use();
   const tab = TABS.find(({ name }) => name === params.get("tab")) ?? TABS[0];
   const [typed, cursor] = [params.get("namespace") ?? "", params.get("cursor")];
-  const namespace = typed.replace(/\/$/, "");
+  const namespace = typed.trim().replace(/\/$/, "");
   const problem = namespace ? namespaceProblem(namespace) : undefined;
   const load = async (signal: AbortSignal): Promise<Page<Change>> => {
     if (problem) return { items: [] };
     if (tab.name === "all") return get("changes", { namespace, cursor, limit: 50 }, signal);
     if (tab.name === "open") return { items: await openChanges(namespace, signal) };
-    const waiting = await waitingForMe(signal);
+    const waiting = await waitingForMe(await openChanges(undefined, signal), signal);
     return { items: waiting.filter(({ diff }) => diff.some((it) => isWithin(it.namespace, namespace))) };
   };
   const page = useLoad(load, [tab, namespace, cursor], 3000);
@@ -52,11 +52,7 @@ export function List(): VNode {
                 <p>Where a policy requires approvals, saving entries proposes a change. You review it here.</p>
               </Empty>
             ) : (
-              <ul class="changes-list" aria-label={tab.title}>
-                {items.map((change) => (
-                  <Item key={change.id} change={change} />
-                ))}
-              </ul>
+              <Items label={tab.title} changes={items} />
             )
           }
         </Loaded>
@@ -74,34 +70,5 @@ export function List(): VNode {
         </div>
       </div>
     </Screen>
-  );
-}
-
-function Item({ change }: { change: Change }): VNode {
-  const { id, reason, author, diff, approvalsNeeded, comments } = change;
-  return (
-    <li>
-      <a class="row" href={link("changes", { id })}>
-        <div class="grow">
-          <h3 class="clip">{reason}</h3>
-          <div class="muted">
-            {count(diff.length, "entry", "entries")} in {namespacesOf(change).join(", ")} · {author} ·{" "}
-            <Age time={change.createdAt} />
-            {comments.length > 0 && ` · ${count(comments.length, "comment")}`}
-          </div>
-        </div>
-        {change.state === "draft" && approvalsNeeded > 0 && (
-          <span class="muted optional">
-            {countedApprovals(change)} of {count(approvalsNeeded, "approval")}
-          </span>
-        )}
-        {change.progress && (
-          <span class="muted optional">
-            stage {change.progress.stage} of {change.rollout?.stages?.length}
-          </span>
-        )}
-        <Status change={change} />
-      </a>
-    </li>
   );
 }

@@ -1,25 +1,26 @@
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
-import { send } from "../../api/client";
+import { get } from "../../api/client";
 import { Age, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
 import { go, link } from "../../ui/route";
 import { Actions } from "./actions";
-import { setClock } from "./clock";
 import { Discussion } from "./discussion";
+import { Edited } from "./edited";
 import { Entries } from "./entries";
 import { Status } from "./status";
 import { type Change, namespacesOf, policiesFor } from "./steps";
+import { useTitle } from "./title";
 
 const POLL_MS = 1500;
+/** The header does not scroll, so a longer title would fill a phone. */
+const TITLE_CHARS_MAX = 100;
 
 /** One change. */
 export function Review({ id }: { id: string }): VNode {
   const load = useLoad(
     async (signal) => {
-      const { headers, text } = await send("GET", `changes/${encodeURIComponent(id)}`, { signal });
-      setClock(headers);
-      const change = JSON.parse(text) as Change;
+      const change = await get<Change>(`changes/${encodeURIComponent(id)}`, {}, signal);
       return { change, policies: await policiesFor([change], signal) };
     },
     [id],
@@ -34,20 +35,26 @@ export function Review({ id }: { id: string }): VNode {
     keepNewest(result);
     load.reload();
   };
+  const shown = load.data && keepNewest(load.data.change);
+  const reason = useTitle(shown?.reason, shown?.diff[0]?.namespace).trim();
+  const [line = ""] = reason.split("\n");
+  const isCut = [...line].length > TITLE_CHARS_MAX;
+  const title = isCut ? `${[...line].slice(0, TITLE_CHARS_MAX).join("")}…` : line;
+  const rest = isCut ? reason : reason.slice(line.length).trim();
   const subtitle = (
     <>
       <a href={link("changes")}>Reviews</a> / <code>{id}</code>
     </>
   );
   return (
-    <Screen title="Change" subtitle={subtitle}>
+    <Screen title={title || "Change"} subtitle={subtitle}>
       <Loaded of={load}>
         {({ change: polled, policies }) => {
           const change = keepNewest(polled);
           return (
             <div class="changes-page changes-review">
               <div class="stack">
-                <h2 class="text">{change.reason}</h2>
+                {rest && <p class="text">{rest}</p>}
                 <div class="row">
                   <Status change={change} />
                   <p class="muted">
@@ -60,6 +67,7 @@ export function Review({ id }: { id: string }): VNode {
                   </p>
                 </div>
                 <Actions change={change} policies={policies} onDone={onDone} />
+                <Edited change={change} />
                 <Entries change={change} />
               </div>
               <Discussion change={change} onDone={onDone} />

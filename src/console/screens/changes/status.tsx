@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { Badge, type Tone } from "../../ui/layout";
-import type { Change } from "./steps";
+import { type Change, isApproved } from "./steps";
 
 const TONES: Partial<Record<Change["state"], Tone>> = {
   draft: "accent",
@@ -12,7 +12,11 @@ const TONES: Partial<Record<Change["state"], Tone>> = {
 export function Status({ change }: { change: Change }): VNode {
   return (
     <>
-      <Badge tone={TONES[change.state]}>{change.progress ? "rolling" : change.state}</Badge>
+      {isApproved(change) ? (
+        <Badge tone="success">approved</Badge>
+      ) : (
+        <Badge tone={TONES[change.state]}>{change.progress ? "rolling" : change.state}</Badge>
+      )}
       {change.state === "draft" && change.lastProgress && <Badge tone="warning">aborted</Badge>}
       {change.stale && <Badge tone="danger">stale</Badge>}
     </>

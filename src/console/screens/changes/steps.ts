@@ -1,6 +1,6 @@
 // The steps of a change, and who may take them.
 
-import { getAll, randomId, request, type Schemas } from "../../api/client";
+import { getAll, randomId, request, type Query, type Schemas } from "../../api/client";
 import { isWithin, lacks, me, type Role } from "../../api/me";
 
 export type Change = Schemas["ChangeRequest"];
@@ -30,6 +30,11 @@ export async function policiesFor(changes: Change[], signal?: AbortSignal): Prom
 export function missingApprovals(change: Change): number {
   const counts = change.approvalsMissing?.map(({ count }) => count) ?? [];
   return Math.max(0, change.approvalsNeeded - change.approvals.length, ...counts);
+}
+
+/** Whether it is a draft that somebody has approved, and that needs no further approval. */
+export function isApproved(change: Change): boolean {
+  return change.state === "draft" && change.approvals.length > 0 && missingApprovals(change) === 0;
 }
 
 /** The approvals that count for the namespace that lacks the most. */
@@ -73,8 +78,8 @@ export function whyNotEdit(change: Change): string | undefined {
 }
 
 /** Takes a step like `approve`. The result is another change if a revert needs approvals. */
-export function takeStep(change: Change, step: string, body?: object): Promise<Change> {
-  return request("POST", `changes/${change.id}/${step}`, { body, idempotencyKey: randomId() });
+export function takeStep(change: Change, step: string, body?: object, query?: Query): Promise<Change> {
+  return request("POST", `changes/${change.id}/${step}`, { body, query, idempotencyKey: randomId() });
 }
 
 /** Writes the same operations again. It fails unless the entries have the revisions in `compare`. */
@@ -97,5 +102,5 @@ export async function rewrite(
   // The node keeps the stages. `change.rollout` has the defaults of policies, and sending it would pin them.
   const { reason, publishAt, confirmWithin } = change;
   const body = { reason, ops, keep, compare, publishAt, confirmWithin, ...edited };
-  return request("PUT", path, { body, idempotencyKey: randomId() });
+  return request("PUT", path, { body, headers: { "If-Match": `"${current.revision}"` }, idempotencyKey: randomId() });
 }

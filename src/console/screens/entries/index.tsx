@@ -14,6 +14,7 @@ import { Badge, count, Empty, NamespaceTabs, Notice, Screen } from "../../ui/lay
 import { Failure, Loaded, Loading, messageOf, useLoad } from "../../ui/load";
 import { Menu } from "../../ui/menu";
 import { go, link, linkWith, route } from "../../ui/route";
+import { Activity } from "../activity";
 import { type Change, lacksFor } from "../changes/steps";
 import { DeleteNamespace } from "./delete";
 import { draftsOf, rowsOf } from "./drafts";
@@ -158,6 +159,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           <a href={link("changes", { id: change.id })}>Back to the change</a>
         </Notice>
       )}
+      {!change && <Activity namespace={namespace} />}
       <div class="entries-filter row">
         <Field
           compact

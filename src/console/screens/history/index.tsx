@@ -2,16 +2,19 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { Button } from "../../ui/controls";
-import { Empty, NamespaceTabs, Notice, Screen, Tabs } from "../../ui/layout";
+import { count, Empty, NamespaceTabs, Notice, Screen, Tabs } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
 import { go, link, linkWith, route } from "../../ui/route";
 import { Progress, timeText, useLog } from "../audit/log";
+import { useReason } from "../changes/title";
 import { EnterField, isRevision, MomentField, momentProblem, momentText, previous } from "./moment";
 import { Restore } from "./restore";
 import { revisionsOf, Timeline } from "./timeline";
 import { Difference, Snapshot, type Target } from "./views";
 import "./style.css";
 
+/** How many revisions are shown at first, and how many each click adds. */
+const STEP = 50;
 const VIEWS = [
   ["changed", "What changed"],
   ["snapshot", "Snapshot"],
@@ -33,13 +36,17 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
   const [key = "", chosen = "", to = "", wantedView] = ["key", "at", "to", "view"].map(
     (name) => params.get(name) ?? "",
   );
-  const log = useLog(namespace, key, (events, wanted) => revisionsOf(events, key, true).length > wanted);
+  // Without a key, new parents are revisions too.
+  const filter = { effective: true, key, action: key && "config" };
+  const log = useLog(namespace, filter, (events, round) => revisionsOf(events, key, true).length > STEP * round);
   const [restoring, setRestoring] = useState<Target>();
   const { events = [], cursor } = log.data ?? {};
   const revisions = revisionsOf(events, key, Boolean(cursor));
-  const shown = revisions.slice(0, log.wanted);
+  const shown = revisions.slice(0, STEP * log.round);
   const at = chosen || (revisions[0]?.[0].revision ?? "");
   const event = revisions.find(([{ revision }]) => revision === at)?.[0];
+  const reason = useReason(event);
+  const place = `${key || namespace} at ${momentText(at)}`;
   const views = VIEWS.slice(isRevision(at) ? 0 : 1);
   const view = (views.find(([name]) => name === wantedView) ?? views[0])?.[0];
   const end = view === "compare" ? to : "";
@@ -53,14 +60,23 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
     <div class="history">
       <div class="history-side stack">
         <div class="history-fields">
-          <EnterField label="Key" placeholder="All keys" value={key} onEnter={(key) => go(linkWith({ key }))} />
+          <EnterField
+            label="Key"
+            placeholder="All keys"
+            value={key}
+            onEnter={(key) => go(linkWith({ key: key.trim() }))}
+          />
           <MomentField label="Revision or time" placeholder="YYYY-MM-DD hh:mm" name="at" value={chosen} />
         </div>
         <Loaded of={log}>
           {() => (
             <>
-              {shown.length > 0 && <Timeline revisions={shown} at={at} to={end} />}
-              <Progress log={log} hasMore={Boolean(cursor) || shown.length < revisions.length} />
+              {shown.length > 0 && <Timeline namespace={namespace} revisions={shown} at={at} to={end} />}
+              <Progress
+                log={log}
+                found={count(shown.length, "revision")}
+                hasMore={Boolean(cursor) || shown.length < revisions.length}
+              />
             </>
           )}
         </Loaded>
@@ -71,13 +87,12 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
         ) : at ? (
           <>
             <div class="row">
-              <div class="grow">
-                <h2>
-                  {key || namespace} at {momentText(at)}
-                </h2>
+              <div class="history-title">
+                <h2>{reason || place}</h2>
                 {event && (
                   <p class="muted">
-                    Written by {event.actor} on {timeText(event.timestamp)}
+                    {reason && `${place}. `}Written by {event.actor}
+                    {event.namespace !== namespace && ` in ${event.namespace}`} on {timeText(event.timestamp)}
                   </p>
                 )}
               </div>
@@ -113,7 +128,9 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
         ) : (
           log.data && (
             <Empty title={log.busy ? "Searching…" : "No revisions"}>
-              {cursor ? "Load older events to search further." : `${key || "This namespace"} was never written to.`}
+              {cursor
+                ? "Load older events to search further."
+                : `No write${key && ` of ${key}`} has reached this namespace.`}
             </Empty>
           )
         )}

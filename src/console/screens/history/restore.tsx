@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { namespaces } from "../../api/namespaces";
 import { lacksSecrets } from "../../api/secrets";
 import { SaveDialog } from "../../save/dialog";
 import type { Plan } from "../../save/plan";
@@ -29,12 +30,31 @@ export function Restore({ target: { namespace, key, at }, ...handlers }: Props):
     toast("Somebody has changed these entries. Review the new preview.");
     setRound(round + 1);
   };
-  const options = ({ skipped }: Plan): VNode | undefined => {
+  const secrets = ({ skipped }: Plan): VNode | undefined => {
     if (hasSecrets === undefined && !skipped.some(({ kind }) => kind === "secret")) return undefined;
     const whyNot = lacksSecrets(namespace);
     if (whyNot) return <Notice tone="warning">You cannot restore secrets. {whyNot}</Notice>;
-    return <Checkbox label="Include secrets" checked={hasSecrets ?? false} onInput={setHasSecrets} />;
+    return (
+      <>
+        <Checkbox label="Include secrets" checked={hasSecrets ?? false} onInput={setHasSecrets} />
+        {hasSecrets && (
+          <Notice tone="warning">This undoes their rotation. An old secret may have leaked, or no longer work.</Notice>
+        )}
+      </>
+    );
   };
+  const parents = namespaces.use()?.find(({ path }) => path === namespace)?.parents;
+  const options = (plan: Plan): VNode => (
+    <>
+      {parents && (
+        <p class="muted">
+          Inherited entries and the parents stay as they are. Restore those entries in the History of{" "}
+          {parents.join(", ")}.
+        </p>
+      )}
+      {secrets(plan)}
+    </>
+  );
   const title = `Restore ${key || namespace} to ${momentText(at)}`;
   return <SaveDialog key={round} {...{ title, wanted, options }} {...handlers} onConflict={again} />;
 }

@@ -3,6 +3,7 @@ import { Button } from "../../ui/controls";
 import { Age, Badge } from "../../ui/layout";
 import { go, link, linkWith } from "../../ui/route";
 import type { AuditEvent } from "../audit/log";
+import { useReason } from "../changes/title";
 import { indexOf, isRevision } from "./moment";
 
 /** The events of one revision. They share all but action, key and values. */
@@ -10,11 +11,18 @@ export type Revision = [AuditEvent, ...AuditEvent[]];
 
 const KEYS_SHOWN = 3;
 
-/** Groups the writes of entries. With `hasOlder`, the last revision may continue on the next page and is left out. */
+function setsParents({ action, detail }: AuditEvent): boolean {
+  return action === "namespace.set" && detail !== undefined;
+}
+
+/**
+ * Groups the writes of entries and parents. The node also finds the keys that only contain `key`. With `hasOlder`, the
+ * last revision may continue on the next page and is left out.
+ */
 export function revisionsOf(events: AuditEvent[], key: string, hasOlder: boolean): Revision[] {
   const revisions = new Map<string, Revision>();
   for (const event of events) {
-    if (!event.action.startsWith("config.") || (key && event.key !== key)) continue;
+    if (!(event.action.startsWith("config.") || setsParents(event)) || (key && event.key !== key)) continue;
     const others = revisions.get(event.revision);
     if (others) others.unshift(event);
     else revisions.set(event.revision, [event]);
@@ -23,7 +31,14 @@ export function revisionsOf(events: AuditEvent[], key: string, hasOlder: boolean
   return [...revisions.values()];
 }
 
-export function Timeline({ revisions, at, to }: { revisions: Revision[]; at: string; to: string }): VNode {
+interface Props {
+  namespace: string;
+  revisions: Revision[];
+  at: string;
+  to: string;
+}
+
+export function Timeline({ namespace, revisions, at, to }: Props): VNode {
   const compare = ({ revision, timestamp }: AuditEvent): void => {
     const isOlder = isRevision(at) ? indexOf(revision) < indexOf(at) : Date.parse(timestamp) < Date.parse(at);
     go(linkWith({ view: "compare", at: isOlder ? revision : at, to: isOlder ? at : revision }));
@@ -32,12 +47,14 @@ export function Timeline({ revisions, at, to }: { revisions: Revision[]; at: str
     <ol class="history-timeline" aria-label="Revisions">
       {revisions.map((events) => {
         const [{ revision, actor, timestamp, change, override }] = events;
+        const sources = [...new Set(events.map((it) => it.namespace))].filter((it) => it !== namespace);
         const isCurrent = revision === at || revision === to;
         return (
           <li key={revision} class={isCurrent ? "selected" : undefined}>
             <div class="grow">
+              {change && <Reason event={events[0]} />}
               <a class="history-select" href={linkWith({ at: revision, to: null })} aria-current={isCurrent}>
-                <strong class="clip">{actor}</strong>{" "}
+                <strong class={change ? "clip history-actor" : "clip"}>{actor}</strong>{" "}
                 <span class="grow muted">
                   <Age time={timestamp} />
                 </span>{" "}
@@ -45,19 +62,20 @@ export function Timeline({ revisions, at, to }: { revisions: Revision[]; at: str
               </a>
               <div class="history-keys">
                 <code class="clip">
-                  {events.slice(0, KEYS_SHOWN).map(({ key, action }, index) => (
+                  {events.slice(0, KEYS_SHOWN).map(({ key, action, detail }, index) => (
                     <>
                       {index > 0 && ", "}
-                      {action === "config.delete" ? <del title="Deleted">{key}</del> : key}
+                      {action === "config.delete" ? <del title="Deleted">{key}</del> : (key ?? detail)}
+                      {action === "config.erase" && " (old values erased)"}
                     </>
                   ))}
                 </code>
                 {events.length > KEYS_SHOWN && <Badge>+{events.length - KEYS_SHOWN}</Badge>}
               </div>
-              {change && (
-                <a class="history-change" href={link("changes", { id: change })}>
-                  Change {change}
-                </a>
+              {sources.length > 0 && (
+                <div class="clip">
+                  <Badge>inherited</Badge> <span class="muted">from {sources.join(", ")}</span>
+                </div>
               )}
               {override !== undefined && (
                 <div class="clip">
@@ -77,5 +95,19 @@ export function Timeline({ revisions, at, to }: { revisions: Revision[]; at: str
         );
       })}
     </ol>
+  );
+}
+
+function Reason({ event }: { event: AuditEvent }): VNode {
+  const title = useReason(event) || `Change ${event.change}`;
+  return (
+    <div class="history-keys">
+      <strong class="clip grow" title={title}>
+        {title}
+      </strong>
+      <a class="history-change" href={link("changes", { id: event.change })} aria-label={`Review: ${title}`}>
+        Review
+      </a>
+    </div>
   );
 }

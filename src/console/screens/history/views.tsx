@@ -3,12 +3,12 @@
 import type { VNode } from "preact";
 import { type Entry, getAll, pathOf, type Query, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
-import { Diffs } from "../../save/diff";
-import { labelsText } from "../../save/edit";
+import { type DiffItem, Diffs } from "../../save/diff";
+import { labelsText, own } from "../../save/edit";
 import { Button } from "../../ui/controls";
 import { Badge, Code, count, Empty } from "../../ui/layout";
 import { useLoad } from "../../ui/load";
-import { linkWith } from "../../ui/route";
+import { link, linkWith } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { momentText, Past } from "./moment";
 
@@ -24,13 +24,17 @@ interface Props {
   onRestore: (target: Target) => void;
 }
 
-/** The own entries that differ between `at` and `query.to`, or now. Secrets are masked. */
+/** The effective entries that differ between `at` and `query.to`, or now. Secrets are masked. */
 async function readDiff(
   { namespace, key, at }: Target,
   query: Query,
   signal?: AbortSignal,
 ): Promise<Schemas["DiffItem"][]> {
-  const { items } = await getAll<Schemas["DiffItem"]>(pathOf("diff", namespace), { from: at, ...query }, signal);
+  const { items } = await getAll<Schemas["DiffItem"]>(
+    pathOf("diff", namespace),
+    { from: at, effective: true, ...query },
+    signal,
+  );
   return items.filter((item) => !key || item.key === key);
 }
 
@@ -47,11 +51,20 @@ function RestoreKey({ target, onRestore }: Props): VNode {
   );
 }
 
+/** An inherited entry is restored in the namespace that stores it. */
+function Source({ from, entry, at }: { from: string; entry: string; at: string }): VNode {
+  return (
+    <span class="muted history-source">
+      from {lacks("reader", from) ? from : <a href={link("history", { ns: from, key: entry, at })}>{from}</a>}
+    </span>
+  );
+}
+
 export function Snapshot({ target, onRestore }: Props): VNode {
   const { namespace, key, at } = target;
   const load = useLoad(
     async (signal) => {
-      const { items } = await getAll<Entry>(pathOf("config", namespace), { at, prefix: key }, signal);
+      const { items } = await getAll<Entry>(pathOf("config", namespace), { at, effective: true, prefix: key }, signal);
       return items.filter((entry) => !key || entry.key === key);
     },
     [key, at],
@@ -71,9 +84,18 @@ export function Snapshot({ target, onRestore }: Props): VNode {
       cell: ({ secret, value }) => (secret ? <Badge>secret</Badge> : <code>{value?.slice(0, 200)}</code>),
     },
     { title: "Type", width: "72px", optional: true, cell: ({ type }) => <span class="muted">{type}</span> },
-    { title: "Labels", width: "18%", optional: true, cell: labelsText },
-    { title: "Author", width: "13%", optional: true, cell: ({ updatedBy }) => updatedBy },
-    { title: "", width: "44px", cell: ({ key }) => <RestoreKey target={{ ...target, key }} onRestore={onRestore} /> },
+    ...(load.data?.some(labelsText) ? [{ title: "Labels", width: "14%", optional: true, cell: labelsText }] : []),
+    {
+      title: "Source",
+      width: "130px",
+      optional: true,
+      cell: ({ key, from, updatedBy }) => (from ? <Source from={from} entry={key} at={at} /> : updatedBy),
+    },
+    {
+      title: "",
+      width: "44px",
+      cell: ({ key, from }) => !from && <RestoreKey target={{ ...target, key }} onRestore={onRestore} />,
+    },
   ];
   return (
     <Past of={load}>
@@ -83,7 +105,8 @@ export function Snapshot({ target, onRestore }: Props): VNode {
         ) : (
           <>
             <p class="muted">
-              {count(entries.length, "entry", "entries")}. Inherited entries are in the history of their own namespace.
+              {count(entries.length, "entry", "entries")}, {entries.filter(({ from }) => from).length || "none"} of them
+              inherited.
             </p>
             <Table label="Entries at this moment" columns={columns} rows={entries} keyOf={(entry) => entry.key} />
             {key && entries[0]?.value && <Code text={entries[0].value} />}
@@ -100,20 +123,26 @@ export function Difference({ target, to, newest, onRestore }: Props & { to: stri
     (signal) => readDiff(target, to ? { to } : { minVersion: newest }, signal),
     [target.key, target.at, to || newest, !to],
   );
+  const itemOf = ({ key, before, after }: Schemas["DiffItem"]): DiffItem => {
+    const from = own(before) || own(after) ? undefined : (after ?? before)?.from;
+    const note = from ? (
+      <Source from={from} entry={key} at={to} />
+    ) : (
+      <>
+        {before?.from && <span>Overrides the entry of {before.from}.</span>}
+        {after?.from && <span>Inherits the entry of {after.from} again.</span>}
+        <RestoreKey target={{ ...target, key }} onRestore={onRestore} />
+      </>
+    );
+    return { key, before, after, note };
+  };
   return (
     <Past of={load}>
       {(items) =>
         items.length === 0 ? (
           <Empty title="Nothing differs">Values, types and labels are the same.</Empty>
         ) : (
-          <Diffs
-            items={items.map(({ key, before, after }) => ({
-              key,
-              before,
-              after,
-              note: <RestoreKey target={{ ...target, key }} onRestore={onRestore} />,
-            }))}
-          />
+          <Diffs items={items.map(itemOf)} />
         )
       }
     </Past>

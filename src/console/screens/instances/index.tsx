@@ -11,7 +11,8 @@ import { Field } from "../../ui/controls";
 import { Code, count, Empty, NamespaceTabs, Screen } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
 import { go, link, linkWith, route } from "../../ui/route";
-import { Rolling } from "./rolling";
+import { useChangesOf } from "../activity";
+import { Items } from "../changes/items";
 import { InstanceTable } from "./table";
 import "./style.css";
 
@@ -29,6 +30,11 @@ export function Instances(): VNode {
       <Reports namespace={namespace} />
     </Screen>
   );
+}
+
+function Rolling({ namespace }: { namespace: string }): VNode | null {
+  const changes = useChangesOf(namespace).filter(({ progress }) => progress);
+  return changes.length > 0 ? <Items label="Rolling changes" changes={changes} /> : null;
 }
 
 function Reports({ namespace }: { namespace: string }): VNode {

@@ -2,18 +2,22 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { base, get, type Page, pathOf, type Schemas } from "../../api/client";
+import { base, pathOf, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
 import { namespaceProblem, namespaces } from "../../api/namespaces";
-import { Code, Notice, Screen, count } from "../../ui/layout";
-import { Failure, Loaded, Loading, useLoad } from "../../ui/load";
+import { Code, Screen, count } from "../../ui/layout";
+import { Loaded, Loading } from "../../ui/load";
 import { link } from "../../ui/route";
+import { Items } from "../changes/items";
+import { isApproved } from "../changes/steps";
+import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
+import { Health } from "./health";
 import { Import } from "./import";
 import "./style.css";
 
-const [NAMESPACES_SHOWN, CHANGES_COUNTED] = [24, 20];
+const [NAMESPACES_SHOWN, CHANGES_SHOWN] = [24, 5];
 
 export function Start(): VNode {
   const all = namespaces.use();
@@ -25,9 +29,10 @@ export function Start(): VNode {
       title={isEmpty ? "Get started" : "Overview"}
       subtitle={isEmpty ? welcome : all && count(all.length, "namespace")}
     >
+      <Health />
       {all ? (
         <div class="stack start">
-          <Waiting />
+          <OpenChanges />
           {!isEmpty && <TopLevel all={all} />}
           <Import namespace={namespace} onNamespace={setNamespace} />
           {isEmpty && <Commands namespace={namespaceProblem(namespace) ? "shop/prod" : namespace} />}
@@ -39,22 +44,20 @@ export function Start(): VNode {
   );
 }
 
-function Waiting(): VNode {
-  const query = { state: "draft", limit: CHANGES_COUNTED };
-  const { data, error, reload } = useLoad((signal) => get<Page<unknown>>("changes", query, signal), [], 15_000);
-  const [number, hasMore] = [data?.items.length ?? 0, data?.pagination?.hasMore];
+function OpenChanges(): VNode | null {
+  const open = allOpen.use();
+  if (open.length === 0) return null;
+  const waiting = open.filter((it) => it.state === "draft" && !isApproved(it)).length;
   return (
-    <>
-      <Failure error={error} retry={reload} />
-      {number > 0 && (
-        <Notice tone="accent">
-          <a href={link("changes")}>
-            {hasMore && "At least "}
-            {count(number, "change waits", "changes wait")} for review
-          </a>
-        </Notice>
-      )}
-    </>
+    <section class="stack">
+      <div class="row">
+        <h2 class="grow">{count(open.length, "open change")}</h2>
+        <a href={link("changes", { tab: "open" })}>
+          {waiting > 0 ? `${count(waiting, "change waits", "changes wait")} for review` : "Show all"}
+        </a>
+      </div>
+      <Items label="Open changes" changes={open.slice(0, CHANGES_SHOWN)} />
+    </section>
   );
 }
 

@@ -1,10 +1,11 @@
 // The rollout of a change: before it starts, while it runs, and after its end.
 
 import type { ComponentChildren, VNode } from "preact";
+import { clusterNow } from "../../../api/clock";
 import { durationMs, type Rollout } from "../../../rollout/syntax";
 import { type Position, termsText, Track } from "../../../rollout/track";
 import { count, useNow } from "../../../ui/layout";
-import { clusterNow, Countdown } from "../clock";
+import { Countdown } from "../clock";
 import type { Change } from "../steps";
 import { Canaries, Culprits } from "./canaries";
 

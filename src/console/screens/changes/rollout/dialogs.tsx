@@ -33,7 +33,14 @@ export function EditStages(props: StepProps): VNode {
   };
   const whyNot = form.problem ?? (form.isEdited ? undefined : "Nothing has changed.");
   return (
-    <Frame {...props} title="Plan the rollout" action="Save stages" work={work} whyNot={whyNot}>
+    <Frame
+      {...props}
+      title="Plan the rollout"
+      action="Save stages"
+      work={work}
+      whyNot={whyNot}
+      hasEdits={form.isEdited}
+    >
       <RolloutFields autofocus of={form} />
       <EditWarning change={change} />
     </Frame>
@@ -108,12 +115,21 @@ export function Advance(props: StepProps): VNode {
 }
 
 export function Abort(props: StepProps): VNode {
-  const [reason, setReason] = useState("");
+  const [typed, setTyped] = useState("");
+  const reason = typed.trim();
   const work = (): Promise<Change> => takeStep(props.change, "abort", { reason });
   return (
-    <Frame {...props} danger title="Abort this rollout?" action="Abort" work={work}>
+    <Frame
+      {...props}
+      danger
+      title="Abort this rollout?"
+      action="Abort"
+      work={work}
+      hasEdits={reason !== ""}
+      whyNot={reason ? undefined : "Give a reason."}
+    >
       <p>The canaries get the published values again. The change becomes a draft, and keeps its approvals.</p>
-      <Field autofocus required label="Reason" value={reason} onInput={setReason} />
+      <Field autofocus required label="Reason" value={typed} onInput={setTyped} />
     </Frame>
   );
 }

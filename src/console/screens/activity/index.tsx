@@ -1,0 +1,73 @@
+// What goes on in a namespace: its open changes, and its instances.
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { pathOf } from "../../api/client";
+import { useInstances } from "../../api/instances";
+import { namespaces } from "../../api/namespaces";
+import { sharesOf, TONES } from "../../rollout/reports";
+import { Button } from "../../ui/controls";
+import { Badge, count } from "../../ui/layout";
+import { link } from "../../ui/route";
+import { Items } from "../changes/items";
+import type { Change } from "../changes/steps";
+import { allOpen } from "../changes/waiting";
+import "./style.css";
+
+const CHANGES_SHOWN = 3;
+const INSTANCES_EVERY_MS = 5000;
+
+function ancestorsOf(namespace: string): Set<string> {
+  const found = new Set([namespace]);
+  // The loop also visits the names that it adds.
+  for (const name of found)
+    namespaces
+      .get()
+      ?.find(({ path }) => path === name)
+      ?.parents?.forEach((it) => found.add(it));
+  return found;
+}
+
+/** A hook: the open changes that write the namespace, or an entry that it inherits. */
+export function useChangesOf(namespace: string): Change[] {
+  const ancestors = ancestorsOf(namespace);
+  // Of many heirs, the node names only some.
+  return allOpen
+    .use()
+    .filter(({ diff }) =>
+      diff.some(
+        (it) =>
+          it.namespace === namespace ||
+          it.reaches?.includes(namespace) ||
+          (it.reachesOthers && ancestors.has(it.namespace)),
+      ),
+    );
+}
+
+/** Shows nothing for a namespace without open changes and instances. */
+export function Activity({ namespace }: { namespace: string }): VNode | null {
+  const changes = useChangesOf(namespace);
+  const instances = useInstances(pathOf("instances", namespace), INSTANCES_EVERY_MS).data?.items ?? [];
+  const [showsAll, setShowsAll] = useState(false);
+  if (changes.length + instances.length === 0) return null;
+  return (
+    <section class="activity stack" aria-label="Activity">
+      {changes.length > 0 && (
+        <Items label="Open changes" changes={showsAll ? changes : changes.slice(0, CHANGES_SHOWN)} />
+      )}
+      <div class="row">
+        {instances.length > 0 && (
+          <a href={link("instances", { ns: namespace })}>{count(instances.length, "instance")}</a>
+        )}
+        {sharesOf(instances).map(({ state, size }) => (
+          <Badge tone={TONES[state]}>{count(size, state, state)}</Badge>
+        ))}
+        {changes.length > CHANGES_SHOWN && (
+          <Button kind="quiet" onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? "Show fewer" : `Show all ${changes.length} open changes`}
+          </Button>
+        )}
+      </div>
+    </section>
+  );
+}

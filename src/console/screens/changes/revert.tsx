@@ -1,0 +1,76 @@
+import type { VNode } from "preact";
+import { Diffs } from "../../save/diff";
+import { keysText } from "../../save/notes";
+import { Checkbox, Field, useForm } from "../../ui/controls";
+import { Notice } from "../../ui/layout";
+import { trimmed } from "../../ui/trimmed";
+import { Frame, type StepProps } from "./dialogs";
+import { contentAfter } from "./entries";
+import { type Change, lacksFor, takeStep } from "./steps";
+
+/** The keys of the secrets whose old values a revert brings back. */
+function replacedSecrets({ diff }: Change): string[] {
+  return diff.filter(({ base, proposed }) => base && (base.secret || proposed?.secret)).map(({ key }) => key);
+}
+
+/** Reverts a published change, or proposes that. An admin can skip the approvals. */
+export function Revert(props: StepProps): VNode {
+  const { change } = props;
+  const { values, set, bind } = useForm({ overrides: false, reason: "", hasSecrets: false });
+  const { overrides, reason, hasSecrets } = trimmed(values);
+  const [needsReview, secrets] = [change.approvalsNeeded > 0, replacedSecrets(change)];
+  const items = change.diff
+    .filter(({ base, proposed }) => base ?? proposed)
+    .map(({ namespace, key, base, proposed }) => ({
+      namespace,
+      key,
+      before: contentAfter(proposed, base),
+      after: base,
+    }));
+  const action = overrides ? "Override and revert" : needsReview ? "Propose revert" : "Revert";
+  const unasked = secrets.length > 0 && !hasSecrets ? "Confirm that the old secrets come back." : undefined;
+  const whyNot = overrides && !reason ? "Give a reason for the override." : unasked;
+  const work = (): Promise<Change> => takeStep(change, "revert", undefined, overrides ? { override: reason } : {});
+  return (
+    <Frame
+      {...props}
+      {...{ action, whyNot, work }}
+      wide
+      danger={overrides}
+      hasEdits={reason !== ""}
+      title="Revert this change?"
+    >
+      <p>
+        {needsReview && !overrides
+          ? "A policy requires approvals, so this creates a new draft."
+          : "This takes effect at once."}
+      </p>
+      {needsReview && !lacksFor("admin", change) && (
+        <Checkbox
+          label="Override the policy, and revert without approvals"
+          checked={overrides}
+          onInput={(overrides) => set({ overrides })}
+        />
+      )}
+      {overrides && (
+        <Field required label="Reason for the override" hint="The audit log records it." {...bind("reason")} />
+      )}
+      {secrets.length > 0 && (
+        <Notice tone="warning">
+          <div class="stack">
+            <p>
+              This change has replaced <code>{keysText(secrets)}</code>. An old secret may have leaked, or no longer
+              work. To keep the current ones, restore the other entries in History.
+            </p>
+            <Checkbox
+              label="Bring back the old secrets"
+              checked={hasSecrets}
+              onInput={(hasSecrets) => set({ hasSecrets })}
+            />
+          </div>
+        </Notice>
+      )}
+      <Diffs items={items} />
+    </Frame>
+  );
+}

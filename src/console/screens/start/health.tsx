@@ -1,0 +1,61 @@
+// What needs an operator: the findings of the cluster, and hooks that deliver nothing.
+
+import type { VNode } from "preact";
+import { get, getAll, type Schemas } from "../../api/client";
+import { lacks } from "../../api/me";
+import { Icon } from "../../ui/icon";
+import { Notice } from "../../ui/layout";
+import { messageOf, useLoad } from "../../ui/load";
+import { link } from "../../ui/route";
+import { type Finding, findingsOf } from "../cluster/findings";
+import { failureOf, type Hook, resultOf } from "../hooks/state";
+
+const REFRESH_MS = 5000;
+
+type Trouble = Omit<Finding, "advice"> & { href: string };
+
+function troubleOf(hook: Hook): Trouble[] {
+  const [{ name, paused }, last] = [hook, failureOf(hook)];
+  const href = link("hooks", { name });
+  if (paused) return [{ href, tone: "warning", title: `Hook ${name} is paused`, detail: "a backup was restored" }];
+  return last ? [{ href, tone: "danger", title: `Hook ${name} is failing`, detail: resultOf(last) }] : [];
+}
+
+function unknown(screen: string, error: unknown): Trouble[] {
+  const title = `The state of the ${screen} is unknown`;
+  return error === undefined ? [] : [{ href: link(screen), tone: "warning", title, detail: messageOf(error) }];
+}
+
+export function Health(): VNode {
+  const cluster = useLoad((signal) => get<Schemas["Cluster"]>("cluster", {}, signal), [], REFRESH_MS);
+  const hooks = useLoad(
+    async (signal) => (lacks("admin") ? [] : (await getAll<Hook>("hooks", {}, signal)).items),
+    [],
+    REFRESH_MS,
+  );
+  const troubles = [
+    ...unknown("cluster", cluster.error),
+    ...(cluster.data ? findingsOf(cluster.data) : []).map((it) => ({ ...it, href: link("cluster") })),
+    ...unknown("hooks", hooks.error),
+    ...(hooks.data ?? []).flatMap(troubleOf),
+  ];
+  return (
+    <section class="stack start-health" aria-label="Health" aria-live="polite">
+      {troubles.length === 0 && (
+        <p class="muted">
+          {cluster.data
+            ? [<Icon name="check" />, " All nodes respond, and none reports an alarm."]
+            : "Asking the nodes…"}
+        </p>
+      )}
+      {troubles.map(({ tone, title, detail, href }) => (
+        <Notice tone={tone}>
+          <Icon name="warning" />
+          <p class="grow">
+            <a href={href}>{title}</a>. {detail && messageOf(detail)}
+          </p>
+        </Notice>
+      ))}
+    </section>
+  );
+}
