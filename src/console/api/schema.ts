@@ -235,6 +235,41 @@ export interface components {
             diff: components["schemas"]["ChangeDiff"][];
             /** @description Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it. */
             digest: components["schemas"]["Digest"];
+            /** @description What its edits have replaced, until it is published. Only in the responses to reads. */
+            edited?: {
+                /**
+                 * @description Who has edited it last.
+                 * @example deploy
+                 */
+                by: string;
+                /** @description Without those of namespaces that the change no longer has. */
+                entries: {
+                    key: components["schemas"]["Key"];
+                    namespace: components["schemas"]["NamespacePath"];
+                    /** @description Only if both versions set a plain value. Absent after 256 KiB of such values. */
+                    proposed?: {
+                        /** @description Absent: the entry keeps the labels that it has. */
+                        labels?: {
+                            [key: string]: string;
+                        };
+                        /** @description Present only in a secret. */
+                        secret?: boolean;
+                        /**
+                         * @description The type of a value. A value that does not parse as its type is refused with the position of the error. `string`: Any text. `number`: A JSON number (RFC 8259, section 6), with nothing around it. `boolean`: `true` or `false`. `json`: A JSON text (RFC 8259), nested at most 128 deep. `yaml`: One or more YAML 1.2 documents; lists in brackets may be indented as PyYAML takes them.
+                         * @enum {string}
+                         */
+                        type: "string" | "number" | "boolean" | "json" | "yaml";
+                        /** @description Absent from a secret. */
+                        value?: components["schemas"]["Value"];
+                    };
+                    /**
+                     * @description What the earlier version did to an entry. With `absent`, it had no operation on it.
+                     * @enum {string}
+                     */
+                    was: "absent" | "delete" | "set";
+                }[];
+                timestamp: components["schemas"]["Time"];
+            };
             /** @example 19b7d5c1a2e4f09c */
             id: string;
             /** @description How far its last rollout had got when it ended. */

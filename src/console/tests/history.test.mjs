@@ -222,7 +222,7 @@ test("the node filters the audit log, and verifies its chain once", async () => 
   await reader.getByRole("heading", { name: "Choose a namespace" }).waitFor();
   await reader.getByRole("search", { name: "Events" }).getByLabel("Namespace").fill("log");
   await button(reader, "Load older").click();
-  await reader.getByText("603 events in all.").waitFor();
+  await reader.getByText("604 events in all.").waitFor();
   await reader.getByRole("region", { name: "Events" }).getByRole("link").nth(1).click();
   await reader.getByRole("dialog").getByRole("link").click();
   // The revision of 512 entries spans two pages.

@@ -36,7 +36,9 @@ export function Edited({ change }: { change: Change }): VNode | null {
           </h2>
           <p class="muted">Compared with the version that was last reviewed, or else the first one.</p>
         </div>
-        {entries.length === 0 && <p>It proposes the same entries. Its reason, times, stages or base may differ.</p>}
+        {entries.length === 0 && (
+          <p>The entries below are the same. Its reason, times, stages, base or namespaces may differ.</p>
+        )}
         {items.length > 0 && <Diffs items={items} />}
         {all.map(
           ({ namespace, key, item }) =>

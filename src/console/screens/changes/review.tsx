@@ -32,7 +32,8 @@ export function Review({ id }: { id: string }): VNode {
     (newest.current = newest.current && newest.current.updatedAt > change.updatedAt ? newest.current : change);
   const onDone = (result: Change): void => {
     if (result.id !== id) return go(link("changes", { id: result.id }));
-    keepNewest(result);
+    // Only reads have `edited`.
+    keepNewest(result.state === "draft" ? { edited: newest.current?.edited, ...result } : result);
     load.reload();
   };
   const shown = load.data && keepNewest(load.data.change);
