@@ -10,7 +10,7 @@ export function slugOf(error: unknown): string {
 }
 
 function dryRun(path: string, body: object, query: Query, signal: AbortSignal): Promise<unknown> {
-  return request("POST", path, { query: { ...query, dryRun: true }, body, signal, isRead: true });
+  return request("POST", path, { query: { ...query, dryRun: true }, body, signal });
 }
 
 /** Returns whether a policy wants approvals. Throws any other refusal. */

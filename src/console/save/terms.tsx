@@ -2,9 +2,9 @@
 
 import type { VNode } from "preact";
 import type { Schemas } from "../api/client";
+import { clusterNow } from "../api/clock";
 import { RolloutFields, useRolloutForm } from "../rollout/fields";
 import { durationMs } from "../rollout/syntax";
-import { clusterNow } from "../screens/changes/clock";
 import { Field, useForm } from "../ui/controls";
 
 export type Terms = Pick<Schemas["DraftRequest"], "publishAt" | "confirmWithin" | "rollout">;

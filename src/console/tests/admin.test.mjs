@@ -142,6 +142,9 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
   await button(page, "Edit").click();
   await field(page, "Approvals").fill("2");
   await field(page, "The approval of an author counts").check();
+  const asked = page.waitForEvent("dialog").then((question) => question.dismiss());
+  await visit(page, "policies");
+  await asked;
   await cluster.set("shop/prod", { "db.port": { value: "5432", type: "number" } });
   await cluster.api("PUT policies/shop%2Fprod", { approvals: 1 });
   await button(page, "Save policy").click();
@@ -159,7 +162,7 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
   await button(page, "Check current values").click();
   await sees(page, "All current values are valid.");
 
-  await page.goBack();
+  await page.getByRole("link", { name: "All policies" }).click();
   await page.getByRole("region", { name: "Policies" }).getByRole("link", { name: "shop/prod" }).click();
   await button(page, "Delete").click();
   await submit(page, "Delete policy");

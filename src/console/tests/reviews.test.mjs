@@ -152,6 +152,28 @@ test("a change is reviewed on a phone with a wrong clock", async () => {
   await see(page, "No changes in pay/eu");
 });
 
+test("the author makes it 60, and the reviewer sees what changed since the comment", async () => {
+  await cluster.set("pay/web", { timeout: "30" });
+  const body = draft("Slow bank", "pay/web", "timeout", "90");
+  body.ops.push({ set: { namespace: "pay/api", key: "retries", value: "3" } });
+  const { id } = await cluster.api("POST changes", body, alice);
+  await cluster.api(`POST changes/${id}/comments`, { text: "Make it 60" }, bob);
+  const reviewer = await cluster.open(`changes?id=${id}`, { key: bob });
+  await see(reviewer, "Make it 60");
+  const author = await cluster.open(`changes?id=${id}`, { key: alice });
+  await author.getByRole("link", { name: "Edit pay/web" }).click();
+  await button(author, "90").click();
+  await author.getByLabel("Value of timeout", { exact: true }).fill("60");
+  await author.keyboard.press("Enter");
+  for (const name of ["Review", "Update change"]) await button(author, name).click();
+  const edited = reviewer.getByRole("region", { name: "What the edit changed" });
+  await see(edited, "alice edited it");
+  assert.deepEqual(await edited.locator(".diff-lines > div").allTextContents(), ["−90", "+60"]);
+  for (const name of ["I have read it", "Approve", "Publish"]) await button(reviewer, name).click();
+  await reaches(id, "published");
+  assert.equal((await entry("pay/web", "timeout")).value, "60");
+});
+
 test("a namespace shows its changes, and an admin overrides the revert of a rotation", async () => {
   await cluster.set("bank", { password: { value: "old", secret: true } });
   await cluster.api("PUT namespaces/branch", { parents: ["bank"] });

@@ -74,7 +74,8 @@ export function useLeaveGuard(hasEdits: boolean): void {
 
 addEventListener("hashchange", () => {
   if (location.hash.startsWith("#key=")) return;
-  if (mayGo(location.hash)) show();
+  // Back can also close a form within one screen.
+  if (guards > 0 && document.querySelector("dialog[open]") ? mayLeave() : mayGo(location.hash)) show();
   else history.pushState(null, "", shown);
 });
 addEventListener("beforeunload", (event) => {

@@ -3,8 +3,8 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { pathOf } from "../../api/client";
+import { heirsOf } from "../../api/environments";
 import { useInstances } from "../../api/instances";
-import { namespaces } from "../../api/namespaces";
 import { sharesOf, TONES } from "../../rollout/reports";
 import { Button } from "../../ui/controls";
 import { Badge, count } from "../../ui/layout";
@@ -17,31 +17,15 @@ import "./style.css";
 const CHANGES_SHOWN = 3;
 const INSTANCES_EVERY_MS = 5000;
 
-function ancestorsOf(namespace: string): Set<string> {
-  const found = new Set([namespace]);
-  // The loop also visits the names that it adds.
-  for (const name of found)
-    namespaces
-      .get()
-      ?.find(({ path }) => path === name)
-      ?.parents?.forEach((it) => found.add(it));
-  return found;
-}
-
 /** A hook: the open changes that write the namespace, or an entry that it inherits. */
 export function useChangesOf(namespace: string): Change[] {
-  const ancestors = ancestorsOf(namespace);
+  const open = allOpen.use();
   // Of many heirs, the node names only some.
-  return allOpen
-    .use()
-    .filter(({ diff }) =>
-      diff.some(
-        (it) =>
-          it.namespace === namespace ||
-          it.reaches?.includes(namespace) ||
-          (it.reachesOthers && ancestors.has(it.namespace)),
-      ),
-    );
+  const wide = new Set(open.flatMap(({ diff }) => diff.filter((it) => it.reachesOthers).map((it) => it.namespace)));
+  const sources = [namespace, ...[...wide].filter((it) => heirsOf(it).includes(namespace))];
+  return open.filter(({ diff }) =>
+    diff.some((it) => sources.includes(it.namespace) || it.reaches?.includes(namespace)),
+  );
 }
 
 /** Shows nothing for a namespace without open changes and instances. */

@@ -53,7 +53,13 @@ export function Revert(props: StepProps): VNode {
         />
       )}
       {overrides && (
-        <Field required label="Reason for the override" hint="The audit log records it." {...bind("reason")} />
+        <Field
+          autofocus
+          required
+          label="Reason for the override"
+          hint="The audit log records it."
+          {...bind("reason")}
+        />
       )}
       {secrets.length > 0 && (
         <Notice tone="warning">

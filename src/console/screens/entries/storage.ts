@@ -1,5 +1,6 @@
 // Where unsaved edits are kept. All are in memory, and those without secrets also in the session storage.
 
+import { SCOPE } from "../../api/credential";
 import { me } from "../../api/me";
 import type { Edit } from "../../save/edit";
 import { guardTab } from "../../ui/route";
@@ -19,7 +20,7 @@ guardTab(() => [...memory.values()].some(({ edits }) => edits.size > 0));
 
 /** `scope` names a namespace, or its part of a change. */
 function nameOf(scope: string): string {
-  return `confman ${location.pathname} draft ${scope} ${me.get().principal}`;
+  return `${SCOPE}draft ${scope} ${me.get().principal}`;
 }
 
 export function keptIn(scope: string): Kept {

@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { base, pathOf, type Schemas } from "../../api/client";
+import { environmentsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { namespaceProblem, namespaces } from "../../api/namespaces";
 import { Code, Screen, count } from "../../ui/layout";
@@ -61,8 +62,13 @@ function OpenChanges(): VNode | null {
   );
 }
 
+/** A service opens its environments side by side. Another name leads to the first namespace that begins with it. */
+function linkOf(name: string, first: string): string {
+  const ns = environmentsOf(name);
+  return ns.length > 0 ? link("compare", { service: name, ns }) : link("entries", { ns: first });
+}
+
 function TopLevel({ all }: { all: Schemas["Namespace"][] }): VNode {
-  // A name like `shop` may be only the start of others. Its link then leads to the first of them.
   const tops = new Map<string, { first: Schemas["Namespace"]; size: number }>();
   for (const first of all) {
     const [name = ""] = first.path.split("/");
@@ -74,7 +80,7 @@ function TopLevel({ all }: { all: Schemas["Namespace"][] }): VNode {
       <h2>Namespaces</h2>
       <div class="start-namespaces">
         {[...tops].slice(0, NAMESPACES_SHOWN).map(([name, { first, size }]) => (
-          <a class="card" href={link("entries", { ns: first.path })}>
+          <a class="card" href={linkOf(name, first.path)}>
             <h3 class="clip">{size > 1 ? name : first.path}</h3>
             <div class="muted clip">{size > 1 ? count(size, "namespace") : first.description || first.owner}</div>
           </a>
