@@ -154,7 +154,7 @@ export function SaveDialog(props: Props): VNode {
             {proposes ? "Propose change" : `${verb ?? "Save"}${overrides ? " without approvals" : ""}`}
           </Button>
           {proposes && !needsReview && (
-            <Button submit name="start" kind="primary" {...{ whyNot, busy }}>
+            <Button submit name="start" {...{ whyNot, busy }}>
               {terms.publishAt ? "Schedule" : terms.rollout ? "Start rollout" : "Publish now"}
             </Button>
           )}
@@ -162,7 +162,7 @@ export function SaveDialog(props: Props): VNode {
       }
     >
       <Failure error={planning.error} retry={planning.reload} />
-      <Failure error={check.error} retry={planning.reload} />
+      <Failure error={check.error} retry={slugOf(check.error) === "schema-violation" ? undefined : planning.reload} />
       <Failure error={action.error} />
       <Notes tone="danger" notes={problems} />
       <Questions of={planning} />

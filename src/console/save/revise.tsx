@@ -108,7 +108,8 @@ export function Revise(props: Props): VNode {
   const hasFailed = (planning.error ?? check.error ?? shown?.problems[0]) !== undefined;
   const isEmpty = check.data && check.data.ops.length + check.data.keep.length === 0;
   const empty = isEmpty ? "No edit would remain. Reject the change instead." : undefined;
-  const whyNot = hasFailed ? "The check has failed." : (planning.whyNot ?? empty);
+  const unchanged = edits.length === 0 && reason === change.reason ? "Nothing has changed." : undefined;
+  const whyNot = hasFailed ? "The check has failed." : (planning.whyNot ?? empty ?? unchanged);
   return (
     <Dialog
       wide

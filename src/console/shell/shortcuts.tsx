@@ -9,7 +9,6 @@ const KEYS = {
   "Entries and environments": {
     T: "Go to the table",
     F: "Filter",
-    A: "Add an entry",
     "R Ctrl+Enter": "Review the unsaved edits",
   },
   "In a table": {
@@ -18,8 +17,11 @@ const KEYS = {
     E: "Edit the value, type and labels",
     Delete: "Delete the entry",
     U: "Undo the edit",
-    H: "Show the history",
-    M: "Rename, or erase old values",
+  },
+  "In one namespace": {
+    A: "Add an entry",
+    H: "Show the history of the entry",
+    M: "Rename the key, or erase old values",
   },
   "In a value or a dialog": {
     Enter: "Apply a value of one line",

@@ -115,18 +115,21 @@ test("an import proposes secrets, and warns, row by row", async () => {
 });
 
 test("two edits of different lines are both kept", async () => {
-  await cluster.set("merge", { apart: "a\nb\nc\n", same: "a\nb\nc\n" });
+  await cluster.set("merge", { old: "1", apart: "a\nb\nc\n", same: "a\nb\nc\n" });
   const page = await cluster.open("entries?ns=merge");
   for (const key of ["apart", "same"]) {
     await cell(page, key).click();
     await retype(field(page, "Value"), "mine\nb\nc\n");
     await page.keyboard.press("ControlOrMeta+Enter");
   }
-  await cluster.set("merge", { apart: "a\ntheirs\nc\n", same: "theirs\nb\nc\nd\n" });
-  await shows(page, "Merged with somebody else's edit: apart.");
+  await click(page, "More for old", "Rename…");
+  await field(page, "New key").fill("new");
+  await click(page, "Rename");
+  await cluster.set("merge", { old: "2", apart: "a\ntheirs\nc\n", same: "theirs\nb\nc\nd\n" });
+  await shows(page, "Merged with somebody else's edit: apart, new.");
   await click(page, "Keep mine", "Review", "Save");
   await closed(page);
-  assert.deepEqual(await stored("merge"), { apart: "mine\ntheirs\nc\n", same: "mine\nb\nc\nd\n" });
+  assert.deepEqual(await stored("merge"), { new: "2", apart: "mine\ntheirs\nc\n", same: "mine\nb\nc\nd\n" });
 });
 
 test("the author edits a draft in the table, and all else of it remains", async () => {
@@ -165,6 +168,11 @@ test("the author edits a draft in the table, and all else of it remains", async 
   for (const name of ["reason", "stale", ...Object.keys(terms)]) assert.deepEqual(edited[name], old[name]);
   const values = Object.fromEntries(edited.diff.map(({ key, proposed }) => [key, proposed.value ?? proposed.secret]));
   assert.deepEqual(values, { timeout: "60", token: true, other: "1", late: "1" });
+
+  await page.goBack();
+  await click(page, "Undo the edit of token", "Review", "Update change");
+  await page.waitForURL(/changes\?id=/);
+  assert.equal((await cluster.api(`GET ${path}`)).diff.length, 3);
 });
 
 test("any save can be scheduled or confirmed, schemas are checked first, and an admin can override", async () => {
@@ -246,7 +254,10 @@ test("a few keys lead from a search hit to the review", async () => {
     for (const key of keys) await page.keyboard.press(key);
   };
   await shows(page, "200 entries");
-  await press("?");
+  await cell(page, "k100").click();
+  await page.getByLabel("Filter", { exact: true }).click();
+  await focused(page, "input");
+  await press("Tab", "?");
   await shows(page.getByRole("dialog"), "Review the unsaved edits");
   await press("Escape", "/", ..."k200", "Enter");
   await focused(page, "tr.selected .entries-value");

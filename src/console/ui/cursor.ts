@@ -14,6 +14,7 @@ export interface Cursor {
 
 interface Handlers {
   onKeyDown?: (event: KeyboardEvent) => void;
+  onBlurCapture?: (event: FocusEvent) => void;
   onFocusIn?: (event: FocusEvent) => void;
 }
 
@@ -60,6 +61,9 @@ export function useCursor(
     const cell = state.focused.closest("td");
     if (cell) setPlace({ row: indexOf(cell.parentElement), column: cell.cellIndex });
   };
+  const onBlurCapture = (event: FocusEvent): void => {
+    if (event.relatedTarget) state.focused = undefined;
+  };
   const onKeyDown = (event: KeyboardEvent): void => {
     const [{ key }, target] = [event, event.target as HTMLElement];
     const isTyping = target.matches("textarea") && key !== "ArrowUp" && key !== "ArrowDown";
@@ -76,5 +80,5 @@ export function useCursor(
     } else return;
     event.preventDefault();
   };
-  return { onFocusIn, onKeyDown };
+  return { onFocusIn, onBlurCapture, onKeyDown };
 }

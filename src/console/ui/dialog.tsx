@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
-import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Button } from "./controls";
 import { useLeaveGuard } from "./route";
 
@@ -31,6 +31,8 @@ export function Dialog({ title, children, actions, onClose, onSubmit, hasEdits =
     // This returns the focus.
     return () => dialog?.close();
   }, []);
+  // The keys of the dialog keep working after the focused button has gone.
+  useEffect(() => void (document.activeElement === document.body && element.current?.focus()));
   const close = (): void => {
     if (onClose && (!hasEdits || confirm("Discard what you have typed?"))) onClose();
   };

@@ -34,13 +34,13 @@ function partsOf(text: string, others: (string | undefined)[]): string[] {
 export function Excerpt({ text, others }: { text: string; others: (string | undefined)[] }): VNode {
   const parts = partsOf(text, others);
   const tail = parts.pop() ?? "";
-  // The parts shrink one after the other, from the first.
+  // The parts shrink one after the other, from the first. They leave 40% to the last one.
   let needed = parts.join("").length + Math.min(tail.length, TAIL_MIN) + 0.5;
   const shrunk = parts.map((part, at) => {
     const [least, rest] = [at === 0 ? HEAD_MIN : MIDDLE_MIN, needed - part.length];
     needed = rest + Math.min(least, part.length);
     return (
-      <span class="excerpt" style={{ maxWidth: `max(${least + 0.1}ch, 100% - ${rest}ch)` }}>
+      <span class="excerpt" style={{ maxWidth: `max(min(${least + 0.1}ch, ${60 / parts.length}%), 100% - ${rest}ch)` }}>
         {part}
       </span>
     );

@@ -4,7 +4,6 @@ import type { VNode } from "preact";
 import { lacks } from "../../api/me";
 import type { Rules } from "../../api/policies";
 import { Button } from "../../ui/controls";
-import { Icon } from "../../ui/icon";
 import { Badge, count } from "../../ui/layout";
 import { link, route } from "../../ui/route";
 import { toast } from "../../ui/toast";
@@ -20,9 +19,11 @@ export interface Environment {
   entries: EntryMap;
   drafts: Drafts;
   rules: Rules;
+  /** Whether others in the matrix inherit from it. */
+  isParent?: boolean;
 }
 
-export function Heading({ namespace, rules: { approvals } }: Environment): VNode {
+export function Heading({ namespace, rules: { approvals }, onAdd }: Environment & { onAdd: () => void }): VNode {
   const [prefix, whyNot] = [`${route.get().params.get("service") ?? ""}/`, lacks("writer", namespace)];
   return (
     <div class="compare-cell">
@@ -34,11 +35,13 @@ export function Heading({ namespace, rules: { approvals } }: Environment): VNode
           reviewed
         </Badge>
       )}
-      {whyNot && (
-        <span role="img" aria-label="Read only" title={whyNot}>
-          <Icon name="lock" />
-        </span>
-      )}
+      <Button
+        kind="quiet"
+        icon={whyNot ? "lock" : "add"}
+        label={`Add an entry to ${namespace}`}
+        whyNot={whyNot}
+        onClick={onAdd}
+      />
     </div>
   );
 }
@@ -60,11 +63,11 @@ export function Cell({ of, row: { key, entries, reference }, ...editing }: Props
     return (
       <button
         type="button"
-        class="entries-value problem"
+        class="entries-value"
         title={whyNot ?? `Add ${key} to ${namespace}`}
         onClick={() => (whyNot ? toast(whyNot) : editing.onOpen({ start }))}
       >
-        <em>missing</em>
+        {of.isParent ? <em class="muted">not set</em> : <em class="problem">missing</em>}
       </button>
     );
   }

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Schemas } from "../../api/client";
+import { heirsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { namespaces } from "../../api/namespaces";
 import { rulesIn } from "../../api/policies";
@@ -34,18 +35,29 @@ interface Props {
 
 /** Keys by namespaces. The unsaved edits are those of the namespaces' own screens. */
 export function Matrix({ names, lists, policies, reload }: Props): VNode {
+  // Of two namespaces, each is compared with the other.
+  const areParents = useMemo(
+    () => names.map((name) => names.length > 2 && heirsOf(name).some((it) => names.includes(it))),
+    [lists, namespaces.use()],
+  );
   const environments = useMemo(
     () =>
       lists.map((entries, at): Environment => {
         const namespace = names[at] ?? "";
-        return { namespace, entries, drafts: draftsOf(namespace), rules: rulesIn(policies ?? [], namespace) };
+        return {
+          namespace,
+          entries,
+          isParent: areParents[at],
+          drafts: draftsOf(namespace),
+          rules: rulesIn(policies ?? [], namespace),
+        };
       }),
-    [lists, policies, version.use()],
+    [areParents, policies, version.use()],
   );
   const added = environments.flatMap(({ drafts, entries }) =>
     [...drafts.all.keys()].filter((key) => !entries.has(key)),
   );
-  const rows = useMemo(() => rowsOf(lists, added), [lists, added.join("\n")]);
+  const rows = useMemo(() => rowsOf(lists, areParents, added), [areParents, added.join("\n")]);
   const [editing, setEditing] = useState<string>();
   const [opening, setOpening] = useState<Opening & { namespace: string }>();
   const [proposed, setProposed] = useState<string>();
@@ -127,12 +139,22 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
         </a>
       ),
     },
-    ...environments.map((of) => ({ title: <Heading {...of} />, cell: (row: Row) => cell(of, row) })),
+    ...environments.map((of) => ({
+      title: <Heading {...of} onAdd={() => setOpening({ namespace: of.namespace })} />,
+      cell: (row: Row) => cell(of, row),
+    })),
     {
       title: "Difference",
       width: "88px",
       optional: true,
-      cell: ({ marks: [mark] }) => (mark ? <Badge tone={TONES[mark]}>{mark}</Badge> : <span class="muted">same</span>),
+      cell: ({ key, marks: [mark] }) =>
+        environments.some(({ drafts }) => drafts.all.has(key)) ? (
+          <Badge tone="accent">edited</Badge>
+        ) : mark ? (
+          <Badge tone={TONES[mark]}>{mark}</Badge>
+        ) : (
+          <span class="muted">same</span>
+        ),
     },
   ];
   const choice = (name: string, value: string, among: string[]) => ({
@@ -183,10 +205,8 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
           <a href={link("changes", { id: proposed })}>Open the change</a>
         </Notice>
       )}
-      {shown.length === 0 ? (
-        <Empty
-          title={rows.length === 0 ? "These namespaces have no entries" : filter ? "No key matches" : "No differences"}
-        />
+      {shown.length === 0 && rows.length > 0 ? (
+        <Empty title={filter ? "No key matches" : "No differences"} />
       ) : (
         <div class="compare-matrix" style={{ "--columns": names.length }}>
           <Table
@@ -199,7 +219,9 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
           />
         </div>
       )}
-      {rows.length > 0 && (
+      {rows.length === 0 ? (
+        <Empty title="These namespaces have no entries" />
+      ) : (
         <p class="muted" role="status">
           {shown.length < rows.length && `${shown.length.toLocaleString("en")} of `}
           {count(rows.length, "key")}

@@ -36,15 +36,15 @@ export async function loadColumns(names: string[], signal: AbortSignal): Promise
   return lists.map((list) => new Map(list.map((entry) => [entry.key, entry])));
 }
 
-/** `added` has the keys that exist only in unsaved edits. */
-export function rowsOf(columns: EntryMap[], added: string[]): Row[] {
+/** `added` has the keys that exist only in unsaved edits. A parent of the others misses no key. */
+export function rowsOf(columns: EntryMap[], areParents: boolean[], added: string[]): Row[] {
   const keys = new Set([...columns.flatMap((column) => [...column.keys()]), ...added]);
   return [...keys].sort().map((key) => {
     const entries = columns.map((column) => column.get(key));
     const present = entries.filter((entry) => entry !== undefined);
     const reference = present.find((entry) => !entry.secret);
     const marks: Row["marks"] = [];
-    if (present.length < columns.length) marks.push("missing");
+    if (entries.some((entry, at) => !entry && !areParents[at])) marks.push("missing");
     if (present.some((entry) => entry !== reference && difference(reference, entry))) marks.push("different");
     else if (present.length > 1 && present.some((entry) => entry.secret)) marks.push("unknown");
     return { key, entries, reference, marks };

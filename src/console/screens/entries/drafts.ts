@@ -87,8 +87,11 @@ export function reconcile(drafts: Drafts, entries: EntryMap): void {
     const theirs = own(entries.get(key));
     if (!isOutdated(before, theirs)) return [];
     if (isSame(theirs, after)) return { key };
-    const { result, isClean } = merge(before, after, theirs);
-    return isClean ? { ...edit, before: theirs, after: result, isMerged: true } : [];
+    // Their edit of a renamed key goes to the new one.
+    const renamed = drafts.all.get(edit.renamedTo ?? "");
+    const { result, isClean } = merge(before, renamed?.after ?? after, theirs);
+    const rebased = { ...edit, before: theirs };
+    return isClean ? [rebased, { ...(renamed ?? rebased), after: result, isMerged: true }] : [];
   });
   if (edits.length > 0) drafts.put(edits);
 }

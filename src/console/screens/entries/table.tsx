@@ -47,7 +47,6 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
   const jump = useMemo(() => (index < 0 ? undefined : { row: index }), [params, index < 0]);
   const hasLongKeys = all.some(({ key }) => key.length > 26);
   const whyNot = lacks("writer", namespace);
-  const hasLabels = all.some(({ content }) => content.labels && labelsText(content));
   const hasInherited = all.some(({ entry }) => entry?.from);
 
   const name = ({ key }: Row, at: number): VNode => (
@@ -56,13 +55,18 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
     </code>
   );
   const value = (row: Row, at: number): VNode => (
-    <ValueCell
-      {...{ namespace, row, drafts }}
-      others={around(rows, at, 3).map(({ content }) => (content.secret ? undefined : content.value))}
-      isEditing={row.key === editing}
-      onEditing={(isEditing) => setEditing((old) => (isEditing ? row.key : old === row.key ? undefined : old))}
-      onOpen={(entry) => onOpen({ entry })}
-    />
+    <div class="entries-line">
+      <div class="grow">
+        <ValueCell
+          {...{ namespace, row, drafts }}
+          others={around(rows, at, 3).map(({ content }) => (content.secret ? undefined : content.value))}
+          isEditing={row.key === editing}
+          onEditing={(isEditing) => setEditing((old) => (isEditing ? row.key : old === row.key ? undefined : old))}
+          onOpen={(entry) => onOpen({ entry })}
+        />
+      </div>
+      {row.key !== editing && labelsText(row.content) && labels(row)}
+    </div>
   );
   const actions = (row: Row): VNode => {
     const { key, entry, draft } = row;
@@ -115,12 +119,15 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
     );
   };
   const columns: Column<Row>[] = [
-    { title: "Key", width: `var(--key, ${hasLongKeys ? 27 : 19}%)`, cell: name },
+    { title: "Key", width: `var(--key, ${hasLongKeys ? 29 : 22}%)`, cell: name },
     { title: "Value", cell: value },
     { title: "Type", width: "76px", optional: true, cell: ({ content }) => <span class="muted">{content.type}</span> },
-    ...(hasLabels ? [{ title: "Labels", width: "11%", optional: true, cell: labels }] : []),
-    ...(hasInherited ? [{ title: "From", width: "10%", optional: true, cell: origin }] : []),
-    { title: "Author", width: "8%", optional: true, cell: author },
+    {
+      title: hasInherited ? "Parent or author" : "Author",
+      width: "13%",
+      optional: true,
+      cell: (row) => origin(row) ?? author(row),
+    },
     { title: "Changed", width: "92px", optional: true, cell: age },
     { title: "", width: "var(--actions, 120px)", cell: actions },
   ];
@@ -138,7 +145,7 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
 
 function labels({ content }: Row): VNode {
   return (
-    <span class="muted" title={labelsText(content)}>
+    <span class="entries-labels badge clip optional" title={labelsText(content)}>
       {labelsText(content)}
     </span>
   );

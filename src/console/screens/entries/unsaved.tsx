@@ -74,7 +74,7 @@ export function Unsaved(props: Props): VNode {
   return (
     <>
       {!isCovered && !isReviewing && conflicts.length > 0 && <Conflicts edits={conflicts} {...{ entries, drafts }} />}
-      {edits.length > 0 && (
+      {(edits.length > 0 || change) && (
         <div class="entries-bar row" role="region" aria-label={`Unsaved edits${where}`}>
           <div class="save-say">
             <strong>{count(edits.length, "unsaved edit") + where}</strong>
@@ -85,7 +85,10 @@ export function Unsaved(props: Props): VNode {
               {!drafts.areStored && "A reload would lose secrets and very large edits."}
             </span>
           </div>
-          <Button onClick={() => confirm(`Discard ${count(edits.length, "edit")}?`) && drafts.clear()}>
+          <Button
+            whyNot={edits.length > 0 ? undefined : "Nothing is edited."}
+            onClick={() => confirm(`Discard ${count(edits.length, "edit")}?`) && drafts.clear()}
+          >
             Discard all
           </Button>
           <Button

@@ -149,7 +149,7 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
         <p class="muted">Remove a key, with its type and labels, to delete its entry. Comments are not saved.</p>
       ) : (
         <div class="row">
-          <p class="grow muted">Nested keys are joined with dots. Nothing is deleted.</p>
+          <p class="save-say muted">Nested keys are joined with dots. Nothing is deleted.</p>
           <Checkbox label="Store all as secrets" checked={asSecrets} onInput={setAsSecrets} />
           <Field compact label="Format" options={[automatic, ...FORMATS]} value={format} onInput={setFormat} />
         </div>
