@@ -20,6 +20,11 @@ interface Props extends Settings {
 
 const PROBLEMS_SHOWN = 5;
 
+/** Focuses the editor in the form of this field. */
+export function focusEditor({ form }: HTMLInputElement): void {
+  form?.querySelector(".editor")?.shadowRoot?.querySelector<HTMLElement>("[role=textbox]")?.focus();
+}
+
 /** An editor that marks errors in place, and keeps the line ends of the value. */
 export function Editor(props: Props): VNode {
   const { value, language, schemas = [], problems = [] } = props;

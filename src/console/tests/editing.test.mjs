@@ -64,7 +64,7 @@ test("typed and pasted values are stored as they were meant, or the review asks"
   await cell(page, "lines").click();
   await page.keyboard.insertText("a\nb\nc");
   await click(page, "Apply", "Add entry");
-  await field(page, "Key").fill(" new ");
+  await page.keyboard.type(" new \n1");
   await field(page, "Labels").fill("team:a, promote:never");
   await shows(page, "Give it a line of its own");
   await field(page, "Labels").fill("promote: never \n team : a");
@@ -87,7 +87,7 @@ test("typed and pasted values are stored as they were meant, or the review asks"
     crlf,
     host: "db",
     lines: "a\nb\nc",
-    new: "",
+    new: "1",
     pin: "hush-typed",
     port: "80",
     token: "hush-pasted",

@@ -30,7 +30,7 @@ function partsOf(text: string, others: (string | undefined)[]): string[] {
   );
 }
 
-/** It needs a block with a monospaced font and `clip`. */
+/** It needs a block with a monospaced font and `clip`. A block of two lines sets `--room`. */
 export function Excerpt({ text, others }: { text: string; others: (string | undefined)[] }): VNode {
   const parts = partsOf(text, others);
   const tail = parts.pop() ?? "";
@@ -40,7 +40,12 @@ export function Excerpt({ text, others }: { text: string; others: (string | unde
     const [least, rest] = [at === 0 ? HEAD_MIN : MIDDLE_MIN, needed - part.length];
     needed = rest + Math.min(least, part.length);
     return (
-      <span class="excerpt" style={{ maxWidth: `max(min(${least + 0.1}ch, ${60 / parts.length}%), 100% - ${rest}ch)` }}>
+      <span
+        class="excerpt"
+        style={{
+          maxWidth: `min(100%, max(min(${least + 0.1}ch, var(--room, 100%) * ${0.6 / parts.length}), var(--room, 100%) - ${rest}ch))`,
+        }}
+      >
         {part}
       </span>
     );

@@ -4,7 +4,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
-import { Editor } from "../../editor/editor";
+import { Editor, focusEditor } from "../../editor/editor";
 import { type Content, keepingPlace, own } from "../../save/edit";
 import { merge } from "../../save/merge";
 import { straysIn } from "../../save/strays";
@@ -81,6 +81,13 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
     drafts.drop([key]);
     onClose();
   };
+  // Enter after a key would add an empty entry.
+  const leaveKey = (event: KeyboardEvent): void => {
+    if (event.key !== "Enter" || event.isComposing || value !== "" || !(event.target instanceof HTMLInputElement))
+      return;
+    event.preventDefault();
+    focusEditor(event.target);
+  };
   const editor = (
     <Editor
       label="Value"
@@ -127,7 +134,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
       {merged?.isClean === false && (
         <Conflict name={key} theirs={own(current)} mine={merged.result} onKeep={keep} onTake={take} />
       )}
-      <div class="entries-fields">
+      <div class="entries-fields" onKeyDown={leaveKey}>
         {!row && (
           <Field label="Key" {...bind("key")} autofocus={!start} problem={key === "" ? undefined : nameProblem} />
         )}
