@@ -23,6 +23,7 @@ const FORMATS = {
   properties: [".properties", "properties"],
 } as const;
 type Format = keyof typeof FORMATS;
+type Option = "effective" | "nested" | "reveal";
 
 /** As `confman export` prints them. */
 async function linesOf(entries: Entry[]): Promise<string> {
@@ -49,7 +50,12 @@ export function Export({
   entries: EntryMap;
   onClose: () => void;
 }): VNode {
-  const { values, set } = useForm({ format: "entries" as Format, effective: false, nested: false, reveal: false });
+  const { values, set } = useForm<{ format: Format } & Record<Option, boolean>>({
+    format: "entries",
+    effective: false,
+    nested: false,
+    reveal: false,
+  });
   const { format, effective } = values;
   const all = [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const chosen = effective ? all : all.filter(own);
@@ -71,7 +77,7 @@ export function Export({
     download(`${namespace.replaceAll("/", "-")}.${FORMATS[format][1]}`, await textOf());
     onClose();
   };
-  const option = (label: string, name: "effective" | "nested" | "reveal"): VNode => (
+  const option = (label: string, name: Option): VNode => (
     <Checkbox label={label} checked={values[name]} onInput={(checked) => set({ [name]: checked })} />
   );
   return (
