@@ -200,7 +200,7 @@ test("the node filters the audit log, and verifies its chain once", async () => 
     ["Until", "2020-01-01T00:00"],
   ]) {
     await page.getByLabel(label).fill(text);
-    await hasCount(rows, 0);
+    await page.getByText("0 matching events in all.").waitFor();
     await page.getByLabel(label).fill("");
     await hasCount(rows, 2);
   }

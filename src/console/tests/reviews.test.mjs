@@ -100,6 +100,9 @@ test("10,000 keys are compared, and a promotion under a policy is a change", asy
   await button(page, "Propose change").click();
   await see(page, "0 of 1 approval");
   assert.deepEqual(await keysOf("many/b"), ["k0"]);
+  // The node needs several requests to search back to the first key.
+  await page.evaluate(() => (location.hash = "#/audit?ns=many/a&key=k0"));
+  await see(page, "1 matching event in all.");
 });
 
 test("a change is reviewed on a phone with a wrong clock", async () => {
@@ -153,7 +156,6 @@ test("a change is reviewed on a phone with a wrong clock", async () => {
 });
 
 test("the author makes it 60, and the reviewer sees what changed since the comment", async () => {
-  await cluster.set("pay/web", { timeout: "30" });
   const body = draft("Slow bank", "pay/web", "timeout", "90");
   body.ops.push({ set: { namespace: "pay/api", key: "retries", value: "3" } });
   const { id } = await cluster.api("POST changes", body, alice);

@@ -26,7 +26,7 @@ export function Screen({ title, subtitle, actions, tabs, children }: ScreenProps
             <h1>{title}</h1>
             {subtitle && <p class="muted">{subtitle}</p>}
           </div>
-          {actions}
+          {actions && <div class="row">{actions}</div>}
         </div>
         {tabs}
       </header>

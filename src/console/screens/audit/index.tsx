@@ -38,7 +38,7 @@ const COLUMNS: Column<AuditEvent>[] = [
     cell: ({ action }) => <Badge tone={toneOf(action)}>{action}</Badge>,
   },
   { title: "Namespace", width: "13%", optional: true, cell: ({ namespace }) => namespace },
-  { title: "Key", width: "17%", cell: ({ key }) => <code>{key}</code> },
+  { title: "Key", cell: ({ key }) => <code>{key}</code> },
   {
     title: "Detail",
     optional: true,
