@@ -5,7 +5,7 @@ import { namespaceProblem } from "../../api/namespaces";
 import { NamespaceField } from "../../ui/controls";
 import { Empty, Screen, Tabs } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
-import { go, link, linkWith, route } from "../../ui/route";
+import { go, linkWith, route } from "../../ui/route";
 import { Items } from "./items";
 import type { Change } from "./steps";
 import { openChanges, waitingForMe } from "./waiting";
