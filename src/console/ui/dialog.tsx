@@ -1,5 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
-import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Button } from "./controls";
 import { useLeaveGuard } from "./route";
 
@@ -9,11 +9,16 @@ interface Props {
   /** The buttons. The last one is the main action. */
   actions?: ComponentChildren;
   onClose?: () => void;
-  /** Runs for Enter in a field, and for a button with `submit`. */
-  onSubmit?: () => void;
+  /** Runs for Enter in a field, and for a button with `submit`. It gets the `name` of that button. */
+  onSubmit?: (button?: string | null) => void;
   /** Whether closing would lose what was typed. If so, it asks first. */
   hasEdits?: boolean;
   wide?: boolean;
+}
+
+/** Presses the main button of the dialog, which may refuse and say why. */
+export function submitAround(element: Element | null): void {
+  element?.closest("dialog")?.querySelector<HTMLElement>("[type=submit]")?.click();
 }
 
 /** A modal dialog, which is open while it is rendered. */
@@ -26,6 +31,8 @@ export function Dialog({ title, children, actions, onClose, onSubmit, hasEdits =
     // This returns the focus.
     return () => dialog?.close();
   }, []);
+  // The keys of the dialog keep working after the focused button has gone.
+  useEffect(() => void (document.activeElement === document.body && element.current?.focus()));
   const close = (): void => {
     if (onClose && (!hasEdits || confirm("Discard what you have typed?"))) onClose();
   };
@@ -34,15 +41,23 @@ export function Dialog({ title, children, actions, onClose, onSubmit, hasEdits =
     event.stopPropagation();
     action?.();
   };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.defaultPrevented || event.isComposing) return;
+    if (event.key === "Escape") instead(close)(event);
+    if (event.key !== "Enter") return;
+    // A key that is held down must not confirm the dialog that it has opened.
+    if (event.repeat && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault();
+    else if (event.ctrlKey || event.metaKey) instead(() => submitAround(event.target as Element))(event);
+  };
   return (
     <dialog
       ref={element}
       class={wide ? "wide" : undefined}
       aria-labelledby={id}
-      onKeyDown={(event) => event.key === "Escape" && !event.defaultPrevented && instead(close)(event)}
+      onKeyDown={onKeyDown}
       onCancel={(event) => event.target === element.current && instead(close)(event)}
     >
-      <form onSubmit={instead(onSubmit)}>
+      <form onSubmit={(event) => instead(() => onSubmit?.(event.submitter?.getAttribute("name")))(event)}>
         <header class="row">
           <h2 id={id} class="grow">
             {title}
