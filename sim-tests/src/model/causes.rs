@@ -32,13 +32,17 @@ impl Model {
         let is_earlier = |it: &&Change| shown.has(it.stamp.at) || !it.stamp.asked.is_zero() && it.stamp.asked <= at;
         let mut all = Vec::from_iter(self.state.by_time.iter().map(|n| &self.state.changes[*n]).filter(is_earlier));
         let (op, namespaces) = (&request.op, self.namespaces_of(request, &all));
-        let keys = Vec::from_iter(op.names().into_iter().map(|(_, key)| key));
+        let mut keys = Vec::from_iter(op.names().into_iter().map(|(_, key)| key.as_str()));
+        if let Op::Write(Write::Step(id, _)) | Op::Read(Read::Resource(Id::Change(id))) = op {
+            let diff = self.state.latest(&Id::Change(id.clone())).and_then(|change| change["diff"].as_array());
+            keys.extend(diff.into_iter().flatten().map(|item| text(&item["key"])));
+        }
         let is_wide = op.is_write() || op.spans_groups();
         let words = BTreeSet::from_iter(difference.split(|c: char| c != ':' && !c.is_ascii_digit()));
         let is_named = |change: &Change| words.contains(&*change.stamp.at.to_string());
         all.retain(|change| match (&change.id, op) {
             _ if is_named(change) => true,
-            (Id::Entry((of, key)), _) => namespaces.contains(&**of) && (keys.is_empty() || keys.contains(&key)),
+            (Id::Entry((of, key)), _) => namespaces.contains(&**of) && (keys.is_empty() || keys.contains(&&**key)),
             (Id::Namespace(path), _) => namespaces.contains(&**path),
             (Id::Quota(path) | Id::Policy(path), _) if is_wide || matches!(op, Op::Read(Read::Quota(_))) => {
                 namespaces.iter().any(|it| is_within(it, path))
@@ -52,7 +56,8 @@ impl Model {
         // Entries change most often, so they get the places that the rarer writes leave.
         let is_recent = |n: &usize| all[*n..].iter().filter(|later| later.id == all[*n].id).nth(2).is_none();
         let is_implied = |n: &usize| {
-            matches!(all[*n].id, Id::Namespace(_)) && all.get(n + 1).is_some_and(|it| it.stamp.at == all[*n].stamp.at)
+            matches!(all[*n].id, Id::Namespace(_) | Id::Change(_))
+                && all.get(n + 1).is_some_and(|it| it.stamp.at == all[*n].stamp.at)
         };
         let (mut entries, others): (Vec<_>, Vec<_>) = (0..all.len())
             .rev()

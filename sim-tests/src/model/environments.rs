@@ -146,7 +146,13 @@ impl Writing<'_> {
         let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
         let is_sealed = match self.stamp.is_dry_run {
             true => is_over_secret,
-            false => was_secret && self.logs.entry(self.stamp.at).is_some_and(|it| it.sealed.contains(name)),
+            false => {
+                was_secret
+                    && self
+                        .logs
+                        .entry(self.stamp.at)
+                        .is_some_and(|it| it.sealed.contains(name) || is_over_secret && it.restored.contains(name))
+            }
         };
         match content.secret {
             Some(false) if is_over_secret || is_sealed => Err(Expected::problem(409, "secret-conflict")),

@@ -22,6 +22,8 @@ pub struct Logged {
     pub checked: Option<Box<Checked>>,
     /// The entries whose values a node has encrypted.
     pub sealed: Vec<Name>,
+    /// The same for stored values. Those stay plain unless they replace a secret.
+    pub restored: Vec<Name>,
     /// The first content of a transaction, without its value. For a write of Consul, a node has chosen it.
     pub form: Option<Box<Content>>,
     /// The node of a publishing has found no instance.

@@ -96,7 +96,7 @@ pub const KINDS: &[Kind] = &[
         }
         let [since, until] = [4, 2].map(|n| d.recent(&d.memory.times).filter(|_| d.one_in(n)));
         let filters =
-            [("actor", "Client"), ("key", "K1"), ("action", "config"), ("action", "config.set"), ("override", "true")];
+            [("actor", "KEY"), ("key", "K1"), ("action", "config"), ("action", "config.set"), ("override", "true")];
         let (name, value) = d.pick(&filters);
         plain.asking(name, d.one_in(2).then_some(value)).asking("since", since).asking("until", until)
     }),

@@ -52,7 +52,8 @@ pub fn logged(payload: &[u8]) -> Logged {
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
-    let sealed = contents.map(|(of, key, _)| name(of, key)).chain(restored.map(|(of, key)| name(of, key))).collect();
+    let sealed = contents.map(|(of, key, _)| name(of, key)).collect();
+    let restored = restored.map(|(of, key)| name(of, key)).collect();
     let is_txn = matches!(write.op, Op::Txn(_));
     let form = write.op.contents_mut().first().filter(|_| is_txn).map(|(.., it)| {
         let (value_type, labels) =
@@ -90,5 +91,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, does, checked, sealed, form, lacks_instances }
+    Logged { stamp, does, checked, sealed, restored, form, lacks_instances }
 }

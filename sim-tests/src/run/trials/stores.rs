@@ -64,7 +64,14 @@ impl Trial<'_> {
         let range = config::range(group, &Namespace::parse("unreadable").expect("it is valid"), "", None);
         self.restart_follower(|| world.shelf(self.follower).damage_row(&range));
         world.disk(self.follower).hurt(world.incarnation(self.follower));
-        write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await;
+        // The follower may have led the group of the row.
+        let until = elapsed() + CHECKED_WITHIN;
+        let is_done = async || {
+            write.send(self.cluster, PLACE, self.leader, ADMIN_KEY).await.is_some_and(|it| it.status.is_success())
+        };
+        while !is_done().await && elapsed() < until {
+            sleep(LOOK_EVERY).await;
+        }
     }
 
     /// A row of the follower changes unnoticed. The node must find out, and its next start must rebuild the state.
