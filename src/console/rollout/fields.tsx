@@ -5,23 +5,34 @@ import { Field, type Form, useForm } from "../ui/controls";
 import { parseStages, type Rollout, stagesText } from "./syntax";
 import { Track } from "./track";
 
-interface RolloutForm extends Pick<Form<Record<"stages" | "principals", string>>, "bind"> {
+type Texts = Record<"stages" | "principals", string>;
+type Typed = Pick<Form<Texts>, "values" | "bind">;
+
+interface RolloutForm extends Pick<Typed, "bind"> {
+  principals?: string[];
   /** Missing without stages. */
   rollout?: Rollout;
   problem?: string;
   isEdited: boolean;
 }
 
-/** A hook. The members of `old` that were not edited stay as they are: a label or principal can contain a comma. */
+export function rolloutTexts(old?: Rollout | null): Texts {
+  return { stages: stagesText(old?.stages), principals: old?.principals?.join(", ") ?? "" };
+}
+
 export function useRolloutForm(old?: Rollout): RolloutForm {
-  const initial = { stages: stagesText(old?.stages), principals: old?.principals?.join(", ") ?? "" };
-  const { values, bind } = useForm(initial);
+  return rolloutIn(useForm(rolloutTexts(old)), old);
+}
+
+/** The members of `old` that were not edited stay as they are: a label or principal can contain a comma. */
+export function rolloutIn({ values, bind }: Typed, old?: Rollout | null): RolloutForm {
+  const initial = rolloutTexts(old);
   const parsed = values.stages === initial.stages ? undefined : parseStages(values.stages);
   const named = values.principals === initial.principals ? undefined : values.principals.split(",");
   const stages = parsed?.stages ?? old?.stages ?? [];
   const principals = named?.map((name) => name.trim()).filter(Boolean) ?? old?.principals;
   const rollout = stages.length > 0 ? { ...old, stages, principals } : undefined;
-  return { bind, rollout, problem: parsed?.problem, isEdited: Boolean(parsed ?? named) };
+  return { bind, rollout, principals, problem: parsed?.problem, isEdited: Boolean(parsed ?? named) };
 }
 
 export function RolloutFields({ of, autofocus }: { of: RolloutForm; autofocus?: boolean }): VNode {

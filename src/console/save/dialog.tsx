@@ -10,13 +10,14 @@ import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
 import { Failure, Loading, messageOf, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
+import { forgetUnsent, useUnsent } from "../ui/unsent";
 import { checkChange, checkOverride, checkWrites, slugOf, TXN_QUERY } from "./check";
 import { type Edit, own } from "./edit";
 import { Notes, Skipped } from "./notes";
 import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
-import { useTerms } from "./terms";
+import { NO_TERMS, termsIn } from "./terms";
 
 export interface Saved {
   /** The id of a change, if the edits were proposed. */
@@ -28,6 +29,7 @@ export interface Saved {
 }
 
 interface Props {
+  /** Also names the unsent reason and terms, which the next dialog with this title starts with. */
   title: string;
   /** Replaces "Save" on the main button, and marks it as dangerous. */
   verb?: string;
@@ -55,13 +57,13 @@ export function SaveDialog(props: Props): VNode {
   const { title, verb, wanted, choices, edits, options, onClose, onSaved, onConflict } = props;
   const planning = usePlan(wanted, choices, edits);
   const { plan, shown } = planning;
-  const [reason, setReason] = useState("");
+  const form = useUnsent(title, { reason: "", wantsChange: false, ...NO_TERMS });
+  const { reason, wantsChange } = form.values;
   const [needsReview, setNeedsReview] = useState(false);
-  const [wantsChange, setWantsChange] = useState(false);
   const [wantsOverride, setWantsOverride] = useState(false);
   const overrides = needsReview && wantsOverride;
   const proposes = needsReview ? !overrides : wantsChange;
-  const { terms, problem, fields } = useTerms();
+  const { terms, problem, fields } = termsIn(form);
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
@@ -111,6 +113,7 @@ export function SaveDialog(props: Props): VNode {
     else toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
     if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
+    forgetUnsent(title);
     onSaved({ change: change?.id, isStarted, override });
   };
 
@@ -170,7 +173,7 @@ export function SaveDialog(props: Props): VNode {
         <Checkbox
           label="Propose a change: for a review, a schedule, a rollout, or a revert unless confirmed"
           checked={wantsChange}
-          onInput={setWantsChange}
+          onInput={(wantsChange) => form.set({ wantsChange })}
         />
       )}
       {(proposes || overrides) && (
@@ -178,8 +181,7 @@ export function SaveDialog(props: Props): VNode {
           autofocus
           required
           label={overrides ? "Reason for the override" : "Reason"}
-          value={reason}
-          onInput={setReason}
+          {...form.bind("reason")}
           hint={
             overrides
               ? "This takes effect at once. The audit log records why."

@@ -22,9 +22,9 @@ export interface Plan extends Readonly<Schemas["Plan"]> {
 /** The warnings that storing the value as a secret resolves. */
 const OFFERS = ["overrides-secret", "credential"];
 
-/** Without a choice, the override of a secret becomes one, and so does a new credential in a file. */
+/** Without a choice, the override of a secret becomes one, and so does a credential that a file adds. */
 function isSecretByDefault({ before }: Step, { file }: Wanted): boolean {
-  return before?.secret ?? (file !== undefined && !before);
+  return before?.secret ?? (file !== undefined && !own(before));
 }
 
 /** The plan has one namespace. `cleaned` replaces the values of its keys. */

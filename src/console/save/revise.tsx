@@ -11,6 +11,7 @@ import { Dialog } from "../ui/dialog";
 import { count, Notice } from "../ui/layout";
 import { Failure, Loading, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
+import { forgetUnsent, useUnsent } from "../ui/unsent";
 import { checkChange, slugOf } from "./check";
 import type { Saved } from "./dialog";
 import { Diffs } from "./diff";
@@ -68,7 +69,10 @@ export function Revise(props: Props): VNode {
   });
   const planning = usePlan(start.wanted, start.choices, edits);
   const { plan, shown } = planning;
-  const [reason, setReason] = useState(change.reason);
+  // A reason that somebody else has saved since replaces the unsent one.
+  const formName = `${change.id} ${change.reason}`;
+  const form = useUnsent(formName, { reason: change.reason });
+  const { reason } = form.values;
   const action = useAction();
   const check = useLoad(
     async (signal) => {
@@ -95,6 +99,7 @@ export function Revise(props: Props): VNode {
       if (slugOf(error) === "precondition-failed") return onConflict();
       throw error;
     }
+    forgetUnsent(formName);
     toast("Updated the change.");
     onSaved({ change: id });
   };
@@ -132,7 +137,7 @@ export function Revise(props: Props): VNode {
       <Failure error={action.error} />
       <Notes tone="danger" notes={shown?.problems ?? []} />
       <Questions of={planning} />
-      <Field autofocus required label="Reason" value={reason} onInput={setReason} />
+      <Field autofocus required label="Reason" {...form.bind("reason")} />
       {(change.approvals.length > 0 || change.state !== "draft") && <EditWarning change={change} />}
       {!shown && !hasFailed && <Loading />}
       {shown && removed.length > 0 && (

@@ -3,15 +3,18 @@
 import type { VNode } from "preact";
 import type { Schemas } from "../api/client";
 import { clusterNow } from "../api/clock";
-import { RolloutFields, useRolloutForm } from "../rollout/fields";
+import { RolloutFields, rolloutIn, rolloutTexts } from "../rollout/fields";
 import { durationMs } from "../rollout/syntax";
-import { Field, useForm } from "../ui/controls";
+import { Field, type Form } from "../ui/controls";
 
 export type Terms = Pick<Schemas["DraftRequest"], "publishAt" | "confirmWithin" | "rollout">;
 
-/** A hook. The terms are valid unless there is a problem. */
-export function useTerms(): { terms: Terms; problem?: string; fields: VNode } {
-  const [{ values, bind }, stages] = [useForm({ at: "", within: "" }), useRolloutForm()];
+export const NO_TERMS = { at: "", within: "", ...rolloutTexts() };
+type Typed = Pick<Form<typeof NO_TERMS>, "values" | "bind">;
+
+/** The terms are valid unless there is a problem. */
+export function termsIn({ values, bind }: Typed): { terms: Terms; problem?: string; fields: VNode } {
+  const stages = rolloutIn({ values, bind });
   const [at, within] = [Date.parse(values.at), values.within.trim()];
   const badTime = values.at && !(at > clusterNow()) ? "Choose a time in the future." : undefined;
   const badDuration = within && !durationMs(within) ? "Use a number and a unit: 30s, 10m, 1h." : undefined;

@@ -36,6 +36,7 @@ interface Item {
 }
 
 const WORK: Item[] = [
+  { name: "start", title: "Overview", icon: "home", View: Start },
   { name: "changes", title: "Reviews", icon: "review", View: Changes },
   { name: "compare", title: "Compare", icon: "compare", View: Compare },
   { name: "audit", title: "Audit log", icon: "audit", View: Audit },
@@ -64,7 +65,8 @@ export function Logo(): VNode {
 }
 
 export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
-  const { screen, params } = route.use();
+  const { params } = route.use();
+  const screen = route.get().screen || "start";
   const namespace = (OF_NAMESPACE.has(screen) && params.get("ns")) || "";
   const [dialog, setDialog] = useState<"search" | "namespace">();
   const [isMenuOpen, setMenuOpen] = useState(false);
@@ -97,8 +99,7 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
       </a>
     ));
   const item = [...WORK, ...ADMINISTRATION].find(({ name }) => name === screen);
-  const View =
-    (namespace && OF_NAMESPACE.get(screen)) || item?.View || (["", "start"].includes(screen) ? Start : Unknown);
+  const View = (namespace && OF_NAMESPACE.get(screen)) || item?.View || Unknown;
   const close = (): void => setDialog(undefined);
   const { principal, grants } = me.use();
   return (

@@ -265,7 +265,13 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   for (const text of expected) await sees(page, text);
   await page.getByRole("cell", { name: "learner lag 12,000" }).waitFor();
   await inspect(page);
-  await visit(page, "start");
+  // With two Raft groups, a hook has two positions.
+  const hook = (name, revision) => ({ name, position: `1:9,${2 ** 40 + 1}:5`, responses: [{ revision, status: 500 }] });
+  const items = [hook("skipped", "1:9"), hook("stuck", `${2 ** 40 + 1}:6`)];
+  await page.route(/api\/v1\/hooks/, (route) => route.fulfill({ json: { items } }));
+  await page.getByRole("link", { name: "Overview" }).click();
+  await sees(page, "Hook stuck is failing");
+  assert.equal(await page.getByText("Hook skipped").count(), 0);
   await sees(page.getByRole("region", { name: "Health" }), `Damaged store (node 2). ${MARKUP}`);
 });
 

@@ -97,7 +97,8 @@ test("typed and pasted values are stored as they were meant, or the review asks"
 });
 
 test("an import proposes secrets, and warns, row by row", async () => {
-  await cluster.set("rows", { a: "1" });
+  await cluster.set("defaults", { DB_PASSWORD: "none" });
+  await inherit("rows", "defaults");
   const page = await cluster.open("entries?ns=rows");
   await shows(page, "1 entry");
   const buffer = Buffer.from("DB_PASSWORD=k8Zq2\nCSRF_TOKEN=header\nSALT=pepper\nAPI_TOKEN=changeme\nE=a#b\n");
@@ -115,21 +116,27 @@ test("an import proposes secrets, and warns, row by row", async () => {
 });
 
 test("two edits of different lines are both kept", async () => {
-  await cluster.set("merge", { old: "1", apart: "a\nb\nc\n", same: "a\nb\nc\n" });
+  await cluster.set("merge", { pin: secret("1"), old: "1", apart: "a\nb\nc\n", same: "a\nb\nc\n" });
   const page = await cluster.open("entries?ns=merge");
   for (const key of ["apart", "same"]) {
     await cell(page, key).click();
     await retype(field(page, "Value"), "mine\nb\nc\n");
     await page.keyboard.press("ControlOrMeta+Enter");
   }
-  await click(page, "More for old", "Rename…");
-  await field(page, "New key").fill("new");
-  await click(page, "Rename");
+  for (const [from, to] of Object.entries({ old: "new", pin: "code" })) {
+    await click(page, `More for ${from}`, "Rename…");
+    await field(page, "New key").fill(to);
+    await click(page, "Rename");
+    await closed(page);
+  }
+  await cluster.set("merge", { pin: secret("2") });
+  await shows(page, "Your rename to code has the old value");
+  await click(page, "Take theirs");
   await cluster.set("merge", { old: "2", apart: "a\ntheirs\nc\n", same: "theirs\nb\nc\nd\n" });
   await shows(page, "Merged with somebody else's edit: apart, new.");
   await click(page, "Keep mine", "Review", "Save");
   await closed(page);
-  assert.deepEqual(await stored("merge"), { new: "2", apart: "mine\ntheirs\nc\n", same: "mine\nb\nc\nd\n" });
+  assert.deepEqual(await stored("merge"), { pin: "2", new: "2", apart: "mine\ntheirs\nc\n", same: "mine\nb\nc\nd\n" });
 });
 
 test("the author edits a draft in the table, and all else of it remains", async () => {
@@ -149,6 +156,8 @@ test("the author edits a draft in the table, and all else of it remains", async 
   const page = await cluster.open(`entries?ns=draft/a&change=${old.id}`, { key });
   await shows(row(page, "timeout"), "90");
   await type(page, "timeout", "60");
+  await page.getByRole("link", { name: "Back to the change" }).click();
+  await page.getByRole("link", { name: "Edit draft/a unsaved" }).click();
   await cluster.api("PUT config/draft/a/-/token?override=leak", secret("rotated"));
   await click(page, "Undo the edit of extra", "Keep mine", "Review");
   await shows(page, "no longer writes extra");
@@ -170,9 +179,12 @@ test("the author edits a draft in the table, and all else of it remains", async 
   assert.deepEqual(values, { timeout: "60", token: true, other: "1", late: "1" });
 
   await page.goBack();
-  await click(page, "Undo the edit of token", "Review", "Update change");
+  await click(page, "Undo the edit of token", "Review");
+  await field(page, "Reason").fill("No rotation");
+  await click(page, "Back", "Review", "Update change");
   await page.waitForURL(/changes\?id=/);
-  assert.equal((await cluster.api(`GET ${path}`)).diff.length, 3);
+  const { diff, reason } = await cluster.api(`GET ${path}`);
+  assert.deepEqual([diff.length, reason], [3, "No rotation"]);
 });
 
 test("any save can be scheduled or confirmed, schemas are checked first, and an admin can override", async () => {
@@ -187,9 +199,10 @@ test("any save can be scheduled or confirmed, schemas are checked first, and an 
     await type(page, "token", state);
     await click(page, "Review");
     await page.getByLabel("Propose a change").check();
+    assert.equal(await field(page, "Reason").inputValue(), "");
     await field(page, "Reason").fill(action);
     await page.getByLabel(label).fill(text);
-    await click(page, action);
+    await click(page, "Back", "Review", action);
     await page.waitForURL(/changes\?id=/);
     assert.equal((await cluster.api(`GET changes/${page.url().split("=")[1]}`)).state, state);
     await page.goBack();
@@ -245,6 +258,16 @@ test("a service opens its environments side by side", async () => {
   await closed(page);
   assert.deepEqual(await stored("shop/base"), { level: "warn" });
   assert.equal((await stored("shop/prod", (it) => it.secret)).pin, true);
+
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await show(page, "compare?ns=shop/dev&ns=shop/prod");
+  await page.locator("thead", { hasText: /Key\s*dev\s*prod/ }).waitFor();
+  await click(page, "Add an entry to shop/dev");
+  await field(page, "Key").fill("salt");
+  await page.getByLabel("Secret", { exact: true }).check();
+  await click(page, "Apply");
+  await page.getByTitle("Add salt to shop/prod").click();
+  assert.ok(await page.getByLabel("Secret", { exact: true }).isChecked());
 });
 
 test("a few keys lead from a search hit to the review", async () => {
@@ -277,6 +300,8 @@ test("a few keys lead from a search hit to the review", async () => {
 test("a key is renamed and erased, and its namespace exported and deleted", async () => {
   const pin = { type: "number", value: "1234", labels: { team: "a" }, secret: true };
   await cluster.set("end/base", { level: "info" });
+  await cluster.set("end/origin", { zone: "a" });
+  await inherit("end/empty", "end/origin");
   await inherit("end/app", "end/base");
   await cluster.set("end/app", { pin, "a/b": "leaked" });
   await cluster.set("end/app", { "a/b": "new" });
@@ -304,6 +329,11 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   );
   assert.equal(await exported("env", "Include secrets", "Include inherited"), "A_B=new\nCODE=1234\nLEVEL=info\n");
 
+  await click(page, "More for this namespace", "Export…");
+  await page.getByLabel("Format").selectOption("dotenv");
+  await shows(page, "confman export end/app --format dotenv");
+  await click(page, "Close");
+
   await click(page, "More for a/b", "Erase old values…");
   await page.getByLabel("I understand").check();
   await click(page, "Erase");
@@ -326,4 +356,29 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   await show(page, "entries?ns=end/base");
   await shows(page, "1 entry");
   assert.equal(await exported("json").then((text) => JSON.parse(text).level), "info");
+
+  await click(page, "More for this namespace", "Delete namespace…");
+  await shows(page, "delete the empty namespace once");
+  await field(page, "Name").fill("end/base");
+  await click(page, "Review the deletion");
+  await field(page, "Reason").fill("Retire it");
+  await click(page, "Propose change");
+  await page.waitForURL(/changes\?id=/);
+  assert.deepEqual(await stored("end/base"), { level: "info" });
+  const { id, digest } = await cluster.api(`GET changes/${page.url().split("=")[1]}`);
+  const reviewer = await cluster.key("reviewer", ["publisher:end"]);
+  for (const step of ["approve", "publish"]) await cluster.api(`POST changes/${id}/${step}`, { digest }, reviewer);
+  await page.goBack();
+  await click(page, "More for this namespace", "Delete namespace…");
+  await field(page, "Name").fill("end/base");
+  await click(page, "Delete");
+  await shows(page, "Deleted end/base.");
+  await assert.rejects(cluster.api("GET namespaces/end/base/-"), /not-found/);
+
+  await show(page, "entries?ns=end/empty");
+  await click(page, "More for this namespace", "Delete namespace…");
+  await field(page, "Name").fill("end/empty");
+  await field(page, "Reason for the override").fill("retired");
+  await click(page, "Delete");
+  await shows(page, "Deleted end/empty.");
 });

@@ -51,14 +51,14 @@ test("edits neither lose nor pin stages, and a publisher can skip them", async (
   await submit(page, "Stages…", "Save stages", { Stages: "20%" });
   await show(page, "policies?prefix=pay");
   await see(page, "Policy of pay");
-  await submit(page, "Edit", "Save policy", { "Default stages": "", "Principals of canaries": "next" });
+  await submit(page, "Edit", "Save policy", { "Default stages": "", "Principals of canaries": "next app" });
   await show(page, `changes?id=${own}`);
   const edited = await changeOf(own);
   assert.deepEqual(edited.rollout, {
     stages: [{ percent: 20 }],
     timeout: "1h",
     toleratePercent: 7,
-    principals: ["next"],
+    principals: ["next app"],
   });
   assert.equal(edited.confirmWithin, "1h");
 

@@ -6,7 +6,7 @@ import { useLeaveGuard } from "./route";
 interface Props {
   title: string;
   children: ComponentChildren;
-  /** The buttons. The last one is the main action. */
+  /** The buttons. The first one with `submit` is the main action. */
   actions?: ComponentChildren;
   onClose?: () => void;
   /** Runs for Enter in a field, and for a button with `submit`. It gets the `name` of that button. */

@@ -7,6 +7,7 @@ import { Icon } from "../../ui/icon";
 import { Age, Notice } from "../../ui/layout";
 import { Failure, messageOf, useAction } from "../../ui/load";
 import { link } from "../../ui/route";
+import { keptIn, scopeOf } from "../entries/storage";
 import { Countdown, localTime } from "./clock";
 import { Rebase, Reject, Schedule, type StepProps } from "./dialogs";
 import { Revert } from "./revert";
@@ -53,6 +54,7 @@ function EditLinks({ change }: { change: Change }): VNode {
         <a class="button changes-edit" href={link("entries", { ns, change: change.id })}>
           <Icon name="edit" />
           <span class="clip">{all.length > 1 ? `Edit ${ns}` : "Edit"}</span>
+          {keptIn(scopeOf(ns, change)).edits.size > 0 && <small class="badge warning">unsaved</small>}
         </a>
       ))}
     </>

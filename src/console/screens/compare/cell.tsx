@@ -5,7 +5,7 @@ import { lacks } from "../../api/me";
 import type { Rules } from "../../api/policies";
 import { Button } from "../../ui/controls";
 import { Badge, count } from "../../ui/layout";
-import { link, route } from "../../ui/route";
+import { link } from "../../ui/route";
 import { toast } from "../../ui/toast";
 import { type Drafts, rowOf, stateOf } from "../entries/drafts";
 import type { Opening } from "../entries/entry";
@@ -23,12 +23,25 @@ export interface Environment {
   isParent?: boolean;
 }
 
-export function Heading({ namespace, rules: { approvals }, onAdd }: Environment & { onAdd: () => void }): VNode {
-  const [prefix, whyNot] = [`${route.get().params.get("service") ?? ""}/`, lacks("writer", namespace)];
+interface HeadingProps extends Environment {
+  /** All namespaces of the matrix. */
+  names: string[];
+  onAdd: () => void;
+}
+
+/** Leaves out the first segments that all names share, because a narrow column would show only those. */
+function shortName(namespace: string, names: string[]): string {
+  const segments = namespace.split("/");
+  const start = segments.findIndex((segment, at) => names.some((name) => name.split("/")[at] !== segment));
+  return segments.slice(Math.max(0, start)).join("/");
+}
+
+export function Heading({ namespace, names, rules: { approvals }, onAdd }: HeadingProps): VNode {
+  const whyNot = lacks("writer", namespace);
   return (
     <div class="compare-cell">
       <a class="clip" title={namespace} href={link("entries", { ns: namespace })}>
-        {namespace.startsWith(prefix) ? namespace.slice(prefix.length) : namespace}
+        {shortName(namespace, names)}
       </a>
       {approvals > 0 && (
         <Badge tone="accent" title={`Edits need ${count(approvals, "approval")}`}>
@@ -48,18 +61,20 @@ export function Heading({ namespace, rules: { approvals }, onAdd }: Environment 
 
 interface Props {
   of: Environment;
+  environments: Environment[];
   row: Row;
   isEditing: boolean;
   onEditing: (isEditing: boolean) => void;
   onOpen: (opening: Opening) => void;
 }
 
-export function Cell({ of, row: { key, entries, reference }, ...editing }: Props): VNode {
+export function Cell({ of, environments, row: { key, entries, reference }, ...editing }: Props): VNode {
   const { namespace, drafts } = of;
   const [row, whyNot] = [rowOf(key, of.entries.get(key), drafts.all.get(key)), lacks("writer", namespace)];
   if (!row) {
-    // A key that is a secret in one environment is one in all.
-    const start = { key, type: entries.find(Boolean)?.type, secret: entries.some((it) => it?.secret) || undefined };
+    // A key that is a secret in one environment is one in all, even before it is saved.
+    const others = environments.map((it) => it.drafts.all.get(key)?.after ?? it.entries.get(key));
+    const start = { key, type: others.find(Boolean)?.type, secret: others.some((it) => it?.secret) || undefined };
     return (
       <button
         type="button"

@@ -110,7 +110,7 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
     const name = `${of.namespace} ${row.key}`;
     return (
       <Cell
-        {...{ of, row }}
+        {...{ of, environments, row }}
         isEditing={editing === name}
         onEditing={(isEditing) => setEditing((old) => (isEditing ? name : old === name ? undefined : old))}
         onOpen={(it) => setOpening({ ...it, namespace: of.namespace })}
@@ -140,7 +140,7 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
       ),
     },
     ...environments.map((of) => ({
-      title: <Heading {...of} onAdd={() => setOpening({ namespace: of.namespace })} />,
+      title: <Heading {...of} names={names} onAdd={() => setOpening({ namespace: of.namespace })} />,
       cell: (row: Row) => cell(of, row),
     })),
     {

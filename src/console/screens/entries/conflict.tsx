@@ -15,11 +15,13 @@ interface Props {
   name: string;
   theirs?: Entry;
   mine?: Content;
+  /** The new key, if my edit is a rename. */
+  renamedTo?: string;
   onKeep: () => void;
   onTake: () => void;
 }
 
-export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
+export function Conflict({ name, theirs, mine, renamedTo, onKeep, onTake }: Props): VNode {
   const after = mine && replacing(mine, theirs);
   return (
     <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
@@ -28,6 +30,8 @@ export function Conflict({ name, theirs, mine, onKeep, onTake }: Props): VNode {
           {theirs ? `${theirs.updatedBy} has changed` : "Somebody has deleted"} <code>{name}</code> during your edit.
           The diff goes from their version to yours.
           {after?.value?.includes("\n") && theirs?.value && " Yours includes their edits of other lines."}
+          {renamedTo &&
+            ` Your rename to ${renamedTo} has the old value. To keep the new one, take theirs and rename it again.`}
         </span>
         <Button onClick={onTake}>Take theirs</Button>
         <Button onClick={onKeep}>Keep mine</Button>
@@ -61,6 +65,7 @@ export function Conflicts({ edits, entries, drafts }: { edits: Edit[]; entries: 
           name={edit.key}
           theirs={own(entries.get(edit.key))}
           mine={rebased(edit).after}
+          renamedTo={edit.renamedTo}
           onKeep={() => keep([edit])}
           onTake={() => drafts.drop([edit.key])}
         />

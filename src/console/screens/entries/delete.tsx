@@ -23,10 +23,12 @@ interface Props {
   details: Schemas["Namespace"];
   entries: EntryMap;
   drafts: Drafts;
+  needsApprovals: boolean;
   onClose: () => void;
 }
 
-export function DeleteNamespace({ details: { path: namespace, parents }, entries, drafts, onClose }: Props): VNode {
+export function DeleteNamespace({ details, entries, drafts, needsApprovals, onClose }: Props): VNode {
+  const { path: namespace, parents } = details;
   const { values, bind } = useForm({ name: "", override: "" });
   const [isReviewing, setReviewing] = useState(false);
   const { run, busy, error } = useAction();
@@ -61,6 +63,8 @@ export function DeleteNamespace({ details: { path: namespace, parents }, entries
       />
     );
   }
+  // A change cannot remove parents.
+  const needsOverride = needsApprovals && parents && edits.length === 0 && !obstacle;
   const whyNot = obstacle ?? (values.name.trim() === namespace ? undefined : "Type the name of the namespace.");
   return (
     <Dialog
@@ -77,14 +81,25 @@ export function DeleteNamespace({ details: { path: namespace, parents }, entries
         This deletes the namespace{edits.length > 0 && ` and its ${count(edits.length, "entry", "entries")}`}. Its
         history and the namespaces below it remain.
       </p>
+      {needsApprovals && edits.length > 0 && !obstacle && (
+        <Notice>
+          A policy wants a review. Propose the deletion of the entries now, and delete the empty namespace once that is
+          published.
+        </Notice>
+      )}
       {obstacle ? (
         <Notice tone="warning">{obstacle}</Notice>
       ) : (
         <Field autofocus label="Name" hint={`Type ${namespace} to confirm.`} {...bind("name")} />
       )}
       <Failure error={error} />
-      {(slugOf(error) === "change-required" || values.override) && (
-        <Field required label="Reason for the override" {...bind("override")} />
+      {(needsOverride || slugOf(error) === "change-required" || values.override) && (
+        <Field
+          required
+          label="Reason for the override"
+          hint="A policy protects what this namespace inherits."
+          {...bind("override")}
+        />
       )}
     </Dialog>
   );

@@ -5,7 +5,7 @@ import { replacing } from "../../api/secrets";
 import { type Content, type Edit, isSame, own } from "../../save/edit";
 import { merge } from "../../save/merge";
 import type { EntryMap } from "./live";
-import { keep, keptIn } from "./storage";
+import { keep, keptIn, scopeOf } from "./storage";
 
 export interface Row {
   key: string;
@@ -56,7 +56,7 @@ export function stateOf({ draft }: Row): "added" | "changed" | "removed" | undef
 
 /** The drafts as they are now. A component reads them again for each `version` of the storage. */
 export function draftsOf(namespace: string, change?: { id: string; edits: Map<string, Edit> }): Drafts {
-  const scope = change ? `${namespace}#${change.id}` : namespace;
+  const scope = scopeOf(namespace, change);
   const { edits: unsaved, areStored } = keptIn(scope);
   const all = new Map([...(change?.edits ?? []), ...unsaved]);
   for (const { key, before, after } of unsaved.values()) if (!before && !after) all.delete(key);

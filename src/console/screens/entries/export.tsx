@@ -66,7 +66,9 @@ export function Export({
   const included = chosen.filter(({ secret }) => reveal || !secret);
   const mayNest = format === "yaml" || format === "json";
   const isComplete = included.length === chosen.length || format === "entries" || format === "pulled";
-  const whyNot = isComplete ? undefined : "Only the formats with types and labels can leave secrets out.";
+  const whyNot = isComplete
+    ? undefined
+    : `To leave secrets out, choose a format with types and labels, or run: confman export ${namespace} --format ${format}`;
   const textOf = async (): Promise<string> => {
     if (format === "entries") return linesOf(included);
     if (format === "pulled") return writeNamespace(new Map(included.map((entry) => [entry.key, entry]))).text;
@@ -94,7 +96,7 @@ export function Export({
       {mayNest && option("Nest the keys at their dots", "nested")}
       {!all.every(own) && option("Include inherited entries", "effective")}
       {mayReveal && option("Include secrets", "reveal")}
-      {secrets.length > 0 && (
+      {secrets.length > 0 && isComplete && (
         <Notice tone={reveal ? "warning" : undefined}>
           {reveal ? "The file has these secrets as plain text" : "These secrets are left out"}:{" "}
           {keysText(secrets.map(({ key }) => key))}. {noRight}

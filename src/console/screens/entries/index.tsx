@@ -224,7 +224,14 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           {"erase" in open && <Erase {...shared} name={open.erase} entries={entries} />}
           {"text" in open && <TextEdit {...shared} {...open.text} rows={rows} />}
           {"export" in open && <Export {...shared} entries={entries} />}
-          {"delete" in open && details.data && <DeleteNamespace {...shared} details={details.data} entries={entries} />}
+          {"delete" in open && details.data && (
+            <DeleteNamespace
+              {...shared}
+              details={details.data}
+              entries={entries}
+              needsApprovals={Boolean(rules?.approvals)}
+            />
+          )}
         </>
       )}
       {open && "settings" in open && (

@@ -18,7 +18,11 @@ export const version = new Store(0);
 
 guardTab(() => [...memory.values()].some(({ edits }) => edits.size > 0));
 
-/** `scope` names a namespace, or its part of a change. */
+/** Names a namespace, or its part of a change. */
+export function scopeOf(namespace: string, change?: { id: string }): string {
+  return change ? `${namespace}#${change.id}` : namespace;
+}
+
 function nameOf(scope: string): string {
   return `${SCOPE}draft ${scope} ${me.get().principal}`;
 }

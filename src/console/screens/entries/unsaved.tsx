@@ -14,6 +14,7 @@ import { Button } from "../../ui/controls";
 import { count } from "../../ui/layout";
 import { useLoad } from "../../ui/load";
 import { toast } from "../../ui/toast";
+import { forgetUnsent } from "../../ui/unsent";
 import type { Change } from "../changes/steps";
 import { Conflicts } from "./conflict";
 import { type Drafts, isOutdated, reconcile } from "./drafts";
@@ -70,6 +71,12 @@ export function Unsaved(props: Props): VNode {
       props.reload();
     },
   };
+  const title = `Review the edits of ${namespace}`;
+  const discard = (): void => {
+    if (!confirm(`Discard ${count(edits.length, "edit")}?`)) return;
+    drafts.clear();
+    if (!change) forgetUnsent(title);
+  };
   const where = isNamed ? ` in ${namespace}` : "";
   return (
     <>
@@ -85,10 +92,7 @@ export function Unsaved(props: Props): VNode {
               {!drafts.areStored && "A reload would lose secrets and very large edits."}
             </span>
           </div>
-          <Button
-            whyNot={edits.length > 0 ? undefined : "Nothing is edited."}
-            onClick={() => confirm(`Discard ${count(edits.length, "edit")}?`) && drafts.clear()}
-          >
+          <Button whyNot={edits.length > 0 ? undefined : "Nothing is edited."} onClick={discard}>
             Discard all
           </Button>
           <Button
@@ -105,7 +109,7 @@ export function Unsaved(props: Props): VNode {
         (change ? (
           <Revise key={change.revision} change={change} {...review} />
         ) : (
-          <SaveEdits title={`Review the edits of ${namespace}`} {...review} />
+          <SaveEdits title={title} {...review} />
         ))}
     </>
   );

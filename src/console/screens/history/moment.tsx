@@ -17,6 +17,11 @@ export function indexOf(revision: string): number {
   return Number(revision.split(":")[1]);
 }
 
+/** Each Raft group has its own range of terms. */
+export function groupOf(revision: string): number {
+  return Math.floor(parseInt(revision) / 2 ** 40);
+}
+
 /** The revision before a write. It has the same term, because a term begins with an empty log entry. */
 export function previous(revision: string): string {
   return revision.replace(/\d+$/, String(Math.max(0, indexOf(revision) - 1)));

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import type { Schemas } from "../../api/client";
 import { Badge } from "../../ui/layout";
-import { indexOf, isRevision } from "../history/moment";
+import { groupOf, indexOf } from "../history/moment";
 
 export type Hook = Schemas["Hook"];
 
@@ -25,7 +25,8 @@ export function resultOf({ status, error }: Schemas["HookResponse"]): string {
 /** The last attempt, if its message still waits. A skipped message stays in the list, and the position passes it. */
 export function failureOf({ responses: [last], position }: Hook): Schemas["HookResponse"] | undefined {
   if (!last || last.delivered) return undefined;
-  return isRevision(position) && indexOf(position) >= indexOf(last.revision) ? undefined : last;
+  const reached = position.split(",").find((it) => groupOf(it) === groupOf(last.revision));
+  return reached && indexOf(reached) >= indexOf(last.revision) ? undefined : last;
 }
 
 export function State({ of }: { of: Hook }): VNode {

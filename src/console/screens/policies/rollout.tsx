@@ -1,7 +1,8 @@
 // The fields for the default rollout of a policy. Unlike that of a change, it can have principals without stages.
 
 import type { VNode } from "preact";
-import { durationMs, parseStages, type Rollout, stagesText } from "../../rollout/syntax";
+import { rolloutIn, rolloutTexts } from "../../rollout/fields";
+import { durationMs, type Rollout } from "../../rollout/syntax";
 import { Track } from "../../rollout/track";
 import { Field, useForm } from "../../ui/controls";
 import { trimmed } from "../../ui/trimmed";
@@ -14,20 +15,17 @@ interface DefaultRollout {
   fields: VNode;
 }
 
-/** A hook. Stages and principals that were not edited stay as they are: they can contain a comma. */
+/** A hook. */
 export function useDefaultRollout(old?: Rollout | null): DefaultRollout {
   const initial = {
-    stages: stagesText(old?.stages),
-    principals: old?.principals?.join(", ") ?? "",
+    ...rolloutTexts(old),
     timeout: old?.timeout ?? "",
     tolerate: old?.toleratePercent ? `${old.toleratePercent}%` : "",
   };
   const { values, bind } = useForm(initial);
   const { timeout, tolerate } = trimmed(values);
-  const parsed = values.stages === initial.stages ? undefined : parseStages(values.stages);
-  const named =
-    values.principals === initial.principals ? undefined : values.principals.split(/[\s,]+/).filter(Boolean);
-  const [stages, principals] = [parsed?.stages ?? old?.stages ?? [], named ?? old?.principals ?? []];
+  const parsed = rolloutIn({ values, bind }, old);
+  const [stages, principals] = [parsed.rollout?.stages ?? [], parsed.principals ?? []];
   const rollout = { stages, principals, timeout: timeout || undefined, toleratePercent: parseInt(tolerate) || 0 };
   const badTimeout = timeout && !durationMs(timeout) ? "Use a number and a unit: 30s, 10m, 1h." : undefined;
   const badShare = /^((\d\d?|100) *%)?$/.test(tolerate) ? undefined : "Enter a share like 10%.";
@@ -36,14 +34,14 @@ export function useDefaultRollout(old?: Rollout | null): DefaultRollout {
       <Field
         label="Default stages"
         hint="For changes without stages of their own, like 5%:5m:zone=a, 50%:10m. A direct write has none."
-        problem={parsed?.problem}
+        problem={parsed.problem}
         {...bind("stages")}
       />
       {stages.length > 0 && <Track rollout={rollout} />}
       <div class="policies-terms">
         <Field
           label="Principals of canaries"
-          hint="If empty, any reader can pass or abort a rollout."
+          hint="Separated by commas. If empty, any reader can pass or abort a rollout."
           {...bind("principals")}
         />
         {stages.length > 0 && (
@@ -70,7 +68,7 @@ export function useDefaultRollout(old?: Rollout | null): DefaultRollout {
   return {
     rollout: stages.length > 0 ? rollout : principals.length > 0 ? { principals } : null,
     isEdited: JSON.stringify(values) !== JSON.stringify(initial),
-    problem: parsed?.problem ?? (stages.length > 0 ? (badTimeout ?? badShare) : undefined),
+    problem: parsed.problem ?? (stages.length > 0 ? (badTimeout ?? badShare) : undefined),
     fields,
   };
 }
