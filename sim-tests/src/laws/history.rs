@@ -130,7 +130,7 @@ fn add_causes(
     all: &[Exchange],
 ) -> Vec<u64> {
     let (mut events, mut heading) = (Vec::new(), "\n  the writes that it depends on:");
-    for cause in model.causes(&request, violation.at, violation.what.lines().next().unwrap_or_default()) {
+    for cause in model.causes(&request, violation.at, &violation.what) {
         let exchange = all.iter().find(|exchange| exchange.id == cause.request);
         violation.causes.extend(exchange.map(|it| it.operation.clone()));
         if let Some(line) = cause.line {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman::base::LogId;
 use serde_json::Value;
 
 use super::Model;
@@ -10,7 +11,7 @@ use super::pattern::brief;
 use super::request::{Credential, Op, Read, Request, Write, is_within};
 use super::state::{Change, Cut, Id, text};
 
-/// The story has at most this many writes, and two of one row.
+/// The story has at most this many writes, and two of one row unless the request has only that one.
 const TOLD_MAX: usize = 8;
 
 /// See the module.
@@ -26,8 +27,8 @@ fn parents(row: Option<&Value>) -> impl Iterator<Item = &str> {
 }
 
 impl Model {
-    /// The causes of a response at this time, oldest first. The story prefers what `difference` names.
-    pub fn causes(&self, request: &Request, at: Duration, difference: &str) -> Vec<Cause<'_>> {
+    /// The causes of a response at this time, oldest first. The story prefers what the `report` of the violation names.
+    pub fn causes(&self, request: &Request, at: Duration, report: &str) -> Vec<Cause<'_>> {
         let shown = Cut::from_iter(self.shown.before(None, at + Duration::from_nanos(1)));
         let is_earlier = |it: &&Change| shown.has(it.stamp.at) || !it.stamp.asked.is_zero() && it.stamp.asked <= at;
         let mut all = Vec::from_iter(self.state.by_time.iter().map(|n| &self.state.changes[*n]).filter(is_earlier));
@@ -38,10 +39,12 @@ impl Model {
             keys.extend(diff.into_iter().flatten().map(|item| text(&item["key"])));
         }
         let is_wide = op.is_write() || op.spans_groups();
-        let words = BTreeSet::from_iter(difference.split(|c: char| c != ':' && !c.is_ascii_digit()));
-        let is_named = |change: &Change| words.contains(&*change.stamp.at.to_string());
+        let difference = report.lines().next().unwrap_or_default();
+        let words = report.split(|c: char| c != ':' && !c.is_ascii_digit());
+        let words = Vec::from_iter(words.filter_map(|word| word.parse::<LogId>().ok()));
+        let named_at = |change: &Change| words.iter().position(|revision| *revision == change.stamp.at);
         all.retain(|change| match (&change.id, op) {
-            _ if is_named(change) => true,
+            _ if named_at(change).is_some() && difference.contains(&change.stamp.at.to_string()) => true,
             (Id::Entry((of, key)), _) => namespaces.contains(&**of) && (keys.is_empty() || keys.contains(&&**key)),
             (Id::Namespace(path), _) => namespaces.contains(&**path),
             (Id::Quota(path) | Id::Policy(path), _) if is_wide || matches!(op, Op::Read(Read::Quota(_))) => {
@@ -54,7 +57,9 @@ impl Model {
         });
 
         // Entries change most often, so they get the places that the rarer writes leave.
-        let is_recent = |n: &usize| all[*n..].iter().filter(|later| later.id == all[*n].id).nth(2).is_none();
+        let is_recent = |n: &usize| {
+            all[*n..].iter().filter(|later| later.id == all[*n].id).nth(if keys.len() == 1 { 4 } else { 2 }).is_none()
+        };
         let is_implied = |n: &usize| {
             matches!(all[*n].id, Id::Namespace(_) | Id::Change(_))
                 && all.get(n + 1).is_some_and(|it| it.stamp.at == all[*n].stamp.at)
@@ -64,7 +69,7 @@ impl Model {
             .filter(|n| is_recent(n) && !is_implied(n))
             .partition(|n| matches!(all[*n].id, Id::Entry(_)));
         let has_key = |it: &Change| matches!(&it.id, Id::Entry((_, key)) if difference.contains(key));
-        entries.sort_by_key(|n| (!has_key(all[*n]), !is_named(all[*n])));
+        entries.sort_by_key(|n| (!has_key(all[*n]), named_at(all[*n]).unwrap_or(usize::MAX)));
         // One line stands for all entries of a transaction.
         let mut revisions = BTreeSet::new();
         entries.retain(|n| revisions.insert(all[*n].stamp.at));
