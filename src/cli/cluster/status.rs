@@ -20,6 +20,7 @@ address of each node. An alarm means that an operator has to act.
 
 Examples:
   confman status
+  confman cluster status      the same
   confman status --address http://10.0.0.2:7400
   confman status --output json
 

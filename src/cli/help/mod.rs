@@ -41,17 +41,29 @@ pub(super) fn with_headings(program: Command) -> Command {
     program.help_template(format!("{template}{style}Options:{style:#}\n{{options}}{{after-help}}"))
 }
 
-/// Gives each subcommand the examples of its command that use it.
+/// Gives each subcommand the examples of its command that use it, and lets clap wrap the texts around them.
 pub(super) fn with_examples(program: Command) -> Command {
     program.mut_subcommands(|command| {
         let (name, help) = (command.get_name().to_owned(), after_help(&command));
-        command.mut_subcommands(|inner| {
-            let (words, own) = (format!("confman {name} {} ", inner.get_name()), after_help(&inner));
+        command.after_help(unwrapped(&help)).mut_subcommands(|inner| {
+            let (words, own) = (format!("confman {name} {} ", inner.get_name()), unwrapped(&after_help(&inner)));
             let lines = help.lines().filter(|line| line.starts_with("  ") && format!("{line} ").contains(&words));
             let examples = Vec::from_iter(lines).join("\n");
-            if own.contains("Examples:") { inner } else { inner.after_help(format!("Examples:\n{examples}\n\n{own}")) }
+            if own.contains("Examples:") {
+                inner.after_help(own)
+            } else {
+                inner.after_help(format!("Examples:\n{examples}\n\n{own}"))
+            }
         })
     })
+}
+
+/// Joins the lines of a paragraph, which are as wide as the source.
+fn unwrapped(text: &str) -> String {
+    let is_prose = |line: &str| line.starts_with(|c: char| !c.is_whitespace());
+    let lines = Vec::from_iter(text.lines());
+    let paragraphs = lines.chunk_by(|one, next| one.len() > 100 && is_prose(one) && is_prose(next));
+    Vec::from_iter(paragraphs.map(|lines| lines.join(" "))).join("\n")
 }
 
 fn after_help(command: &Command) -> String {

@@ -13,8 +13,8 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
         Denial::Forbidden(grant) => caller.forbidden(&Missing(grant)),
         Denial::ChangeRequired { prefix, .. } => {
             let advice = format!(
-                ". Propose a change with POST /api/v1/changes. In an emergency, an admin of {prefix} can add \
-                 ?override=REASON"
+                ". Propose a change with POST /api/v1/changes. In an emergency, or to change parents, an admin of {prefix} \
+                 can add ?override=REASON"
             );
             refuse(Slug::ChangeRequired, format!("the policy of {prefix} requires approvals"))
                 .rest_advice(&advice)

@@ -85,7 +85,7 @@ async fn a_commit_at_once_does_not_wait_for_a_slow_table() {
     // The first commit begins a table, and the second one fills the memory.
     for key in ["a", "b"] {
         assert!(store.commits_at_once());
-        store.commit(put(key, vec![1; TABLE_BYTES])).unwrap();
+        store.commit(put(key, vec![1; super::engine::TABLE_BYTES])).unwrap();
     }
     assert!(!store.commits_at_once());
 }

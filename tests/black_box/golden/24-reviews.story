@@ -111,7 +111,7 @@ A direct write needs an override, which skips no schema.
 <   "type": "https://confman/errors/change-required",
 <   "title": "Change required",
 <   "status": 403,
-<   "detail": "nothing was written: the policy of prod requires approvals. Propose a change with POST /api/v1/changes. In an emergency, an admin of prod can add ?override=REASON",
+<   "detail": "nothing was written: the policy of prod requires approvals. Propose a change with POST /api/v1/changes. In an emergency, or to change parents, an admin of prod can add ?override=REASON",
 <   "instance": "/api/v1/config/prod/db.port",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: the policy of prod requires approvals",
