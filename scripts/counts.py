@@ -1,7 +1,7 @@
 """Counts what three nodes do for one request, for scripts/bench-fleet. Unlike times, counts show a gain of 2 %.
 
 callgrind counts instructions, allocations and system calls. It runs one thread at a time, so the thread switches are
-those of a cluster without it. The profiles stay in target/counts, for callgrind_annotate.
+those of a cluster without it. The profiles stay in target/counts, for `callgrind_annotate --threshold=100`.
 """
 
 import argparse
@@ -85,6 +85,8 @@ class Load:
             self.streams.append(stream := self.connect())
             stream.sendall(raw_request("GET", "watch?namespace=watched", "Accept: text/event-stream\r\n"))
             receive_until(stream, b"retry: ")
+        # For its first watcher, a node reads the recent revisions into memory.
+        self.watchers()
         yield f"one of {WATCHERS} watchers", self.watchers
 
     def settle(self) -> None:
