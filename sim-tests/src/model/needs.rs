@@ -8,7 +8,9 @@ use confman::base::{GroupId, LogId};
 use super::Model;
 use super::logs::Does;
 use super::real_time::session;
-use super::request::{Credential, Moment, Op, Read, Request, Write};
+use super::request::{Credential, Moment, Op, Read, Request, Step, Write};
+use super::reviews::may_have_stages;
+use super::state::State;
 use crate::history::{Answered, Exchange};
 
 /// All that a response can wait for.
@@ -82,7 +84,7 @@ impl Model {
     pub fn needs(&self, exchange: &Exchange, told: &Answered, known: u64) -> Option<Needs> {
         let request = &exchange.request;
         let last = self.last_entry_of(exchange);
-        if has_many_steps(&request.op, last.is_some()) {
+        if has_many_steps(&self.state, &request.op, last.is_some()) {
             return None;
         }
         let scope = self.scope(&request.op, known);
@@ -196,13 +198,14 @@ impl Scope {
 }
 
 /// Whether the request takes a number of steps that the model does not know.
-fn has_many_steps(op: &Op, is_logged: bool) -> bool {
+fn has_many_steps(state: &State, op: &Op, is_logged: bool) -> bool {
     match op {
         Op::Read(Read::Tree(_) | Read::Spring(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
         // A check of current values asks the leader again for each namespace.
         Op::Read(Read::Violations(_)) => true,
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
         // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
+        Op::Write(Write::Step(id, Step::Publish(_))) => may_have_stages(state, id),
         _ => op.is_of_instances(),
     }
 }

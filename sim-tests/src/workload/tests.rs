@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{Method, Response};
-use confman::base::LogId;
+use confman::base::{LogId, WallTime};
 use madsim::runtime::Runtime;
 
 use serde_json::{Value, json};
@@ -66,11 +66,12 @@ fn openapi_document() -> Value {
     })
 }
 
-/// The requests of many workloads, by a client that knows a version and a change request.
+/// The requests of many workloads, by a client that knows a version, a time and a change request.
 fn drawn() -> Vec<Plain> {
     let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &mut Memory::default(), Vec::new());
     let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
+    memory.times.push(WallTime(1_000));
     let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
     for workload in &Vec::from_iter((0..350).map(|seed| generate(seed).workload)) {
         for kind in workload.mix.keys().filter(|kind| *kind != PLAN).flat_map(|kind| [kind; 8]) {

@@ -24,6 +24,7 @@ mod violations;
 
 pub(super) use changes::{check_split, show_again};
 pub(super) use heirs::Heirs;
+pub(super) use rollouts::may_have_stages;
 
 /// Whether a text matches a pattern, in which `*` stands for any characters.
 fn matches(pattern: &str, text: &str) -> bool {

@@ -14,7 +14,7 @@ use super::policies::Policies;
 use super::steps::{Stepped, enter, push, require};
 use crate::model::Expected;
 use crate::model::pattern::variable;
-use crate::model::request::{Role, Step};
+use crate::model::request::{Role, Step, is_within};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::Writing;
 
@@ -45,6 +45,16 @@ fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
         plan["principals"] = json!(Some(all).filter(|all| !all.is_empty()));
     }
     change["reverts"].is_null().then_some(plan)
+}
+
+/// Whether a change request, or a policy above its entries, has ever had stages.
+pub fn may_have_stages(state: &State, id: &str) -> bool {
+    let has_default = |namespace: &&str| {
+        let mut all = state.changes.iter().filter(|it| matches!(&it.id, Id::Policy(top) if is_within(namespace, top)));
+        all.any(|it| it.after.as_ref().is_some_and(|policy| !items(&policy["rollout"]["stages"]).is_empty()))
+    };
+    let mut versions = state.changes(&Id::Change(id.to_owned())).filter_map(|it| it.after.as_deref());
+    versions.any(|change| change["plan"].is_object() || changed(change).iter().any(has_default))
 }
 
 /// Replaces these members of a row with those of the API.
