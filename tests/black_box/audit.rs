@@ -43,5 +43,10 @@ fn filtered_pages_have_exactly_the_matching_events_also_across_a_split() {
         check(&format!("since={since}&until={until}"), &|it| (since..=until).contains(&text(&it["timestamp"])));
         assert!(events(&admin, "limit=1&until=2000-01-01T00:00:00+01:00").is_empty());
     }
+    let page = admin.get("audit?limit=1&actor=robot");
+    for other in ["limit=1", "actor=admin"] {
+        let path = format!("GET audit?{other}&cursor={}", text(&page["pagination"]["nextCursor"]));
+        refused(admin.ask(&path), 400, "invalid-cursor");
+    }
     refused(admin.ask("GET audit?since=yesterday"), 400, "invalid-request");
 }

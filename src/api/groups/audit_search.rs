@@ -4,8 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use serde::Serialize;
+
 use super::inherited::Inheritors;
 use super::{Groups, Wanted};
+use crate::api::replica::write::forward;
 use crate::api::{AuditAnswer, AuditRecord, PageRequest, ReadError};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
 use crate::base::{VersionVector, WallTime};
@@ -17,7 +20,7 @@ limits! {
 }
 
 /// The default selects all events.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct EventFilter {
     /// Adds the events of what the namespace has inherited.
     pub is_effective: bool,
@@ -57,11 +60,14 @@ impl Groups {
         if *filter == EventFilter::default() {
             return self.events(namespace, grants, page, wanted).await;
         }
+        // The cursor of another filter would skip matching events, so each begins with a checksum of its own filter.
+        let mark = format!("{:08x}", crc32c::crc32c(&forward::encode(&(filter, &namespace))));
+        let cursor = page.cursor.map(|it| it.strip_prefix(&mark).ok_or(ReadError::InvalidCursor)).transpose()?;
         let heir = namespace.take_if(|_| filter.is_effective);
         if let Some(heir) = &heir {
             grants = Arc::new(self.grants_on_sources(heir, wanted).await?);
         }
-        let mut all = AuditAnswer { records: Vec::new(), next_cursor: page.cursor.map(str::to_owned) };
+        let mut all = AuditAnswer { records: Vec::new(), next_cursor: cursor.map(str::to_owned) };
         let (mut first, mut limit, mut pages) = (None, page.limit, 0);
         while pages < PAGES_SEARCHED_MAX.get() && all.records.len() < page.limit {
             let next = PageRequest { limit, cursor: all.next_cursor.as_deref() };
@@ -88,6 +94,7 @@ impl Groups {
             }
             (limit, pages) = (PAGE_ITEMS_MAX.min(limit * 8), pages + 1);
         }
+        all.next_cursor = all.next_cursor.map(|cursor| mark + &cursor);
         let (revisions, until) = first.unwrap_or_default();
         Ok((revisions, all, until))
     }
