@@ -177,7 +177,15 @@ impl Groups {
         else {
             return Ok(false);
         };
-        let census = self.census_of(rollout.namespaces()).await;
-        Ok(!self.candidates(rollout, &census).await?.iter().any(|it| it.processes.have_labels(&first.labels)))
+        // All instances may report to a node that misses one census.
+        for _ in 0..2 {
+            let census = self.census_of(rollout.namespaces()).await;
+            let has_one =
+                self.candidates(rollout, &census).await?.iter().any(|it| it.processes.have_labels(&first.labels));
+            if has_one || census.unreachable.is_empty() {
+                return Ok(!has_one);
+            }
+        }
+        Ok(true)
     }
 }

@@ -18,6 +18,7 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::host::Work;
 use crate::model::{InstanceId, Namespace};
+use crate::peer::PeerError;
 use crate::wire::{self, InstanceStatus};
 
 limits! {
@@ -155,9 +156,14 @@ impl Groups {
 
     async fn share_of(&self, node: NodeId, query: CensusQuery) -> Option<Share> {
         let round_trip = self.main.shared.backend.peers.round_trips().get(&node).copied().unwrap_or_default();
-        let (request, timeout) = (GroupRequest::Reports(query), FIRST_PIECE_WAIT.get() + 4 * round_trip);
-        let first = self.call::<Result<Piece, ReadError>>(node, GroupId::MAIN, request, timeout).await.ok()?.ok()?;
-        let rest = self.decode(self.pull(node, GroupId::MAIN, first));
+        let timeout = FIRST_PIECE_WAIT.get() + 4 * round_trip;
+        let ask = || self.call(node, GroupId::MAIN, GroupRequest::Reports(query.clone()), timeout);
+        let first: Result<Piece, ReadError> = match ask().await {
+            // An idle link to a node that has restarted fails only when it is used.
+            Err(PeerError::Broken(_)) => ask().await.ok()?,
+            first => first.ok()?,
+        };
+        let rest = self.decode(self.pull(node, GroupId::MAIN, first.ok()?));
         self.host().until(self.host().clock.now().after(REST_WAIT.get()), rest).await?
     }
 
