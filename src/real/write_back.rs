@@ -3,7 +3,6 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::MetadataExt;
 
 /// The size of a piece.
 pub const BYTES: usize = 1 << 20;
@@ -11,8 +10,8 @@ pub const BYTES: usize = 1 << 20;
 /// To be called after a write of `bytes` that ends at the offset `end`. If that has completed a piece, waits until the
 /// disk has the previous one, and gives it this one. Nothing becomes durable.
 pub fn after(file: &File, bytes: usize, end: u64) -> io::Result<()> {
-    // A deleted file may never have to reach the disk.
-    if end % (BYTES as u64) < bytes as u64 && file.metadata()?.nlink() > 0 { begin(file) } else { Ok(()) }
+    // Also for a deleted file, such as that of a backup: the kernel would soon write all of it at once.
+    if end % (BYTES as u64) < bytes as u64 { begin(file) } else { Ok(()) }
 }
 
 #[cfg(target_os = "linux")]
