@@ -155,8 +155,8 @@ impl<R: AsyncRuntime> Publisher<R> {
     /// last leader until another one is elected, which never happens without a quorum.
     fn leader_is_alive(&self, seen: &RaftMetrics<Types<R>>) -> bool {
         if seen.state == ServerState::Leader {
-            let alone = seen.membership_config.membership().voter_ids().eq([seen.id]);
-            alone || seen.last_quorum_acked.as_ref().is_some_and(|at| at.elapsed() < self.silence_max)
+            let is_alone = || seen.membership_config.membership().voter_ids().eq([seen.id]);
+            seen.last_quorum_acked.as_ref().is_some_and(|at| at.elapsed() < self.silence_max) || is_alone()
         } else {
             self.leader_contact.is_recent(self.silence_max, self.host.clock.now())
         }
