@@ -61,12 +61,7 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
                 Err(error) if error.to_string().contains("only group 0 can be split") => break,
                 Err(error) if let Some(path) = in_the_way("quota of", &error) => drop(client.delete_quota(&path).await),
                 Err(error) if let Some(path) = in_the_way("policy of", &error) => {
-                    remove(
-                        &cluster,
-                        [Plain::delete(format!("/api/v1/policies/{}", path.replace('/', "%2F")))],
-                        &mut rng,
-                    )
-                    .await;
+                    remove(&cluster, [delete_policy(&path)], &mut rng).await;
                 }
                 Err(error) if let Some(id) = in_the_way("open change", &error) => {
                     let close = |step| Plain::post(format!("/api/v1/changes/{id}/{step}"), None);
@@ -97,15 +92,27 @@ fn in_the_way(noun: &str, error: &Error) -> Option<String> {
 async fn remove(cluster: &Cluster, requests: impl IntoIterator<Item = Plain>, rng: &mut StdRng) {
     cluster.world().trace.sometimes(Point::SplitMetReview);
     let node = *cluster.in_service().choose(rng).expect("a cluster has nodes");
+    let send = async |request: Plain| Some(request.send(cluster, OPERATOR, node, ADMIN_KEY).await?.slug().to_owned());
+    let mut slugs = Vec::new();
     for request in requests {
-        let told = request.send(cluster, OPERATOR, node, ADMIN_KEY).await;
-        // A parent keeps its policy while a reviewed namespace inherits from it.
-        if told.is_some_and(|told| told.slug() == "inheritance-conflict") {
-            for heir in &NAMESPACES[..cluster.schedule().workload.namespaces] {
-                orphan(cluster, heir).send(cluster, OPERATOR, node, ADMIN_KEY).await;
-            }
+        slugs.extend(send(request).await);
+    }
+    // A parent keeps its policy while a reviewed namespace inherits from it.
+    if slugs.iter().any(|it| it == "inheritance-conflict") {
+        for heir in &NAMESPACES[..cluster.schedule().workload.namespaces] {
+            slugs.extend(send(orphan(cluster, heir)).await);
         }
     }
+    // A namespace keeps the parent from which it has a required key.
+    if slugs.iter().any(|it| it == "schema-violation") {
+        for prefix in NAMESPACES {
+            send(delete_policy(prefix)).await;
+        }
+    }
+}
+
+fn delete_policy(prefix: &str) -> Plain {
+    Plain::delete(format!("/api/v1/policies/{}", prefix.replace('/', "%2F")))
 }
 
 /// Removes the parents of a namespace.
