@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::{join, try_join};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -41,6 +42,7 @@ struct Group {
 }
 
 pub(super) async fn check(drill: &mut Drill) -> Checked {
+    loses_its_leaders(drill).await?;
     let mut model = Model { voters: [1, 2, 3].into(), last_node: 3, ..Model::default() };
     // Groups on learners can lose their majority while group 0 has one.
     let mut first = drill.pick([vec![], vec!["split"], vec!["move", "learner", "learner", "split"]]);
@@ -59,6 +61,31 @@ pub(super) async fn check(drill: &mut Drill) -> Checked {
     }
     model.down.iter().for_each(|node| drill.cluster.start(*node));
     drill.obeys_the_laws(model.members()).await
+}
+
+/// Requests in flight succeed when their leader freezes, or is stopped. Node 1 leads before and after it.
+async fn loses_its_leaders(drill: &Drill) -> Checked {
+    let (world, write) = (drill.cluster.world(), Plain::set("probe/failover", ""));
+    // Followers keep their link open for the election.
+    drill.shows(2, "/metrics", json!({ "confman_link_slow{peer=\"3\"}": 0 })).await?;
+    drill.ok(2, write.clone()).await?;
+    world.pause(1, CAUSE);
+    sleep(SECOND / 2).await;
+    let read = Plain::get(format!("{}?consistency=linearizable&timeout=5s", write.path));
+    try_join(drill.ok(2, write.clone().with("idempotency-key", "failover")), drill.ok(3, read)).await?;
+    world.resume(1, CAUSE);
+    drill.caught_up(1).await?;
+
+    let leader = drill.cluster.leader().ok_or("no leader")?;
+    (1..=3).for_each(|node| world.disk(node).disturb(CAUSE, DiskFault::Stall(elapsed() + SECOND / 10)));
+    let restart = async {
+        sleep(SECOND / 100).await;
+        drill.restart(leader).await
+    };
+    let (written, restarted) = join(drill.ok(leader, write), restart).await;
+    written.and(restarted)?;
+    (1..=3).for_each(|node| world.disk(node).mend(CAUSE));
+    soon(async || drill.ok(1, lead(1)).await).await.map(drop)
 }
 
 impl Group {
