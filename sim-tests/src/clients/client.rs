@@ -251,11 +251,13 @@ impl Client {
         if rival.is_some() && kind.starts_with("consul") {
             team.reads_index(FIRST_CLIENT + self.number, *node, &name).await;
         }
-        let (drawn, plain) = {
+        let (drawn, racing, plain) = {
             let mut draw = Draw { rng, workload: &team.workload, memory: &team.memory(), id, name };
             let drawn = draw.request(kind);
             let plain = draw.complete(&drawn, &self.session).with("x-request-id", id);
-            (drawn, if kind == WATCH { plain } else { plain.within(Duration::from_millis(team.workload.patience_ms)) })
+            let plain =
+                if kind == WATCH { plain } else { plain.within(Duration::from_millis(team.workload.patience_ms)) };
+            (drawn, draw.racing(kind, &plain), plain)
         };
         let (is_write, manages) = (drawn.plain.method != Method::GET, team.workload.has_option(Share::Managed, rng));
         let by_library = match &mut self.library {
@@ -269,9 +271,9 @@ impl Client {
         };
         let told = match by_library {
             Some(told) => told.inspect(|told| team.memory().learn(&drawn.name, told)),
-            None if is_write && let Some(rival) = rival => {
-                let same = plain.clone().with("x-request-id", format!("{id}+"));
-                let other = same.send(&team.cluster, FIRST_CLIENT + self.number, rival, "");
+            None if is_write && let Some(rival) = rival.or(racing.is_some().then_some(*node)) => {
+                let other = racing.unwrap_or_else(|| plain.clone()).with("x-request-id", format!("{id}+"));
+                let other = other.send(&team.cluster, FIRST_CLIENT + self.number, rival, "");
                 join(self.sends(*node, drawn, plain, rng), other).await.0
             }
             None => self.sends(*node, drawn, plain, rng).await,

@@ -156,6 +156,7 @@ impl Feature {
                     (Override, &[0, 30, 80]),
                     (Timer, &[0, 30, 30, 70]),
                     (FailingReceiver, &[0, 0, 20, 50]),
+                    (Race, &[0, 50, 100]),
                 ],
             ),
             Feature::Parents => (PARENT_KINDS, &[(Effective, &[50, 90])]),

@@ -140,6 +140,8 @@ pub enum Share {
     Rival,
     /// A draft has stages. So has a policy, less often.
     Rollout,
+    /// While a node checks a policy, parents or a draft, another client sets a value that most schemas refuse.
+    Race,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.

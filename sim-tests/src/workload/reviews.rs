@@ -9,6 +9,7 @@ use super::draw::{Draw, Drawn, escaped};
 use super::kinds::Kind;
 use super::memory::KnownChange;
 use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
 use crate::host::receivers::HOST;
 use crate::model::Name;
 use crate::schedule::Share;
@@ -103,6 +104,19 @@ impl Draw<'_> {
             };
         }
         drawn
+    }
+
+    /// Sometimes a write that makes the check of this request out of date.
+    pub fn racing(&mut self, kind: &str, request: &Plain) -> Option<Plain> {
+        let is_checked = ["setPolicy", "setParents", "edit"].contains(&kind) && !request.path.contains("force=");
+        if !is_checked || !self.has_option(Share::Race) {
+            return None;
+        }
+        if let Some(parent) = request.body.as_ref().and_then(|body| body["parents"][0].as_str()) {
+            self.name.0 = parent.to_owned();
+        }
+        let plain = Plain::put(self.entry(), json!({ "type": "number", "value": "1000003" }));
+        Some(plain.asking("override", [self.id]).with_key(ADMIN_KEY, true).within(request.patience))
     }
 
     /// A value for the key of a change request. Schemas refuse some of them.
