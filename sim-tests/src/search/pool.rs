@@ -72,13 +72,17 @@ impl Pool {
     }
 
     /// At most this many schedules. Each one reaches the most, for its work, of what those before it do not reach.
+    /// Those with a missing check come first: a drill is too costly to win otherwise, and finds what nothing else does.
     pub fn corpus(mut self, most: usize) -> Vec<Schedule> {
         let (mut corpus, common) = (Vec::new(), 1 + self.runs / COMMON_ONE_IN);
         while corpus.len() < most {
             self.kept
                 .iter_mut()
                 .for_each(|it| it.rare.retain(|n| self.hits.get(n).is_some_and(|hits| *hits <= common)));
-            let gains = self.kept.iter().map(|it| worth(&it.rare, |_| 1.0) / it.work as f64).enumerate();
+            let has_check = |it: &Kept| it.rare.iter().any(|number| Sort::of(*number) == Sort::Check);
+            let lacks_check = self.kept.iter().any(has_check);
+            let wanted = self.kept.iter().enumerate().filter(|(_, it)| has_check(it) || !lacks_check);
+            let gains = wanted.map(|(place, it)| (place, worth(&it.rare, |_| 1.0) / it.work as f64));
             let Some((best, _)) = gains.filter(|it| it.1 > 0.0).max_by(|one, other| one.1.total_cmp(&other.1)) else {
                 break;
             };

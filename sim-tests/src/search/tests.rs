@@ -1,4 +1,5 @@
 use super::*;
+use crate::coverage::Sort;
 
 /// A product whose rarest branches need many faults in a dense run. Returns all runs, and the pool.
 fn search(jobs: usize, forced: &[Feature]) -> (Vec<Schedule>, Pool) {
@@ -25,6 +26,14 @@ fn it_reaches_what_no_seed_has_and_keeps_that_in_the_corpus() {
     let most = all.iter().map(faults).max();
     assert!(most > Some(4), "{most:?}");
     assert_eq!(pool.corpus(5).iter().map(faults).max(), most);
+}
+
+#[test]
+fn the_corpus_has_a_check_whatever_it_costs() {
+    let mut pool = Pool::default();
+    pool.add(generate_with(1, &[]), Reached { coverage: vec![0, 100], work: 1 });
+    pool.add(generate_with(2, &[]), Reached { coverage: vec![Sort::Check.number("drill")], work: 1_000 });
+    assert_eq!(pool.corpus(1)[0].seed, 2);
 }
 
 #[test]
