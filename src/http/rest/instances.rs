@@ -79,7 +79,9 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (has_ended, began) = (report.end.is_some(), state.host().clock.now());
     reader.report(&poll, report)?;
     if has_ended {
-        return Ok(shape::empty(StatusCode::NO_CONTENT, None));
+        // The first 204 lets the process exit, before other nodes may have its last report.
+        let is_heard = reader.passes_reports_on(&poll.followed.namespace);
+        return if is_heard { Ok(shape::empty(StatusCode::NO_CONTENT, None)) } else { Err(stale::stalled()) };
     } else if poll.seen.is_some() {
         watch::stay(call.visitor.as_ref())?;
     }

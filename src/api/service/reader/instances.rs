@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::{Reader, Refusal};
 use crate::api::groups::instances::{Census, CensusQuery, Followed, Health, InstanceKey, Offer, Report};
 use crate::api::service::delivery::{Body, Digests, Order, Unreadable};
-use crate::api::{Age, ReadError, Wanted};
+use crate::api::{Age, ReadError, Readiness, Wanted};
 use crate::base::{GroupId, Level, LogId, Monotonic, sha256};
 use crate::model::{InstanceId, Namespace};
 use crate::wire::{Instance, InstanceStatus, ReportingInstances};
@@ -70,6 +70,12 @@ impl Reader<'_> {
         }
         self.groups.instance_table().inventory.add(poll.key(), report, self.groups.host().clock.now());
         Ok(())
+    }
+
+    /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
+    pub fn passes_reports_on(&self, namespace: &Namespace) -> bool {
+        matches!(self.groups.main.ready(), Readiness::Ready { .. })
+            && !self.groups.is_cut_off(self.groups.group_of(namespace))
     }
 
     /// Waits until the entries of a process have another tag than it has seen, or until the deadline.
