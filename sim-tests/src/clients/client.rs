@@ -272,7 +272,11 @@ impl Client {
         let told = match by_library {
             Some(told) => told.inspect(|told| team.memory().learn(&drawn.name, told)),
             None if is_write && let Some(rival) = rival.or(racing.is_some().then_some(*node)) => {
-                let other = racing.unwrap_or_else(|| plain.clone()).with("x-request-id", format!("{id}+"));
+                let mut other = racing.unwrap_or_else(|| plain.clone()).with("x-request-id", format!("{id}+"));
+                // The model tells the writes of a hook apart by their URLs.
+                if let Some(Value::String(url)) = other.body.as_mut().and_then(|body| body.get_mut("url")) {
+                    url.push('b');
+                }
                 let other = other.send(&team.cluster, FIRST_CLIENT + self.number, rival, "");
                 join(self.sends(*node, drawn, plain, rng), other).await.0
             }

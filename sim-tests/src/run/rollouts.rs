@@ -85,13 +85,19 @@ impl Fleet<'_> {
     /// Repeats a request until its response is as wanted.
     async fn until(&self, request: &Plain, wanted: &str, is_wanted: impl Fn(&Value) -> bool) -> Result<Value, Broken> {
         let give_up_at = elapsed() + served::WITHIN * if self.is_calm { 1 } else { 3 };
+        let mut node = self.scan.node;
         loop {
-            match request.send(self.scan.cluster, PLACE, self.scan.node, ADMIN_KEY).await {
+            match request.send(self.scan.cluster, PLACE, node, ADMIN_KEY).await {
                 Some(told) if told.status.is_success() && is_wanted(&told.body) => return Ok(told.body),
                 told if elapsed() > give_up_at => {
                     return Err((ENDS, format!("not {wanted}: {}", json!(told.map(|it| it.body)))));
                 }
-                _ => sleep(Duration::from_millis(250)).await,
+                told => {
+                    // An instance can stay at a node that only the leader reaches.
+                    let is_partial = told.is_some_and(|told| told.body["unreachable"][0].is_number());
+                    node = self.scan.cluster.leader().filter(|_| is_partial).unwrap_or(self.scan.node);
+                    sleep(Duration::from_millis(250)).await
+                }
             }
         }
     }
