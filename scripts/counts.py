@@ -20,11 +20,13 @@ from pathlib import Path
 from bench_cluster import Cluster, Figures, raw_request, value
 
 CALLGRIND = ["valgrind", "--tool=callgrind", "--collect-systime=yes", "--compress-strings=no"]
+CALLGRIND += ["--dump-instr=yes"]
 # These check rows at a fixed rate, whatever the requests.
 CALLGRIND += ["--toggle-collect=*::verifier::step", "--toggle-collect=*::scrub::Pass::step", "--collect-atstart=yes"]
 # Heartbeats count too, so they are rare.
 SETTINGS = '[raft]\nheartbeat = "2s"\nelectionTimeoutMin = "5s"\nelectionTimeoutMax = "8s"\n'
-ALLOCATIONS = re.compile(r"^cfn=mi_(?:malloc|malloc_aligned|zalloc_aligned|realloc_aligned)\ncalls=(\d+)", re.MULTILINE)
+# The count of the first instruction. That of the calls would include the checks above.
+ALLOCATIONS = re.compile(r"^fn=mi_(?:malloc|malloc_aligned|zalloc_aligned|realloc_aligned)\n\S+ \S+ (\d+)", re.MULTILINE)
 # Only under callgrind is this a system call.
 CLOCKS = re.compile(r"^cfn=clock_gettime\S*\ncalls=(\d+)", re.MULTILINE)
 KEYS, BATCH, WATCHERS = 1000, 64, 200
