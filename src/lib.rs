@@ -76,6 +76,7 @@ pub mod plan;
 pub mod raft;
 #[cfg(feature = "client")]
 pub mod real;
+mod released;
 #[cfg(feature = "node")]
 pub mod schema;
 #[cfg(feature = "node")]

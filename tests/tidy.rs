@@ -13,6 +13,8 @@ mod limits;
 mod project;
 #[path = "tidy/reads.rs"]
 mod reads;
+#[path = "tidy/released.rs"]
+mod released;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -304,7 +306,8 @@ fn check_imports(sources: &[Source]) -> Vec<Finding> {
     let table: BTreeMap<&str, &[&str]> = IMPORTS.iter().copied().collect();
     let mut findings = Vec::new();
     for source in sources {
-        let Some(module) = source.module() else { continue };
+        // `released` adapts all layers, and `tidy/released.rs` says who may import it.
+        let Some(module) = source.module().filter(|module| *module != "released") else { continue };
         let Some(allowed) = table.get(module) else {
             let what = format!("module `{module}` has no row in IMPORTS (tests/tidy.rs): say what it may import");
             findings.push(source.finding(0, what));
@@ -312,7 +315,7 @@ fn check_imports(sources: &[Source]) -> Vec<Finding> {
         };
         let mut check = |at: usize, imported: &str| {
             let free = source.lines[at].in_tests && TESTS_IMPORT_ALL.contains(&module);
-            let fine = imported == module || imported == "base" || allowed.contains(&imported);
+            let fine = imported == module || matches!(imported, "base" | "released") || allowed.contains(&imported);
             // `crate::Thing` would be a name in lib.rs; there are none.
             if !free && !fine {
                 let what = format!(
@@ -547,6 +550,11 @@ fn sizes_counts_and_times_are_limits() {
 #[test]
 fn protocols_read_with_a_reader() {
     assert_none(reads::check(&sources()));
+}
+
+#[test]
+fn only_codecs_and_reexports_import_the_past() {
+    assert_none(released::check(&sources()));
 }
 
 #[test]

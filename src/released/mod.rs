@@ -1,0 +1,7 @@
+//! The past: what releases have stored, sent and exported, and what the product no longer computes with.
+//!
+//! `encoding` has the old encodings with their sentinels. Each other folder has the released Rust items of the module
+//! with its name, as adapters to the current ones. Only codecs and re-exports import this module. "How a type grows" in
+//! ARCHITECTURE.md has the rules.
+
+mod convert;
