@@ -37,8 +37,10 @@ def angled(parts: list[str]) -> str:
 class Syntax:
     """Writes types and signatures much as Rust does."""
 
-    def __init__(self, crate: Json, names: dict[int, str]) -> None:
+    def __init__(self, crate: Json, names: dict[int, str], twins: dict[int, str]) -> None:
         self.crate, self.names = crate, names
+        # The paths of the types in hidden `latest` modules. They must not pass for released types of the same name.
+        self.twins = twins
         # The items without a public path that were written.
         self.unnamed: list[int] = []
 
@@ -48,7 +50,7 @@ class Syntax:
         item = self.crate["index"].get(str(number))
         if item and item["crate_id"] == 0:
             self.unnamed.append(number)
-            return f"{UNNAMED}{item['name']}"
+            return self.twins.get(number, f"{UNNAMED}{item['name']}")
         path: list[str] = self.crate["paths"][str(number)]["path"]
         # The standard library moves items between its crates and its private modules.
         return f"{path[1]}::{path[-1]}" if path[0] in ("std", "core", "alloc") else "::".join(["", *path])
@@ -140,38 +142,58 @@ class Syntax:
 
 
 class Lister:
-    """Walks the public items of a crate. An item with several paths is described at the same one as in `released`."""
+    """Walks the items of a crate that rustdoc shows, and the hidden ones that `released` has.
+
+    An item with several paths is described at the same one as in `released`.
+    """
 
     def __init__(self, crate: Json, released: Listing) -> None:
         self.items = {item["id"]: item for item in crate["index"].values() if item["crate_id"] == 0}
         self.listing: Listing = defaultdict(set)
         self.paths: dict[int, list[str]] = defaultdict(list)
-        self.find_paths(crate["root"], "", ())
+        self.released = released
+        # The paths of the listing that rustdoc does not show.
+        self.hidden: set[str] = set()
+        self.twins: dict[int, str] = {}
+        self.find_paths(crate["root"], "", (), hides=False)
         described = {path for path, facts in released.items() if any(not it.startswith("use ") for it in facts)}
         names = {}
         for number in self.paths.keys() & self.items.keys():
             paths = sorted(self.paths[number], key=lambda path: (path.count("::"), path))
-            known = (path for path in [*paths, UNNAMED + self.items[number]["name"]] if path in described)
+            unnamed = [] if self.released.keys() & paths else [UNNAMED + self.items[number]["name"]]
+            known = (path for path in [*paths, *unnamed] if path in described)
             names[number] = next(known, paths[0])
-        self.syntax = Syntax(crate, names)
+            if set(paths) - self.hidden:
+                self.hidden.discard(names[number])
+        self.syntax = Syntax(crate, names, self.twins)
 
-    def find_paths(self, parent: int, prefix: str, above: tuple[int, ...]) -> None:
+    def find_paths(self, parent: int, prefix: str, above: tuple[int, ...], *, hides: bool) -> None:
         if parent in above:
             return
         parent_kind, content = tagged(self.items[parent]["inner"])
         children = [self.items[number] for number in content["items" if parent_kind == "module" else "variants"]]
-        for item in filter(is_public, children) if parent_kind == "module" else children:
+        for item in children:
+            if parent_kind == "module" and item["visibility"] != "public":
+                continue
             kind, it = tagged(item["inner"])
             number, name = (it["id"], it["name"]) if kind == "use" else (item["id"], item["name"])
             target = self.items.get(number)
-            if target and is_hidden(target):
-                continue
+            hidden = hides or is_hidden(item) or bool(target and is_hidden(target))
             if target and kind == "use" and it["is_glob"]:
-                self.find_paths(number, prefix, (*above, parent))
+                self.find_paths(number, prefix, (*above, parent), hides=hidden)
                 continue
-            self.paths[number].append(prefix + name)
+            if self.admits(prefix + name, hidden=hidden):
+                self.paths[number].append(prefix + name)
+            elif prefix.endswith("latest::"):
+                self.twins[number] = prefix + name
             if target and "module" in target["inner"]:
-                self.find_paths(number, f"{prefix}{name}::", (*above, parent))
+                self.find_paths(number, f"{prefix}{name}::", (*above, parent), hides=hidden)
+
+    def admits(self, path: str, *, hidden: bool) -> bool:
+        """Whether a path belongs in the listing. Notes that it is hidden."""
+        if hidden:
+            self.hidden.add(path)
+        return not hidden or path in self.released
 
     def run(self) -> Listing:
         for number, paths in self.paths.items():
@@ -183,7 +205,11 @@ class Lister:
             for number in waiting:
                 self.describe(self.syntax.name(number), self.items[number])
             done.update(waiting)
-            waiting = [number for number in set(self.syntax.unnamed) - done if is_public(self.items[number])]
+            waiting = [
+                number
+                for number in set(self.syntax.unnamed) - done - self.twins.keys()
+                if is_public(self.items[number]) or self.syntax.name(number) in self.released
+            ]
         return dict(self.listing)
 
     def describe(self, path: str, item: Json) -> None:
@@ -196,13 +222,15 @@ class Lister:
             self.describe_fields(path, it["kind"])
         if kind == "enum":
             for variant in map(self.items.__getitem__, it["variants"]):
+                if path in self.hidden or is_hidden(variant):
+                    self.hidden.add(f"{path}::{variant['name']}")
                 self.describe(f"{path}::{variant['name']}", variant)
         if kind == "trait":
             self.describe_members(path, it["items"])
         if kind in ("struct", "enum", "trait"):
             for number in it["implementations" if kind == "trait" else "impls"]:
-                if number in self.items and not is_hidden(self.items[number]):
-                    self.describe_impl(path, self.items[number]["inner"]["impl"])
+                if number in self.items:
+                    self.describe_impl(path, self.items[number])
 
     def declaration(self, item: Json) -> set[str]:
         (kind, it), syntax = tagged(item["inner"]), self.syntax
@@ -228,17 +256,22 @@ class Lister:
         if len(visible) == len(fields):
             self.listing[path].add(f"literal with {form} fields")
         for field in visible:
+            if path in self.hidden or is_hidden(field):
+                self.hidden.add(f"{path}.{field['name']}")
             self.listing[f"{path}.{field['name']}"].add(f"field {self.syntax.type(field['inner']['struct_field'])}")
 
     def describe_members(self, trait: str, numbers: list[int]) -> None:
         for member in map(self.items.__getitem__, numbers):
             kind, it = tagged(member["inner"])
             is_provided = it[{"function": "has_body", "assoc_const": "value", "assoc_type": "type"}[kind]]
-            if not (is_provided and is_hidden(member)):
+            hidden = trait in self.hidden or is_hidden(member)
+            if self.admits(f"{trait}::{member['name']}", hidden=hidden) or not is_provided:
                 need = "provided" if is_provided else "required"
                 self.listing[f"{trait}::{member['name']}"] |= self.declaration(member) | {need}
 
-    def describe_impl(self, path: str, it: Json) -> None:
+    def describe_impl(self, path: str, block: Json) -> None:
+        it = block["inner"]["impl"]
+        hides = path in self.hidden or is_hidden(block)
         syntax, trait = self.syntax, it["trait"]
         if it["blanket_impl"] or it["is_negative"] or (trait and trait["path"].split("::")[-1] in UNSTABLE_TRAITS):
             return
@@ -247,15 +280,20 @@ class Lister:
         target, head = syntax.type(it["for"]), f"impl{syntax.generics(it)}"
         head += (f" {syntax.path(trait)}" if trait else "") + (f" for {target}" if target != path else "")
         # Programs cannot use an implementation that involves another item without a public path.
-        is_private = any(UNNAMED + self.items[number]["name"] != path for number in syntax.unnamed[before:])
+        is_private = any(syntax.name(number) != path for number in syntax.unnamed[before:])
         del syntax.unnamed[before:]
         if is_private:
             return
         if trait:
             types = [(member["name"], member["inner"].get("assoc_type")) for member in members]
             head += "".join(sorted(f", {name} = {syntax.type(of['type'])}" for name, of in types if of))
-            self.listing[path].add(re.sub(r"\bSelf\b", target, head))
+            head = re.sub(r"\bSelf\b", target, head)
+            if not hides or head in self.released.get(path, ()):
+                self.listing[path].add(head)
             return
-        for member in filter(is_public, members):
+        for member in members:
+            hidden = hides or is_hidden(member)
+            if member["visibility"] != "public" or not self.admits(f"{path}::{member['name']}", hidden=hidden):
+                continue
             facts = {re.sub(r"\bSelf\b", target, fact) for fact in self.declaration(member)}
             self.listing[f"{path}::{member['name']}"] |= {fact + f" in {head}" * (head != "impl") for fact in facts}

@@ -8,16 +8,28 @@ import unittest
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "scripts"
 NODE = '#[cfg(feature = "node")] '
-CHANGELOG = "# Changelog\n\n## 2.0.0\n\n`Named::b`, `Named::B`, `S::bb`\n\n## 1.0.0\n\n`S::b`\n"
+HIDE = "«¦#[doc(hidden)]» "
+TWIN = "«¦#[doc(hidden)] pub mod latest { pub struct Twin; }» "
 
 # Each case is a module. `«old¦new»` marks what changes after the release.
 BREAKS = {
     "removed": ("«pub¦» fn f() {}", "f: removed"),
     "moved": ("pub mod «a¦b» { pub struct S; }", "a: removed"),
-    "hidden": ("«¦#[doc(hidden)]» pub fn f() {}", "f: removed"),
+    "hidden": (HIDE + "pub fn f(«¦_: u8») {}", "f: no longer `fn()`"),
+    "hidden_module": (HIDE + "pub mod a { pub enum E { A, «¦B» } }", "a::E::B: a closed type grew"),
+    "hidden_impl": (f"pub struct S; {HIDE} impl S {{ pub fn f(«¦_: u8») {{}} }}", "S::f: no longer `fn()`"),
+    "twin": (TWIN + "pub struct Twin; pub fn f(_: «¦latest::»Twin) {}", "now `fn(twin::latest::Twin)`"),
+    "unnamed_twin": (TWIN + "mod a { pub struct Twin; } pub fn f(_: «a¦latest»::Twin) {}", "latest::Twin)`"),
+    "twin_impl": (TWIN + "pub struct Twin; pub trait T {} impl T for «¦latest::»Twin {}", "T: no longer `impl"),
+    "node_item": (f"«¦{NODE} pub fn f() {{}}»", "f: a new item of the node"),
+    "node_method": (f"pub struct S; {NODE} impl S {{ «¦pub fn f() {{}}» }}", "S::f: a new item of the node"),
+    "closed_variant": ("#[non_exhaustive] pub enum E { A { a: u8, «¦b: u8» } }", "E::A.b: a closed type grew"),
+    "unpin": ("pub struct S(«u8¦std::marker::PhantomPinned»);", "impl marker::Unpin"),
+    "unwind": ("pub struct S<T>(T, «u8¦&'static mut u8»);", "> panic::UnwindSafe for"),
+    "ref_unwind": ("pub struct S(«u8¦std::cell::Cell<u8>»);", "impl panic::RefUnwindSafe"),
     "second_path": ("pub struct S; pub mod a { «pub use super::S;¦» }", "a::S: removed"),
     "glob": ("mod a { «pub fn f() {}¦» pub fn g() {} } pub use a::*;", "f: removed"),
-    "left_the_client": (f"«¦{NODE}» pub fn f() {{}}", "f: removed, moved or hidden (client)"),
+    "left_the_client": (f"«¦{NODE}» pub fn f() {{}}", "f: removed or moved (client)"),
     "parameter": ("pub fn f(_: Option<&[«u8¦u16»]>) {}", "now `fn(option::Option<&[u16]>)`"),
     "result": (NODE + "pub fn f() -> «u8¦u16» { 0 }", "now `fn() -> u16` (default)"),
     "same_name": ("pub fn f(_: std::«io¦fmt»::Error) {}", "now `fn(fmt::Error)`"),
@@ -38,14 +50,14 @@ BREAKS = {
     "conversion": ("pub struct S; «impl From<S> for u8 { fn from(_: S) -> u8 { 0 } }¦»", "for u8"),
     "foreign_type": ("pub trait T {} «impl T for u8 {}¦»", "for u8"),
     "associated": ("pub trait T { type A; } impl T for u8 { type A = «u8¦u16»; }", "A = u16"),
-    "field": ("pub struct Named { pub a: u8, «¦pub b: u8» }", "Named.b: a released type of the client grew"),
+    "field": ("pub struct Named { pub a: u8, «¦pub b: u8» }", "Named.b: a closed type grew"),
     "private_field": ("pub struct S { pub a: u8, «¦b: u8» }", "no longer `literal with named fields`"),
-    "variant": ("pub enum E { A, «¦B» }", "E::B: a released type of the client grew"),
-    "hidden_variant": ("pub enum E { A, «¦#[doc(hidden)] B» }", "E::B: a released type of the client grew"),
-    "variant_field": ("pub enum E { A(u8, «¦u8») }", "E::A.1: a released type of the client grew"),
-    "variant_of_node": (f"pub enum Named {{ A, «¦{NODE} B» }}", "of the client grew"),
-    "wire": (NODE + "pub enum Named { A, «¦B» }", "of the client grew"),
-    "node_field": (NODE + "pub struct S { pub a: u8, «¦pub b: u8» }", "name `S::b` in CHANGELOG.md"),
+    "variant": ("pub enum E { A, «¦B» }", "E::B: a closed type grew"),
+    "hidden_variant": ("pub enum E { A, «¦#[doc(hidden)] B» }", "E::B: a closed type grew"),
+    "variant_field": ("pub enum E { A(u8, «¦u8») }", "E::A.1: a closed type grew"),
+    "variant_of_node": (f"pub enum Named {{ A, «¦{NODE} B» }}", "a closed type grew"),
+    "node_variant": (NODE + "pub enum Named { A, «¦B» }", "a closed type grew"),
+    "node_field": (NODE + "pub struct S { pub a: u8, «¦pub b: u8» }", "S.b: a closed type grew"),
     "required": ("pub trait T { «¦#[doc(hidden)] fn f(&self);» }", "T::f: a released trait requires"),
     "no_default": ("pub trait T { fn f(&self) «{}¦;» }", "no longer `provided`"),
     "supertrait": ("pub trait T«¦: Send» {}", "now `trait: marker::Send`"),
@@ -66,8 +78,13 @@ COMPATIBLE = {
     "defaults": "pub trait T { fn f(&self) «;¦{} fn g(&self) {}» }",
     "new_types": "«¦#[non_exhaustive] pub enum E { A(u8) } pub struct S(u8); pub trait T { fn f(); }»",
     "simulator": "«¦#[doc(hidden)] pub enum E { A } mod a { #[doc(hidden)] pub enum F { A } } pub use a::F;»",
-    "named_field": NODE + "pub struct Named { pub a: u8, «¦pub b: u8» }",
-    "named_variant": NODE + "pub enum Named { A, «¦B(u8)» }",
+    "open_struct": "#[non_exhaustive] pub struct S { pub a: u8, «¦pub b: u8, c: u8» }",
+    "open_enum": NODE + "#[non_exhaustive] pub enum E { A, «¦B(u8)» }",
+    "hidden_since": HIDE + "pub mod a { #[derive(Clone)] pub struct S(pub u8); «¦pub enum E { A }» }",
+    "never_promised": "#[doc(hidden)] pub mod a { «pub fn f() {}¦» pub enum E { A, «¦B» } }",
+    "twin": TWIN + "pub struct Twin; pub fn f(_: Twin) {}",
+    "node": f"pub struct Startup; «¦{NODE} pub trait T {{}} {NODE} impl Startup {{ pub fn with(_: &dyn T) {{}} }}»",
+    "findable": f"{HIDE} pub mod a {{ pub struct S; }} pub fn f(_: a::S) {{}} «¦{NODE} pub use a::S;»",
     "joined_the_client": f"«{NODE}¦» pub enum E {{ A }}",
 }
 
@@ -80,13 +97,20 @@ def version(text: str, is_new: bool) -> str:
 def compare(modules: dict[str, str]) -> subprocess.CompletedProcess[str]:
     """Releases the old version of the modules, and checks the new one."""
     source = "".join(f"pub mod {name} {{ {text} }}\n" for name, text in modules.items())
+    return check_last([version(source, False), version(source, True)])
+
+
+def check_last(sources: list[str]) -> subprocess.CompletedProcess[str]:
+    """Releases each version of a crate but the last, and checks that one. Stops at the first failure."""
     with tempfile.TemporaryDirectory() as folder:
         root = pathlib.Path(folder)
         shutil.copytree(SCRIPTS, root / "scripts")
         (root / "tests/api").mkdir(parents=True)
-        (root / "CHANGELOG.md").write_text(CHANGELOG)
-        for is_new, options in [(False, ["--release", "1.0.0"]), (True, [])]:
-            (root / "confman.rs").write_text(version(source, is_new))
+        for features in ("client", "default"):
+            (root / f"tests/api/{features}.txt").write_text("no release\n")
+        for number, source in enumerate(sources, 1):
+            options = ["--release", f"{number}.0.0"] if number < len(sources) else []
+            (root / "confman.rs").write_text(source)
             rustdoc = ["scripts/rustdoc", "--edition=2024", "--test", "confman.rs", "--cfg", 'feature="node"']
             built = subprocess.run(rustdoc, cwd=root, capture_output=True, text=True, check=False)
             if built.returncode:
@@ -113,6 +137,20 @@ class PublicApi(unittest.TestCase):
     def test_compatible_changes_pass(self) -> None:
         result = compare(COMPATIBLE)
         self.assertEqual(result.returncode, 0, result.stderr)
+
+    def test_a_release_keeps_earlier_promises_and_adds_no_hidden_ones(self) -> None:
+        first = "pub mod a { pub fn old() {} #[non_exhaustive] pub struct S {} }"
+        second = """#[doc(hidden)] pub mod a {
+            pub fn old() {}
+            pub fn new() {}
+            #[derive(Clone)] #[non_exhaustive] pub struct S { pub new: u8 }
+            impl S { pub fn new() {} }
+        }"""
+        result = check_last([first, second, "#[doc(hidden)] pub mod a { #[non_exhaustive] pub struct S {} }"])
+        self.assertEqual(result.stderr, "a::old: removed or moved (client, default)\n")
+
+    def test_a_release_cannot_drop_a_promise(self) -> None:
+        self.assertIn("f: removed", check_last(["pub fn f() {}", "", ""]).stderr)
 
     def test_the_pass_that_writes_json_checks_links(self) -> None:
         result = compare({"a": '#[doc = "[`Missing`]"] fn f() {}'})
