@@ -3,19 +3,18 @@
 //! | folder | content |
 //! |---|---|
 //! | `service` | what protocols call: a [`Submission`] for each write, and a `Reader` for all reads |
+//! | `rollouts` | the reports of running applications, the entries that each one gets, and the stages of rollouts |
 //! | `groups` | finds the Raft group of a request, on this node or on another one, and combines several |
 //! | `replica` | the API actor of one group on this node, and the reads of its state |
 
 mod groups;
 mod replica;
+mod rollouts;
 mod service;
 #[cfg(test)]
 pub(crate) mod testing;
 
 pub(crate) use groups::audit_search::EventFilter;
-pub(crate) use groups::instances::{
-    Candidate, Census, End, Followed, Health, InstanceKey, Rejected, Report, RolloutView, Running,
-};
 pub use groups::{
     EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, KeyStatus, OpenState, Readied, ResourcePage,
     ResourceQuery, SentState, Tree, Wanted,
@@ -34,15 +33,16 @@ pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
 pub use replica::read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
 pub use replica::vault::{Keys, Vault};
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
+pub(crate) use rollouts::{
+    End, Followed, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Rollouts, Running,
+    Unreadable,
+};
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
-pub(crate) use service::delivery::Unreadable;
 pub use service::disclosure::{Audience, Disclosure, Hidden};
 pub use service::feed::{Feed, Message};
 pub(crate) use service::hook_credentials::OpenHook;
 pub use service::hooks::Pending;
-pub(crate) use service::reader::{
-    Client, Disclosed, InstancePage, Poll, Polled, ReadOptions, Reader, Refusal, ResourceFilter,
-};
+pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub(crate) use service::references::{BrokenReference, Resolved};
 pub use service::submit::{Submission, SubmitError};
 pub(crate) use service::warnings::{Written, plain_over_secret};

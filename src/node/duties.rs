@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use super::{deliveries, retention, rollouts, timers, upgrade};
-use crate::api::{ApiHandle, Formats, Groups, HistoryLimits, LeaderRequest, OnFollower, WriteError};
+use super::{deliveries, retention, timers, upgrade};
+use crate::api::{ApiHandle, Formats, Groups, HistoryLimits, Leader, LeaderRequest, OnFollower, Rollouts, WriteError};
 use crate::apply::{ApplyHandle, model_view};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, RequestId};
 use crate::config::NodeConfig;
 use crate::host::{Host, Work};
 use crate::keys::StateView;
-use crate::model::{Applied, Op, Record, Resource, View, Write};
+use crate::model::{Applied, Op, OpenChange, Record, Resource, View, Write};
 use crate::raft::{RaftHandle, RaftRole};
 
 limits! {
@@ -49,7 +49,7 @@ impl Duties {
             retention::Trimmer::new(host.clone(), limits, raft.clone(), apply.clone(), api.clone()).run(),
         );
         host.spawn("timers", timers::run(self.clone()));
-        host.spawn("rollouts", rollouts::run(self.clone()));
+        host.spawn("rollouts", Rollouts::new(&self.groups).drive(self.clone(), CHECK_INTERVAL.get()));
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 
@@ -76,5 +76,27 @@ impl Duties {
         let request_id = RequestId::from_random(self.host.entropy.fork("duties").random());
         let (operation, actor) = (Write::from(op), "confman".to_owned());
         to.write(LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None }).await
+    }
+}
+
+impl Leader for Duties {
+    fn replica(&self) -> &ApiHandle {
+        &self.api
+    }
+
+    fn leadership(&self) -> Option<u64> {
+        self.leads().then(|| self.raft.status().leader_changes)
+    }
+
+    async fn open_changes(&self) -> Vec<Record> {
+        self.records::<OpenChange>(&self.apply, usize::MAX).await.unwrap_or_default()
+    }
+
+    async fn void_revoked_approvals(&self, change: &str) -> Result<(), WriteError> {
+        self.groups.void_revoked_approvals(self.apply.group(), change).await
+    }
+
+    async fn propose(&self, op: Op) -> Result<Applied, WriteError> {
+        self.write(&self.api, op).await
     }
 }

@@ -19,7 +19,6 @@
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
 //! | `duties` | starts what the leader of any group does by itself: the next five |
 //! | `timers` | publishes and reverts change requests at their times |
-//! | `rollouts` | picks canaries, and passes or aborts stages |
 //! | `deliveries` | sends audit events to hooks |
 //! | `shredder` | removes erased values from the files |
 //! | `upgrade` | enables the formats of a new version |
@@ -38,7 +37,6 @@ pub mod restore;
 #[cfg(test)]
 mod restore_tests;
 mod retention;
-mod rollouts;
 pub mod salvage;
 mod served;
 mod service;
@@ -63,7 +61,7 @@ use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
 use self::served::Stopped;
-use crate::api::ApiHandle;
+use crate::api::{ApiHandle, Rollouts};
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
@@ -186,7 +184,7 @@ impl Node {
             api.groups().set_receivers(receivers.clone());
         }
         api.groups().vault().set_master_keys(startup.master_keys.clone());
-        api.groups().set_rollout_waits(startup.interfaces.rollouts);
+        Rollouts::new(&api.groups()).start(startup.interfaces.rollouts);
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);

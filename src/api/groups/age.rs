@@ -66,7 +66,7 @@ impl Groups {
         let (host, mut known, mut was_slow) = (self.host(), BTreeSet::new(), false);
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
-            self.instance_table().expire(host.clock.now());
+            self.table().rollouts.expire(host.clock.now());
             // A node that waits to be added has no data.
             if !self.main.is_initialized() {
                 continue;

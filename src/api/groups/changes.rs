@@ -77,7 +77,7 @@ impl Groups {
     /// Ends the watches of all groups other than group 0, permanently.
     pub(in crate::api) fn end_watches(&self) {
         self.table().watches_ended.store(true, Ordering::Release);
-        self.instance_table().waits.end();
+        self.table().rollouts.end_waits();
         self.replicas().iter().for_each(ApiHandle::end_watches);
         self.rows().values().filter_map(|row| row.remote_hub.as_ref()).for_each(Hub::end);
     }

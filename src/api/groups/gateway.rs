@@ -122,7 +122,7 @@ impl Groups {
         }
     }
 
-    pub(super) async fn decode<T: DeserializeOwned + Send + 'static>(&self, answer: ByteStream) -> Option<T> {
+    pub(in crate::api) async fn decode<T: DeserializeOwned + Send + 'static>(&self, answer: ByteStream) -> Option<T> {
         let pieces: Vec<Bytes> = answer.try_collect().await.ok()?;
         self.host().compute(pieces.iter().map(Bytes::len).sum(), move || forward::decode(&pieces.concat()).ok()).await
     }
@@ -202,7 +202,7 @@ impl Groups {
     }
 
     /// Sends a request to a node, which may be this one.
-    pub(super) async fn call<T: DeserializeOwned>(
+    pub(in crate::api) async fn call<T: DeserializeOwned>(
         &self,
         node: NodeId,
         group: GroupId,

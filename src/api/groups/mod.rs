@@ -16,7 +16,6 @@
 //! | `secrets` | the keyring: its creation, its rotation, and who can open it |
 //! | `violations` | checks of current entries against schemas |
 //! | `resources` | reads of policies, change requests and hooks |
-//! | `instances` | the reports of running applications, and the entries that each one gets |
 //! | `backup` | a backup of all groups at one moment |
 //! | `changes`, `watcher` | watches over several groups, and across splits |
 //! | `age` | the age of what this node shows of each group |
@@ -31,7 +30,6 @@ mod changes;
 mod erasure;
 mod gateway;
 pub(super) mod inherited;
-pub(super) mod instances;
 pub(super) mod lists;
 mod read;
 pub(super) mod replica;
@@ -39,7 +37,7 @@ mod resources;
 mod secrets;
 mod state;
 mod status;
-mod streams;
+pub(super) mod streams;
 mod tree;
 pub(super) mod violations;
 mod watcher;
@@ -97,7 +95,7 @@ pub(super) struct GroupTable {
     pub hooks: HookTable,
     pub search: SearchTurn,
     waits: tree::Waits,
-    instances: instances::InstanceTable,
+    pub rollouts: super::rollouts::RolloutTable,
     relay: OnceLock<Relay>,
     has_caught_up: AtomicBool,
     watches_ended: AtomicBool,

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::AuditQuery;
 use super::inherited::Inheritors;
-use super::instances::{CensusQuery, Followed};
 use super::lists::NamespaceQuery;
 use super::streams::{ByteStream, Piece};
 use super::violations::{Check, Heirs};
@@ -19,6 +18,7 @@ use super::{EntryQuery, Groups, Readied, ResourceQuery};
 use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::read::watch::Changes;
 use crate::api::replica::write::forward;
+use crate::api::rollouts::{Followed, ReportQuery, Rollouts, serve};
 use crate::api::service::search::SearchQuery;
 use crate::api::service::warnings::Written;
 use crate::api::{ApiHandle, Backend, Backup, Filter, Freshness, LeaderRequest, ReadError};
@@ -36,7 +36,7 @@ limits! {
 
 /// The comments name the responses.
 #[derive(Serialize, Deserialize)]
-pub(super) enum GroupRequest {
+pub(in crate::api) enum GroupRequest {
     /// An optional [`Reply`]: `None` if the node has no replica that can answer, and has done nothing.
     Ask(Arc<Inquiry>),
     /// The next [`Piece`] of a stream, or an error.
@@ -52,12 +52,12 @@ pub(super) enum GroupRequest {
     /// The ids of the master keys of the node. Needs format level 3.
     MasterKeys,
     /// The first [`Piece`] of the reports of instances, or an error. Needs format level 4.
-    Reports(CensusQuery),
+    Reports(ReportQuery),
 }
 
 /// A question, and how new the state for its answer must be.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Inquiry {
+pub(in crate::api) struct Inquiry {
     pub question: Question,
     /// That of the client, and the newest that the gateway has shown.
     pub min_versions: [Option<LogId>; 2],
@@ -125,7 +125,7 @@ pub(in crate::api) enum Question {
     Lacking(Namespace, BTreeSet<Key>),
     /// A list of texts.
     Warnings(Written),
-    /// See [`ApiHandle::position`], and likewise for the next three.
+    /// See [`serve::position`], and likewise for the next three.
     Position(Namespace),
     Offer(Followed),
     Rollout(String),
@@ -143,7 +143,7 @@ pub(super) struct Reply {
 
 impl ApiHandle {
     /// See [`Question::Advanced`].
-    pub(super) async fn advance_to(&self, index: LogIndex) {
+    pub(in crate::api) async fn advance_to(&self, index: LogIndex) {
         let (host, state) = (&self.shared.host, &self.shared.backend.state);
         host.until(host.clock.now().after(ADVANCE_WAIT.get()), state.wait_applied(index)).await;
     }
@@ -165,7 +165,10 @@ impl Groups {
                 forward::encode(&())
             }
             GroupRequest::MasterKeys => forward::encode(&self.vault().master_keys().ids()),
-            GroupRequest::Reports(query) => forward::encode(&self.send_reports(query).await),
+            GroupRequest::Reports(query) => {
+                let reports = Rollouts::new(self).encoded_reports(query).await;
+                forward::encode(&streams.begin(host, stream::iter([Ok(reports)]).boxed()).await)
+            }
             GroupRequest::State => forward::encode(&self.send_state(group).await),
             GroupRequest::Readied => forward::encode(&self.rows().get(&group).map_or(Readied::No, |row| row.readied)),
         })
@@ -267,13 +270,13 @@ impl Groups {
             }
             Question::Lacking(prefix, keys) => forward::encode(&api.lacking(prefix, keys).await?),
             Question::Warnings(written) => forward::encode(&self.warnings_in(api, written).await?),
-            Question::Position(namespace) => forward::encode(&api.position(namespace).await?),
+            Question::Position(namespace) => forward::encode(&serve::position(api, namespace).await?),
             Question::Offer(followed) => {
-                let offer = api.offer(followed).await?;
+                let offer = serve::offer(api, followed).await?;
                 host.compute(offer.bytes(), move || forward::encode(&offer)).await
             }
-            Question::Rollout(id) => forward::encode(&api.rollout(id).await?),
-            Question::Affected(id, all) => forward::encode(&api.affected(id, all).await?),
+            Question::Rollout(id) => forward::encode(&serve::rollout(api, id).await?),
+            Question::Affected(id, all) => forward::encode(&serve::affected(api, id, all).await?),
             Question::Entries(query) => forward::encode(&api.entry_page(query, deadline).await?),
             Question::Backup => return api.section(None).await.map(bytes_of),
             Question::BackupAt(time) => return api.section(Some(time)).await.map(bytes_of),

@@ -33,7 +33,7 @@ pub(super) type ByteStream = BoxStream<'static, Result<Bytes, String>>;
 
 /// A part of an answer.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Piece {
+pub(in crate::api) struct Piece {
     bytes: Bytes,
     /// The stream with the rest. Its number is random, so it does not refer to another stream after a restart.
     more: Option<u128>,
@@ -103,7 +103,7 @@ impl Groups {
     }
 
     /// The answer that begins with this piece.
-    pub(super) fn pull(&self, node: NodeId, group: GroupId, first: Piece) -> ByteStream {
+    pub(in crate::api) fn pull(&self, node: NodeId, group: GroupId, first: Piece) -> ByteStream {
         let begin = stream::iter([Ok(first.bytes)]);
         let Some(id) = first.more else { return begin.boxed() };
         let (groups, (reader, mut gone)) = (self.clone(), oneshot::channel::<()>());

@@ -37,7 +37,9 @@ impl Groups {
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
         if let Op::Review(review) = &request.operation.op
             && matches!(review.step, Step::Publish(_))
-            && Box::pin(self.lacks_instances(&review.home, &review.id)).await.map_err(|_| WriteError::NoLeader)?
+            && Box::pin(crate::api::Rollouts::new(self).lacks_instances(&review.home, &review.id))
+                .await
+                .map_err(|_| WriteError::NoLeader)?
         {
             request.operation.op = request.operation.op.qualified(Some(Qualifier::NoInstances));
         }

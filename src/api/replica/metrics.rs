@@ -30,7 +30,7 @@ impl ApiHandle {
             api.report_groups(report)?;
             api.report_health(report)?;
             api.report_tenants(report)?;
-            api.groups().instance_table().report(report, api.shared.host.clock.now())?;
+            api.groups().table().rollouts.report(report, api.shared.host.clock.now())?;
             api.report_alarms(report, &status)
         });
     }
@@ -136,7 +136,7 @@ impl ApiHandle {
         let history: u64 = self.all_replicas().map(|api| api.shared.backend.state.view().history_bytes()).sum();
         report.gauge("confman_history_bytes", "Size of the old revisions.", history as f64)?;
         let watchers =
-            self.shared.watches.watchers() + self.groups().watchers() + self.groups().instance_table().waits.polls();
+            self.shared.watches.watchers() + self.groups().watchers() + self.groups().table().rollouts.waiting_polls();
         report.gauge("confman_watchers", "Watches on this node.", watchers as f64)?;
         report.gauge(
             "confman_backup_last_success_timestamp_seconds",

@@ -3,7 +3,6 @@
 mod audit_event;
 pub(super) mod caller;
 mod compare;
-pub(super) mod delivery;
 pub(super) mod disclosure;
 pub(super) mod feed;
 pub(in crate::api) mod hook_credentials;

@@ -77,7 +77,7 @@ pub(in crate::api) fn refer_to<'a>(
 }
 
 /// `find` returns an entry of the effective namespace.
-pub(super) fn resolve(
+pub(in crate::api) fn resolve(
     find: &dyn Fn(&Key) -> Result<Option<Entry>, ReadError>,
     all: Vec<Entry>,
     disclosure: &Disclosure,

@@ -9,7 +9,8 @@ use super::config::EFFECTIVE;
 use super::references::{self, RESOLVE};
 use super::{list, watch};
 use crate::api::{
-    End, Followed, InstanceKey, InstancePage, Poll, Polled, ReadError, Refusal, Rejected, Report, Running, Unreadable,
+    End, Followed, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal, Rejected, Report, Running,
+    Unreadable,
 };
 use crate::base::limits::limits;
 use crate::base::{Level, LogId};
@@ -93,8 +94,10 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     })?;
     let response = match news {
         None => Ok(shape::empty(StatusCode::NO_CONTENT, Some(revision))),
-        Some((_, Ok(json))) => Ok(shape::json_bytes(StatusCode::OK, Some(revision), json)),
-        Some((tag, Err(why))) => Err(unreadable(&poll.followed, &why).member("tag", tag).version(Some(revision))),
+        Some(News { json: Ok(json), .. }) => Ok(shape::json_bytes(StatusCode::OK, Some(revision), json)),
+        Some(News { tag, json: Err(why) }) => {
+            Err(unreadable(&poll.followed, &why).member("tag", tag).version(Some(revision)))
+        }
     };
     stale::mark(response, age)
 }
@@ -153,14 +156,14 @@ pub(super) fn revision(text: &str) -> Result<LogId, Problem> {
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (namespace, (after, limit)) = (call.namespace()?, wanted_page(&state, &call.query).await?);
-    if after.as_ref().is_some_and(|(of, _)| *of != namespace) {
+    if after.as_ref().is_some_and(|after| after.namespace != namespace) {
         return Err(ReadError::InvalidCursor.into());
     }
     let (revision, page) = call.reader(&state).instances(&namespace, after, limit).await?;
     Ok(respond(Some(revision), page, limit))
 }
 
-/// The instance after which a page begins, and its limit. Older nodes could not answer a census.
+/// The instance after which a page begins, and its limit. Older nodes could not send their reports.
 pub(super) async fn wanted_page(state: &HttpState, query: &Query) -> Result<(Option<InstanceKey>, usize), Problem> {
     let (asked, open) = (query.page()?, |cursor| postcard::from_bytes(&hex::decode(cursor).ok()?).ok());
     let after = asked.cursor.map(|cursor| open(cursor).ok_or(ReadError::InvalidCursor)).transpose()?;

@@ -57,7 +57,7 @@ async fn canaries(state: HttpState, mut call: Call) -> Result<Response, Problem>
     let (version, Found::Change(home, change)) = resources::find::<ChangeRequest>(&state, &mut call).await? else {
         return Err(resources::absent::<ChangeRequest>(None));
     };
-    Ok(instances::respond(version, call.reader(&state).canaries((&home, &change.id), after, limit).await?, limit))
+    Ok(instances::respond(version, call.reader(&state).canaries(&home, &change.id, after, limit).await?, limit))
 }
 
 async fn advance(state: HttpState, mut call: Call) -> Result<Response, Problem> {

@@ -21,7 +21,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 pub(crate) use self::anywhere::{ReadOptions, ResourceFilter};
-pub(crate) use self::instances::{InstancePage, Poll, Polled};
 use super::caller::{Caller, Credentials, Ended, Proof};
 use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Groups, Hidden, Keys, ReadError, Tree, Wanted};
 use crate::base::GroupId;
@@ -223,6 +222,10 @@ impl<'a> Reader<'a> {
     /// Decrypts the secrets of many entries, on any thread. The headers may be sent before all entries are read, and a
     /// 304 reads none. So the response is marked if it could have a secret.
     pub async fn disclosure(&self) -> Result<Disclosure, Refusal> {
+        Ok(self.marked_disclosure().await?)
+    }
+
+    async fn marked_disclosure(&self) -> Result<Disclosure, ReadError> {
         let disclosure = self.groups.disclosure(self.audience()).await?;
         if disclosure.rights().is_some() {
             self.disclosed.mark();

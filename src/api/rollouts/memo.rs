@@ -17,7 +17,12 @@ limits! {
     KEPT_FOR: Duration = Duration::from_secs(2);
 }
 
-pub(in crate::api) struct Memo<T>(Mutex<Slots<T>>);
+/// A result that can estimate the memory that it takes.
+pub(super) trait Weighted {
+    fn weight_bytes(&self) -> usize;
+}
+
+pub(super) struct Memo<T>(Mutex<Slots<T>>);
 
 struct Slots<T> {
     by_key: BTreeMap<Vec<u8>, Slot<T>>,
@@ -36,13 +41,13 @@ impl<T> Default for Memo<T> {
     }
 }
 
-impl<T> Memo<T> {
+impl<T: Weighted> Memo<T> {
     fn slots(&self) -> MutexGuard<'_, Slots<T>> {
         self.0.lock().expect("no holder of this lock can panic")
     }
 
-    /// The result for a key. `make` returns it with its size. An error is not kept.
-    pub async fn get<E, F: Future<Output = Result<(T, usize), E>>>(
+    /// The result for a key. If there is none, one caller runs `make`. An error is not kept.
+    pub async fn get<E, F: Future<Output = Result<T, E>>>(
         &self,
         key: &(impl Serialize + Sync),
         now: Monotonic,
@@ -52,7 +57,8 @@ impl<T> Memo<T> {
         let new = || Slot { result: Arc::default(), since: now, bytes: 0 };
         let result = self.slots().by_key.entry(key.clone()).or_insert_with(new).result.clone();
         let fill = || async {
-            let (made, bytes) = Box::pin(make()).await?;
+            let made = Box::pin(make()).await?;
+            let bytes = made.weight_bytes();
             let mut slots = self.slots();
             if slots.bytes + bytes > BYTES_MAX.get() {
                 slots.by_key.retain(|other, _| *other == key);
@@ -71,7 +77,7 @@ impl<T> Memo<T> {
         self.slots().by_key.get(&key)?.result.get().cloned()
     }
 
-    pub(super) fn expire(&self, now: Monotonic) {
+    pub fn expire(&self, now: Monotonic) {
         let mut slots = self.slots();
         slots.by_key.retain(|_, slot| now.since(slot.since) < KEPT_FOR.get());
         slots.bytes = slots.by_key.values().map(|slot| slot.bytes).sum();

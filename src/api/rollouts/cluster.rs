@@ -1,0 +1,164 @@
+//! The requests of this folder to groups and to other nodes.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::de::DeserializeOwned;
+
+use super::canaries::RolloutView;
+use super::collected::NodeReports;
+use super::offer::{Followed, Offer, Position};
+use super::store::ReportQuery;
+use super::{RolloutTable, serve};
+use crate::api::groups::replica::{GroupRequest, Question};
+use crate::api::groups::streams::Piece;
+use crate::api::{Age, Groups, ReadError, Readiness, Wanted};
+use crate::base::limits::limits;
+use crate::base::{GroupId, Level, NodeId};
+use crate::host::Host;
+use crate::model::Namespace;
+use crate::peer::PeerError;
+
+limits! {
+    /// How long a node may take to send the first bytes of its reports, besides a few round trips, and then the rest.
+    FIRST_PIECE_WAIT: Duration = Duration::from_secs(1);
+    REST_WAIT: Duration = Duration::from_secs(10);
+}
+
+/// The instances and rollouts of a cluster, as one node sees them. Cheap to clone.
+#[derive(Clone)]
+pub(crate) struct Rollouts {
+    groups: Groups,
+}
+
+impl Rollouts {
+    pub fn new(groups: &Groups) -> Rollouts {
+        Rollouts { groups: groups.clone() }
+    }
+
+    pub(in crate::api) fn table(&self) -> &RolloutTable {
+        &self.groups.table().rollouts
+    }
+
+    pub(super) fn host(&self) -> &Host {
+        self.groups.host()
+    }
+
+    pub(super) fn level(&self) -> Level {
+        self.groups.level()
+    }
+
+    pub(super) fn members(&self) -> Vec<NodeId> {
+        self.groups.main.members().members.keys().copied().collect()
+    }
+
+    pub(super) fn cluster_key(&self) -> Option<[u8; 32]> {
+        self.groups.main.shared.backend.state.view().cursor_key()
+    }
+
+    /// Fails unless all nodes understand reports.
+    pub(super) fn require_level(&self) -> Result<(), ReadError> {
+        if self.level() >= Level::TEAMS {
+            return Ok(());
+        }
+        self.groups.main.may_watch()?;
+        Err(if self.groups.main.is_initialized() { ReadError::UpgradeInProgress } else { ReadError::NoLeader })
+    }
+
+    /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
+    pub(in crate::api) fn passes_reports_on(&self, namespace: &Namespace) -> bool {
+        matches!(self.groups.main.ready(), Readiness::Ready { .. }) && !self.is_cut_off(self.groups.group_of(namespace))
+    }
+
+    pub(super) fn is_cut_off(&self, group: GroupId) -> bool {
+        self.groups.is_cut_off(group)
+    }
+
+    /// The age of what this node shows of a namespace.
+    pub(super) fn age(&self, namespace: &Namespace) -> Age {
+        self.groups.age(self.groups.group_of(namespace))
+    }
+
+    pub(super) async fn position(&self, namespace: &Namespace, wanted: &Wanted) -> Result<Position, ReadError> {
+        let read = || async {
+            let group = self.groups.group_of(namespace);
+            let Some(replica) = self.groups.local(group) else {
+                return Box::pin(self.groups.ask(group, wanted, Question::Position(namespace.clone()))).await;
+            };
+            replica.fresh(&wanted.of(group)).await?;
+            serve::position(&replica, namespace.clone()).await
+        };
+        self.groups.between_splits(read).await
+    }
+
+    /// The position of a namespace of `group`, and the age of the state that was read.
+    pub(super) async fn position_with_age(
+        &self,
+        group: GroupId,
+        namespace: &Namespace,
+        wanted: &Wanted,
+    ) -> Result<(Position, Age), ReadError> {
+        let (position, age) = self.groups.with_age(&[group], self.position(namespace, wanted)).await;
+        Ok((position?, if wanted.linearizable { Age::default() } else { age }))
+    }
+
+    /// The position after the next log entry, or after about a second.
+    pub(super) async fn next_position(&self, namespace: &Namespace, seen: Position) -> Result<Position, ReadError> {
+        let any = Wanted::default();
+        let group = self.groups.group_of(namespace);
+        let next = seen.revision.index.next();
+        match self.groups.local(group) {
+            Some(replica) => replica.advance_to(next).await,
+            None => self.groups.ask(group, &any, Question::Advanced(next)).await?,
+        }
+        let position = self.position(namespace, &any).await?;
+        if self.groups.is_stalled(group) { Err(ReadError::NoLeader) } else { Ok(position) }
+    }
+
+    pub(super) async fn fetch_offer(&self, followed: &Followed) -> Result<Offer, ReadError> {
+        self.ask_owner(&followed.namespace, &Wanted::default(), Question::Offer(followed.clone())).await
+    }
+
+    pub(super) async fn fetch_rollout(
+        &self,
+        home: &Namespace,
+        id: &str,
+        wanted: &Wanted,
+    ) -> Result<Option<RolloutView>, ReadError> {
+        self.ask_owner(home, wanted, Question::Rollout(id.to_owned())).await
+    }
+
+    /// The selections whose entries a change request would change.
+    pub(super) async fn fetch_affected(
+        &self,
+        rollout: &RolloutView,
+        selections: BTreeSet<Followed>,
+    ) -> Result<BTreeSet<Followed>, ReadError> {
+        self.ask_owner(&rollout.home, &Wanted::default(), Question::Affected(rollout.id.clone(), selections)).await
+    }
+
+    /// Returns `None` if the node does not respond in time.
+    pub(super) async fn fetch_reports(&self, node: NodeId, query: &ReportQuery) -> Option<NodeReports> {
+        let round_trip = self.groups.main.shared.backend.peers.round_trips().get(&node).copied().unwrap_or_default();
+        let timeout = FIRST_PIECE_WAIT.get() + 4 * round_trip;
+        let ask = || self.groups.call(node, GroupId::MAIN, GroupRequest::Reports(query.clone()), timeout);
+        let first: Result<Piece, ReadError> = match ask().await {
+            // An idle link to a node that has restarted fails only when it is used.
+            Err(PeerError::Broken(_)) => ask().await.ok()?,
+            first => first.ok()?,
+        };
+        let rest = self.groups.decode(self.groups.pull(node, GroupId::MAIN, first.ok()?));
+        self.host().until(self.host().clock.now().after(REST_WAIT.get()), rest).await?
+    }
+
+    /// Asks a replica of the group that has a namespace.
+    async fn ask_owner<T: DeserializeOwned + Send + 'static>(
+        &self,
+        namespace: &Namespace,
+        wanted: &Wanted,
+        request: Question,
+    ) -> Result<T, ReadError> {
+        let ask = || self.groups.ask(self.groups.group_of(namespace), wanted, request.clone());
+        Box::pin(self.groups.between_splits(ask)).await
+    }
+}

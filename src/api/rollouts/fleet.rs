@@ -1,0 +1,143 @@
+//! Collects the reports of all nodes, and reads what their instances should run.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+
+use super::Rollouts;
+use super::canaries::{Candidate, RolloutView};
+use super::collected::{CollectedReports, NodeReports};
+use super::pages::{self, InstancePage, Listing};
+use super::report::InstanceKey;
+use super::status::{CanaryTarget, Target, Targets};
+use super::store::ReportQuery;
+use crate::api::replica::write::forward;
+use crate::api::{ReadError, Wanted};
+use crate::base::{Level, LogId};
+use crate::host::Work;
+use crate::model::Namespace;
+
+impl Rollouts {
+    /// The revision that was read, and a page of the instances of a namespace.
+    pub(in crate::api) async fn list_instances(
+        &self,
+        namespace: &Namespace,
+        wanted: &Wanted,
+        after: Option<InstanceKey>,
+        limit: usize,
+    ) -> Result<(LogId, InstancePage), ReadError> {
+        // One more instance shows whether there is a next page.
+        let query = ReportQuery { namespaces: [namespace.clone()].into(), after, limit: limit + 1 };
+        let collected = self.collect(query).await;
+        let position = self.position(namespace, wanted).await?;
+        let targets = self.targets(&collected).await?;
+        let listing = Listing { collected: &collected, targets: &targets, limit };
+        Ok((position.revision, listing.instances()))
+    }
+
+    /// A page of the canaries of a change request, in the namespaces that the client may read.
+    pub(in crate::api) async fn list_canaries(
+        &self,
+        home: &Namespace,
+        id: &str,
+        may_read: impl Fn(&Namespace) -> bool,
+        after: Option<InstanceKey>,
+        limit: usize,
+    ) -> Result<InstancePage, ReadError> {
+        let now = self.host().clock.wall();
+        let Some(rollout) = self.fetch_rollout(home, id, &Wanted::default()).await? else {
+            return Ok(InstancePage::default());
+        };
+        let mut readable = rollout.namespaces();
+        readable.retain(may_read);
+        let collected = self.collect(ReportQuery::all(readable.clone())).await;
+        let targets = self.targets(&collected).await?;
+        let candidates = self.candidates(&rollout, &collected).await?;
+        let is_listed = |key: &InstanceKey| readable.contains(&key.namespace) && Some(key) > after.as_ref();
+        let listing = Listing { collected: &collected, targets: &targets, limit };
+        let mut page = listing.canaries(&rollout, rollout.canaries().filter(|canary| is_listed(&canary.key)), now);
+        if !rollout.reached.is_empty() {
+            page.reporting = Some(pages::summarize(&candidates));
+        }
+        Ok(page)
+    }
+
+    /// Whether a change request has stages, and no instance could be a canary of the first one.
+    pub(in crate::api) async fn lacks_instances(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
+        if self.level() < Level::TEAMS {
+            return Ok(false);
+        }
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
+        let Some(first) = rollout.plan.as_ref().and_then(|plan| plan.stages.first()) else { return Ok(false) };
+        // All instances may report to a node that misses one request.
+        for _ in 0..2 {
+            let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
+            let candidates = self.candidates(&rollout, &collected).await?;
+            if candidates.iter().any(|candidate| candidate.processes.have_labels(&first.labels)) {
+                return Ok(false);
+            }
+            if collected.unreachable.is_empty() {
+                break;
+            }
+        }
+        Ok(true)
+    }
+
+    /// The [`NodeReports`] of this node, encoded for the node that collects them.
+    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery) -> Bytes {
+        let rollouts = self.clone();
+        let now = self.host().clock.now();
+        let encode = move || {
+            let table = rollouts.table();
+            let uptime = table.start.get().map_or(Duration::ZERO, |start| now.since(start.at));
+            let reports = table.reports().select(&query, now);
+            forward::encode(&NodeReports { uptime, reports })
+        };
+        self.host().offload(Work::Compute, encode).await
+    }
+
+    /// Asks all members for their reports.
+    pub(super) async fn collect(&self, query: ReportQuery) -> CollectedReports {
+        let nodes = self.members();
+        let responses = join_all(nodes.iter().map(|node| self.fetch_reports(*node, &query))).await;
+        let bytes = responses.iter().flatten().map(|response| size_of_val(&response.reports[..])).sum();
+        let by_node = nodes.into_iter().zip(responses).collect();
+        self.host().compute(bytes, move || CollectedReports::merge(by_node, query.limit)).await
+    }
+
+    /// The instances that could be canaries: the change would give them other entries.
+    pub(super) async fn candidates<'a>(
+        &self,
+        rollout: &RolloutView,
+        collected: &'a CollectedReports,
+    ) -> Result<Vec<Candidate<'a>>, ReadError> {
+        let targets = self.targets(collected).await?;
+        let mut candidates = rollout.candidates(collected, &targets);
+        let selections = BTreeSet::from_iter(candidates.iter().flat_map(Candidate::selections).cloned());
+        let affected = self.fetch_affected(rollout, selections).await?;
+        candidates.retain(|candidate| candidate.selections().any(|followed| affected.contains(followed)));
+        Ok(candidates)
+    }
+
+    /// The targets are read after the reports, so that a process that is ahead of this node hardly ever looks outdated.
+    async fn targets<'a>(&self, collected: &'a CollectedReports) -> Result<Targets<'a>, ReadError> {
+        let mut targets = Targets::default();
+        for followed in Targets::needed_for(collected) {
+            let mut position = self.position(&followed.namespace, &Wanted::default()).await?;
+            let mut for_canaries = None;
+            if position.stamp.canaries.is_some() {
+                let offer = self.offer(followed, &mut position).await?;
+                if let Some(overlay) = &offer.overlay {
+                    let version = followed.version(&position.stamp, Some(overlay.rollout), self.cluster_key());
+                    for_canaries = Some(CanaryTarget { offer, version });
+                }
+            }
+            let published_version = followed.version(&position.stamp, None, self.cluster_key());
+            targets.by_selection.insert(followed, Target { published_version, for_canaries });
+        }
+        Ok(targets)
+    }
+}

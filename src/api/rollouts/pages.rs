@@ -1,0 +1,108 @@
+//! The lists of instances and of canaries, as the API shows them.
+
+use std::collections::BTreeSet;
+
+use super::canaries::{Canary, Candidate, Health, RolloutView};
+use super::collected::{CollectedReports, Processes};
+use super::report::InstanceKey;
+use super::status::{Targets, Verdict};
+use crate::base::WallTime;
+use crate::wire::{Instance, InstanceStatus, Rejection, ReportingInstances};
+
+#[derive(Default)]
+pub(crate) struct InstancePage {
+    pub items: Vec<Instance>,
+    /// The nodes whose reports are missing.
+    pub unreachable: Vec<u64>,
+    pub reporting: Option<ReportingInstances>,
+    /// The key after which the next page begins, if there is one.
+    pub next: Option<InstanceKey>,
+}
+
+/// What a page is made from.
+pub(super) struct Listing<'a> {
+    pub collected: &'a CollectedReports,
+    pub targets: &'a Targets<'a>,
+    pub limit: usize,
+}
+
+impl Listing<'_> {
+    /// The first of the collected instances.
+    pub fn instances(&self) -> InstancePage {
+        self.page(self.collected.instances.iter().map(|(key, processes)| {
+            let instance = show(key, processes, self.targets.judge(&key.id, processes));
+            (key.clone(), instance)
+        }))
+    }
+
+    /// The first of some canaries of a rollout, also those without reports.
+    pub fn canaries(
+        &self,
+        rollout: &RolloutView,
+        canaries: impl Iterator<Item = Canary>,
+        now: WallTime,
+    ) -> InstancePage {
+        self.page(canaries.filter_map(|canary| {
+            let attempt = rollout.attempt.as_ref()?;
+            let processes = self.collected.processes(&canary.key);
+            let health = canary.health(processes, attempt, now);
+            let verdict = match health {
+                Health::Rejects => Verdict {
+                    status: InstanceStatus::Rejected,
+                    rejected: processes.rejection_of(attempt.progress.stage.rollout),
+                },
+                Health::Left => InstanceStatus::Left.into(),
+                Health::Healthy | Health::Unproven => self.targets.judge(&canary.key.id, processes),
+            };
+            let healthy = rollout.is_rolling.then_some(health == Health::Healthy);
+            let instance = Instance { healthy, ..show(&canary.key, processes, verdict) };
+            Some((canary.key, instance))
+        }))
+    }
+
+    fn page(&self, mut instances: impl Iterator<Item = (InstanceKey, Instance)>) -> InstancePage {
+        let mut items = Vec::new();
+        let mut last = None;
+        for (key, instance) in instances.by_ref().take(self.limit) {
+            items.push(instance);
+            last = Some(key);
+        }
+        let unreachable = self.collected.unreachable.iter().map(|node| node.0).collect();
+        InstancePage { items, unreachable, reporting: None, next: instances.next().and(last) }
+    }
+}
+
+pub(super) fn summarize(candidates: &[Candidate<'_>]) -> ReportingInstances {
+    let principals = BTreeSet::from_iter(candidates.iter().map(|candidate| candidate.key.id.principal.clone()));
+    ReportingInstances {
+        names: candidates.len() as u64,
+        processes: candidates.iter().map(|candidate| candidate.processes.alive().count() as u64).sum(),
+        principals: Vec::from_iter(principals),
+    }
+}
+
+fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Instance {
+    let newest = processes.newest();
+    let alive = processes.alive().count();
+    // An instance without a live process shows what it ran last.
+    let fallback = if alive == 0 { newest } else { None };
+    let applied = || processes.alive().chain(fallback).filter_map(|report| report.applied.as_ref());
+    Instance {
+        namespace: key.namespace.to_string(),
+        name: key.id.name.clone(),
+        principal: key.id.principal.clone(),
+        processes: alive as u64,
+        status: verdict.status,
+        revision: applied().filter_map(|running| running.revision).min().map(|revision| revision.to_string()),
+        rollout: applied().find_map(|running| running.rollout).map(|rollout| rollout.to_string()),
+        age_ms: newest.map(|report| report.age.as_millis() as u64),
+        labels: newest.into_iter().flat_map(|report| report.labels.clone()).collect(),
+        rejected: verdict.rejected.map(|rejected| Rejection {
+            tag: rejected.tag.clone(),
+            rollout: rejected.rollout.map(|rollout| rollout.to_string()),
+            key: rejected.key.clone(),
+            error: rejected.error.clone(),
+        }),
+        healthy: None,
+    }
+}

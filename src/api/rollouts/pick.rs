@@ -1,0 +1,83 @@
+//! Chooses the canaries of a stage.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::canaries::{Candidate, RolloutView};
+use super::collected::CollectedReports;
+use crate::base::limits::limits;
+use crate::base::sha256;
+use crate::model::{CANARIES_MAX, Canaries, Namespace, StageId};
+use crate::wire::InstanceStatus;
+
+limits! {
+    /// Clients poll every five seconds. An instance that has missed a poll may be dead, and is picked last.
+    pub(super) PUNCTUAL_WITHIN: Duration = Duration::from_secs(8);
+}
+
+/// The instances of one namespace that have the labels of a stage.
+#[derive(Default)]
+struct Pool<'a> {
+    /// The number of canaries of earlier stages.
+    earlier: usize,
+    others: Vec<&'a Candidate<'a>>,
+}
+
+/// The new canaries of a stage. `None` if it would have none at all, not even earlier ones. With `is_patient`, also if
+/// it needs outdated instances for its share: they may just be restarting.
+///
+/// A canary is never replaced, so those that are silent or have left count towards the share. Otherwise a fatal value
+/// would move through the fleet.
+pub(super) fn pick(
+    rollout: &RolloutView,
+    id: StageId,
+    candidates: &[Candidate<'_>],
+    collected: &CollectedReports,
+    is_patient: bool,
+) -> Option<Canaries> {
+    let stage = rollout.plan.as_ref()?.stage(id)?;
+    let earlier = BTreeSet::from_iter(rollout.canaries().map(|canary| canary.key));
+    let mut pools = BTreeMap::<&Namespace, Pool<'_>>::new();
+    for key in &earlier {
+        if collected.processes(key).have_labels(&stage.labels) {
+            pools.entry(&key.namespace).or_default().earlier += 1;
+        }
+    }
+    let has_earlier = !pools.is_empty();
+    for candidate in candidates {
+        if !earlier.contains(candidate.key) && candidate.processes.have_labels(&stage.labels) {
+            pools.entry(&candidate.key.namespace).or_default().others.push(candidate);
+        }
+    }
+
+    let seed = id.rollout.to_string();
+    let mut ranked = Vec::new();
+    for mut pool in pools.into_values() {
+        let share = (pool.size() * usize::from(stage.percent)).div_ceil(100);
+        pool.others.retain(|candidate| candidate.status != InstanceStatus::Outdated);
+        if is_patient && pool.size() < share {
+            return None;
+        }
+        pool.others.sort_by_cached_key(|candidate| {
+            let is_late = candidate.processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());
+            (is_late, sha256(&[seed.as_bytes(), candidate.key.id.name.as_bytes()]))
+        });
+        let ranks = pool.earlier..share;
+        ranked.extend(ranks.zip(pool.others.into_iter().map(|candidate| candidate.key)));
+    }
+
+    // At the limit, each namespace gets its first canaries.
+    ranked.sort();
+    ranked.truncate(CANARIES_MAX.saturating_sub(earlier.len()));
+    let mut canaries = Canaries::new();
+    for (_, key) in ranked {
+        canaries.entry(key.namespace.clone()).or_default().insert(key.id.clone(), None);
+    }
+    (has_earlier || !canaries.is_empty()).then_some(canaries)
+}
+
+impl Pool<'_> {
+    fn size(&self) -> usize {
+        self.earlier + self.others.len()
+    }
+}

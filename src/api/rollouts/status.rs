@@ -1,0 +1,97 @@
+//! Whether an instance runs the values that it should.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::collected::{CollectedReports, Processes};
+use super::offer::{Followed, Offer};
+use super::report::{End, Rejected, Report};
+use crate::model::InstanceId;
+use crate::wire::InstanceStatus;
+
+/// What the processes of each selection should run.
+#[derive(Default)]
+pub(super) struct Targets<'a> {
+    /// It has a target for each of [`Targets::needed_for`].
+    pub by_selection: BTreeMap<&'a Followed, Target>,
+}
+
+pub(super) struct Target {
+    pub published_version: String,
+    pub for_canaries: Option<CanaryTarget>,
+}
+
+/// An offer that has an overlay, and the version of its entries with that overlay.
+pub(super) struct CanaryTarget {
+    pub offer: Arc<Offer>,
+    pub version: String,
+}
+
+/// The status of an instance or a process, with the rejection that has caused it.
+#[derive(Clone, Copy)]
+pub(super) struct Verdict<'a> {
+    pub status: InstanceStatus,
+    pub rejected: Option<&'a Rejected>,
+}
+
+impl From<InstanceStatus> for Verdict<'_> {
+    fn from(status: InstanceStatus) -> Self {
+        Verdict { status, rejected: None }
+    }
+}
+
+impl Targets<'_> {
+    /// The selections of all reports that can decide a status.
+    pub fn needed_for(collected: &CollectedReports) -> BTreeSet<&Followed> {
+        let reports = collected.instances.values().flat_map(Processes::reports);
+        reports.filter(|report| report.is_fresh() || report.has_crashed()).map(|report| &report.followed).collect()
+    }
+
+    /// Judges one of the collected instances.
+    pub fn judge<'p>(&self, id: &InstanceId, processes: &'p Processes) -> Verdict<'p> {
+        let judge_process = |report: &'p Report| self.by_selection[&report.followed].judge(id, report);
+        let worst_alive = processes.alive().map(judge_process).max_by_key(|verdict| verdict.status);
+        match worst_alive {
+            // The successor of a crashed process has shown that the values work.
+            Some(verdict) if verdict.status == InstanceStatus::Current => verdict,
+            None if processes.have_left() => InstanceStatus::Left.into(),
+            _ => {
+                let crashed = processes.reports().filter(|report| report.has_crashed());
+                let rejection = crashed.map(judge_process).find(|verdict| verdict.rejected.is_some());
+                rejection.or(worst_alive).unwrap_or(InstanceStatus::Silent.into())
+            }
+        }
+    }
+}
+
+impl Target {
+    fn judge<'p>(&self, id: &InstanceId, report: &'p Report) -> Verdict<'p> {
+        let rollout = self.for_canaries.as_ref().and_then(|target| target.offer.rollout_for(id));
+        let version = match &self.for_canaries {
+            Some(target) if rollout.is_some() => &target.version,
+            _ => &self.published_version,
+        };
+        if let Some(rejected) = &report.rejected
+            && (rejected.tag.starts_with(version) || (rollout.is_some() && rejected.rollout == rollout))
+        {
+            Verdict { status: InstanceStatus::Rejected, rejected: Some(rejected) }
+        } else if report.applied.as_ref().is_some_and(|applied| applied.tag.starts_with(version)) {
+            InstanceStatus::Current.into()
+        } else {
+            InstanceStatus::Outdated.into()
+        }
+    }
+}
+
+/// The status of a process by the last response that it got, for metrics. `None` if it no longer counts.
+pub(super) fn by_last_response(report: &Report) -> Option<InstanceStatus> {
+    let is_seen = |tag: &String| report.seen.as_ref() == Some(tag);
+    let has_rejected = report.rejected.as_ref().is_some_and(|rejected| is_seen(&rejected.tag));
+    let has_applied = report.applied.as_ref().is_some_and(|applied| is_seen(&applied.tag));
+    match report.end {
+        None | Some(End::Crash) if has_rejected => Some(InstanceStatus::Rejected),
+        None if has_applied => Some(InstanceStatus::Current),
+        None => Some(InstanceStatus::Outdated),
+        Some(_) => None,
+    }
+}

@@ -1,0 +1,181 @@
+//! The last report of each process that polls this node. Reports are never written to disk or replicated.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::report::{FRESH_FOR, InstanceKey, ProcessKey, Report};
+use crate::base::Monotonic;
+use crate::base::limits::limits;
+use crate::model::{InstanceId, Namespace};
+use crate::wire::InstanceStatus;
+
+limits! {
+    KEPT_FOR: Duration = Duration::from_secs(10 * 60);
+    EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
+    /// The memory for all reports, and for those of one principal. A usual report counts about 1 kB.
+    BYTES_MAX: usize = 256 << 20;
+    PRINCIPAL_BYTES_MAX: usize = 64 << 20;
+}
+
+/// Selects the first `limit` instances of some namespaces after a key. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ReportQuery {
+    pub namespaces: BTreeSet<Namespace>,
+    pub after: Option<InstanceKey>,
+    pub limit: usize,
+}
+
+#[derive(Default)]
+pub(super) struct ReportStore {
+    reports: BTreeMap<ProcessKey, Stored>,
+    bytes: usize,
+    bytes_by_principal: BTreeMap<String, usize>,
+    dropped: u64,
+    expired_at: Monotonic,
+}
+
+struct Stored {
+    report: Report,
+    arrived_at: Monotonic,
+}
+
+pub(super) struct Counts {
+    /// The processes with a fresh report, by what they have done with their last response.
+    pub by_status: BTreeMap<InstanceStatus, usize>,
+    /// The number of reports that have exceeded a limit.
+    pub dropped: u64,
+}
+
+impl ReportQuery {
+    /// Selects all instances of the namespaces.
+    pub(super) fn all(namespaces: BTreeSet<Namespace>) -> ReportQuery {
+        ReportQuery { namespaces, after: None, limit: usize::MAX }
+    }
+}
+
+impl ReportStore {
+    /// Keeps a report, unless it was overtaken or exceeds a limit.
+    pub fn add(&mut self, key: ProcessKey, report: Report, now: Monotonic) {
+        let old_bytes = match self.reports.get(&key) {
+            Some(old) if old.report.sequence > report.sequence => return,
+            Some(old) => estimate_bytes(&key, &old.report),
+            None => 0,
+        };
+        let new_bytes = estimate_bytes(&key, &report);
+        let principal = &key.instance.id.principal;
+        // New processes must leave room for the rejections of the known ones.
+        let usable_percent = if old_bytes == 0 { 90 } else { 100 };
+        if self.has_room(principal, new_bytes.saturating_sub(old_bytes), usable_percent) {
+            self.resize(principal, old_bytes, new_bytes);
+            self.reports.insert(key, Stored { report, arrived_at: now });
+        } else {
+            self.dropped += 1;
+            // The old report must not go on vouching for the process.
+            self.remove(&key);
+        }
+    }
+
+    pub fn remove(&mut self, key: &ProcessKey) {
+        if let Some(old) = self.reports.remove(key) {
+            self.resize(&key.instance.id.principal, estimate_bytes(key, &old.report), 0);
+        }
+    }
+
+    /// Drops old reports. Near a limit, only fresh ones stay.
+    pub fn expire(&mut self, now: Monotonic) {
+        if now.since(self.expired_at) < EXPIRY_INTERVAL.get() {
+            return;
+        }
+        self.expired_at = now;
+        let mut expired = Vec::new();
+        for (key, stored) in &self.reports {
+            let age = now.since(stored.arrived_at);
+            if age > KEPT_FOR.get() || (age > FRESH_FOR.get() && !self.has_room(&key.instance.id.principal, 0, 80)) {
+                expired.push(key.clone());
+            }
+        }
+        for key in &expired {
+            self.remove(key);
+        }
+    }
+
+    /// The reports of all processes of the selected instances, with their current age.
+    pub fn select(&self, query: &ReportQuery, now: Monotonic) -> Vec<(ProcessKey, Report)> {
+        let mut found = Vec::<(ProcessKey, Report)>::new();
+        let mut instances = 0;
+        for namespace in &query.namespaces {
+            let mut first = InstanceKey { namespace: namespace.clone(), id: InstanceId::default() };
+            if let Some(after) = &query.after {
+                first = first.max(after.clone());
+            }
+            let start = ProcessKey { instance: first, process: String::new() };
+            for (key, stored) in self.reports.range(start..) {
+                if key.instance.namespace != *namespace {
+                    break;
+                }
+                if Some(&key.instance) == query.after.as_ref() {
+                    continue;
+                }
+                if found.last().is_none_or(|(last, _)| last.instance != key.instance) {
+                    instances += 1;
+                }
+                if instances > query.limit {
+                    return found;
+                }
+                found.push((key.clone(), Report { age: now.since(stored.arrived_at), ..stored.report.clone() }));
+            }
+        }
+        found
+    }
+
+    pub fn counts(&self, now: Monotonic) -> Counts {
+        use InstanceStatus::{Current, Outdated, Rejected};
+        let mut by_status = BTreeMap::from([(Current, 0), (Outdated, 0), (Rejected, 0)]);
+        let fresh = self.reports.values().filter(|stored| now.since(stored.arrived_at) <= FRESH_FOR.get());
+        for status in fresh.filter_map(|stored| super::status::by_last_response(&stored.report)) {
+            *by_status.entry(status).or_default() += 1;
+        }
+        Counts { by_status, dropped: self.dropped }
+    }
+
+    fn bytes_of(&self, principal: &str) -> usize {
+        self.bytes_by_principal.get(principal).copied().unwrap_or_default()
+    }
+
+    /// Records that the size of a report has changed.
+    fn resize(&mut self, principal: &str, old_bytes: usize, new_bytes: usize) {
+        if old_bytes == new_bytes {
+            return;
+        }
+        self.bytes = self.bytes + new_bytes - old_bytes;
+        match self.bytes_of(principal) + new_bytes - old_bytes {
+            0 => self.bytes_by_principal.remove(principal),
+            bytes => self.bytes_by_principal.insert(principal.to_owned(), bytes),
+        };
+    }
+
+    /// Whether this many more bytes stay within a part of both limits.
+    fn has_room(&self, principal: &str, bytes: usize, percent: usize) -> bool {
+        self.bytes + bytes <= BYTES_MAX.get() / 100 * percent
+            && self.bytes_of(principal) + bytes <= PRINCIPAL_BYTES_MAX.get() / 100 * percent
+    }
+
+    /// Whether the store has no reports, and counts no memory.
+    #[cfg(test)]
+    pub fn is_empty(&self) -> bool {
+        self.reports.is_empty() && self.bytes == 0 && self.bytes_by_principal.is_empty()
+    }
+}
+
+/// An estimate of the memory that a stored report takes.
+fn estimate_bytes(key: &ProcessKey, report: &Report) -> usize {
+    let names = [&key.instance.id.name, &key.instance.id.principal, &key.process, &report.followed.prefix];
+    let labels = report.labels.iter().flat_map(|(name, value)| [name, value]);
+    let rejection = report.rejected.iter().flat_map(|it| [&it.tag, &it.error].into_iter().chain(&it.key));
+    let tags = report.seen.iter().chain(report.applied.iter().map(|applied| &applied.tag));
+    let texts = names.into_iter().chain(labels).chain(rejection).chain(tags);
+    let fixed = size_of::<(ProcessKey, Report)>() + key.instance.namespace.as_str().len();
+    2 * fixed + texts.map(|text| text.len() + size_of::<String>()).sum::<usize>()
+}
