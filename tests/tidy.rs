@@ -7,6 +7,8 @@
 
 #[path = "tidy/can_fail.rs"]
 mod can_fail;
+#[path = "tidy/layers.rs"]
+mod layers;
 #[path = "tidy/limits.rs"]
 mod limits;
 #[path = "tidy/project.rs"]
@@ -535,6 +537,11 @@ fn assert_none(findings: Vec<Finding>) {
 #[test]
 fn imports_point_downward() {
     assert_none(check_imports(&sources()));
+}
+
+#[test]
+fn the_layers_of_the_api_import_downward() {
+    assert_none(layers::check(&sources()));
 }
 
 #[test]

@@ -15,13 +15,19 @@ mod service;
 pub(crate) mod testing;
 
 pub(crate) use groups::audit_search::EventFilter;
-pub use groups::{
-    EntryPage, EntryQuery, Found, GroupView, GroupWatcher, Groups, KeyStatus, OpenState, Readied, ResourcePage,
-    ResourceQuery, SentState, Tree, Wanted,
-};
-pub use replica::actor::{ApiHandle, Identity};
-pub use replica::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
-pub use replica::backup::{Backup, OpenBackupAt};
+pub use groups::disclosure::Audience;
+pub(crate) use groups::locator::Locator;
+pub use groups::read::{EntryPage, EntryQuery};
+pub(crate) use groups::references::{BrokenReference, Resolved};
+pub(crate) use groups::resources::Resources;
+pub use groups::resources::{Found, ResourcePage, ResourceQuery};
+pub use groups::state::{Readied, SentState};
+pub use groups::tree::Tree;
+pub use groups::wanted::Wanted;
+pub use replica::actor::Identity;
+pub use replica::backend::{Consensus, OpenedBackup, Peers, State};
+pub use replica::backup::Backup;
+pub use replica::cluster::group_view::GroupView;
 pub(crate) use replica::cluster::health::TimerTrouble;
 pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
 pub use replica::cluster::{
@@ -30,20 +36,20 @@ pub use replica::cluster::{
 pub use replica::read::fresh::Freshness;
 pub use replica::read::list::{ListAnswer, ListRequest, UnreadEntries};
 pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
-pub use replica::read::{AuditAnswer, NamespacesAnswer, PageRequest, ReadAnswer, ReadError};
+pub use replica::read::{AuditAnswer, PageRequest, ReadAnswer};
 pub use replica::vault::{Keys, Vault};
+pub(crate) use replica::write::trace::Tracer;
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
 pub(crate) use rollouts::{
-    End, Followed, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Rollouts, Running,
-    Unreadable,
+    End, Followed, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Running, Unreadable,
 };
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
-pub use service::disclosure::{Audience, Disclosure, Hidden};
-pub use service::feed::{Feed, Message};
+pub use service::feed::Message;
 pub(crate) use service::hook_credentials::OpenHook;
-pub use service::hooks::Pending;
+pub(crate) use service::hooks::Hooks;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
-pub(crate) use service::references::{BrokenReference, Resolved};
+pub use service::secrets::KeyStatus;
+pub(crate) use service::services::Services;
 pub use service::submit::{Submission, SubmitError};
 pub(crate) use service::warnings::{Written, plain_over_secret};
 
@@ -54,4 +60,21 @@ pub use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
     Staleness, Standing, Steps,
 };
+pub use crate::released::api::{
+    ApiHandle, Backend, Disclosure, Feed, GroupWatcher, Groups, Hidden, NamespacesAnswer, OpenBackup, OpenBackupAt,
+    OpenState, Pending, ReadError,
+};
 pub use crate::watch::{Filter, Watcher};
+
+/// The current forms of the released types with the same names.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::groups::disclosure::{Disclosure, Hidden};
+    pub use super::groups::state::OpenState;
+    pub use super::groups::watcher::GroupWatcher;
+    pub use super::replica::actor::ApiHandle;
+    pub use super::replica::backend::{Backend, OpenBackup};
+    pub use super::replica::backup::OpenBackupAt;
+    pub use super::replica::read::ReadError;
+    pub use super::service::feed::Feed;
+}

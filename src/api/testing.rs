@@ -9,8 +9,6 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
-pub use self::state::FakeState;
-
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use rand::SeedableRng;
@@ -18,6 +16,7 @@ use tokio::sync::watch;
 
 use super::replica::actor::{ApiHandle, Identity};
 use super::replica::backend::{Backend, Consensus, OpenBackup, Peers, State};
+use crate::api::Services;
 use crate::audit::AuditHandle;
 use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
 use crate::config::{FollowerWrites, RequestConfig};
@@ -27,6 +26,8 @@ use crate::peer::{FrameKind, PeerError, PeerTarget};
 use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
 };
+
+pub use self::state::FakeState;
 
 /// Longer than any test. Some tasks of a node set timers forever, so time advances even in a deadlock.
 const DEADLOCK: Duration = Duration::from_secs(24 * 3600);
@@ -150,7 +151,7 @@ impl World {
             unencrypted: Default::default(),
         };
         let api = ApiHandle::start(&host, &config, identity, backend);
-        FakeNode { api, host, consensus, state, peers }
+        FakeNode { services: Services::new(api.clone()), api, host, consensus, state, peers }
     }
 }
 
@@ -197,6 +198,7 @@ impl Lifeline for World {
 /// An API actor, and the fakes below it.
 pub struct FakeNode {
     pub api: ApiHandle,
+    pub services: Arc<Services>,
     pub host: Host,
     pub consensus: Arc<FakeConsensus>,
     pub state: FakeState,

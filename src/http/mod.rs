@@ -45,7 +45,8 @@ use self::request::{auth, relay};
 use self::response::answer;
 use self::response::cache::Cache;
 use self::rest::metrics;
-use crate::api::{ApiHandle, Caller, Client, Groups, Reader};
+use crate::api::latest::ApiHandle;
+use crate::api::{Caller, Client, Locator, Reader, Services};
 use crate::base::RequestId;
 use crate::config::{ApiKey, FollowerWrites, Interfaces, IssuerConfig, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
@@ -85,8 +86,7 @@ impl Default for Options {
 }
 
 struct Inner {
-    api: ApiHandle,
-    groups: Groups,
+    services: Arc<Services>,
     host: Host,
     keys: KeyRing,
     options: Options,
@@ -104,16 +104,10 @@ struct Inner {
 }
 
 impl HttpState {
-    /// Uses the defaults for the other options, and serves only the metrics of HTTP.
-    pub fn new(host: &Host, api: ApiHandle, keys: Vec<ApiKey>, follower_writes: FollowerWrites) -> HttpState {
-        let options = Options { follower_writes, ..Options::default() };
-        HttpState::with_options(host, api, keys, options, Metrics::default())
-    }
-
     /// Serves `metrics`, and adds those of HTTP to them.
-    pub fn with_options(
+    pub(crate) fn serving(
         host: &Host,
-        api: ApiHandle,
+        services: Arc<Services>,
         keys: Vec<ApiKey>,
         options: Options,
         metrics: Metrics,
@@ -126,8 +120,7 @@ impl HttpState {
         let keys = KeyRing::new(keys);
         let state = HttpState(
             Arc::new(Inner {
-                groups: api.groups(),
-                api,
+                services,
                 host: host.clone(),
                 keys,
                 rates: Rates::new(options.per_second_max),
@@ -185,7 +178,7 @@ impl HttpState {
 
     fn publish_key_set(&self) {
         let of_tokens = self.issuers().fold(0, |all, provider| all ^ provider.digest());
-        self.0.api.publish_key_set(self.0.keys.digest() ^ of_tokens);
+        self.main().publish_key_set(self.0.keys.digest() ^ of_tokens);
     }
 
     fn issuers(&self) -> impl Iterator<Item = &IdentityProvider> {
@@ -198,16 +191,25 @@ impl HttpState {
     }
 
     fn api(&self) -> &ApiHandle {
-        self.1.as_ref().unwrap_or(&self.0.api)
+        self.1.as_ref().unwrap_or(self.main())
     }
 
-    fn groups(&self) -> &Groups {
-        &self.0.groups
+    /// The replica of group 0.
+    fn main(&self) -> &ApiHandle {
+        self.0.services.main()
+    }
+
+    fn groups(&self) -> &Locator {
+        &self.0.services.groups
+    }
+
+    fn services(&self) -> &Services {
+        &self.0.services
     }
 
     /// An eventual reader. A handler of the REST API gets its reader from the call.
     fn reader<'a>(&'a self, caller: &'a Caller, context: &'a answer::Context) -> Reader<'a> {
-        Reader::new(self.groups(), Client::Own(caller, self), &context.disclosed)
+        Reader::new(self.services(), Client::Own(caller, self), &context.disclosed)
     }
 
     fn on_replica(&self, replica: ApiHandle) -> HttpState {
@@ -289,7 +291,8 @@ impl RestApi {
     pub fn with_relay(self) -> RestApi {
         let rest = self.clone();
         self.state
-            .groups()
+            .services()
+            .relays
             .set_relay(Box::new(move |replica, request| Box::pin(relay::serve(rest.clone(), replica, request))));
         self
     }

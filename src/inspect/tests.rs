@@ -187,7 +187,7 @@ async fn backup() -> (Vec<u8>, LogId) {
     for n in 0..3 {
         set_value(&node, &format!("v{n}")).await;
     }
-    let mut backup = node.api.backup(&Default::default()).await.unwrap();
+    let mut backup = node.services.backups.backup(&Default::default()).await.unwrap();
     let mut bytes = Vec::new();
     while let Some(piece) = backup.next().await.unwrap() {
         bytes.extend_from_slice(&piece);

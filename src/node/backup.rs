@@ -6,7 +6,7 @@ use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, stream};
 
-use crate::api::{OpenBackup, OpenBackupAt, ReadError};
+use crate::api::latest::{OpenBackup, OpenBackupAt, ReadError};
 use crate::apply::{ApplyError, ApplyHandle, SnapshotView};
 use crate::host::{Files, Host, Work};
 use crate::log::{SnapshotMeta, Snapshots};

@@ -3,7 +3,8 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::api::{ApiHandle, Upgrade, Waits};
+use crate::api::latest::ApiHandle;
+use crate::api::{Upgrade, Waits};
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};

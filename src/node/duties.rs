@@ -1,11 +1,13 @@
 //! Starts what the leader of any group does by itself.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt;
 
 use super::{deliveries, retention, timers, upgrade};
-use crate::api::{ApiHandle, Formats, Groups, HistoryLimits, Leader, LeaderRequest, OnFollower, Rollouts, WriteError};
+use crate::api::latest::ApiHandle;
+use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError};
 use crate::apply::{ApplyHandle, model_view};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, RequestId};
@@ -27,7 +29,7 @@ pub(super) struct Duties {
     pub api: ApiHandle,
     pub raft: RaftHandle,
     pub apply: ApplyHandle,
-    pub groups: Groups,
+    pub services: Arc<Services>,
     /// The state of group 0.
     pub main: ApplyHandle,
 }
@@ -49,7 +51,7 @@ impl Duties {
             retention::Trimmer::new(host.clone(), limits, raft.clone(), apply.clone(), api.clone()).run(),
         );
         host.spawn("timers", timers::run(self.clone()));
-        host.spawn("rollouts", Rollouts::new(&self.groups).drive(self.clone(), CHECK_INTERVAL.get()));
+        host.spawn("rollouts", self.services.rollouts.clone().drive(self.clone(), CHECK_INTERVAL.get()));
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 
@@ -93,7 +95,7 @@ impl Leader for Duties {
     }
 
     async fn void_revoked_approvals(&self, change: &str) -> Result<(), WriteError> {
-        self.groups.void_revoked_approvals(self.apply.group(), change).await
+        self.services.approvals.void_revoked_approvals(self.apply.group(), change).await
     }
 
     async fn propose(&self, op: Op) -> Result<Applied, WriteError> {

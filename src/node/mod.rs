@@ -61,7 +61,7 @@ use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
 use self::served::Stopped;
-use crate::api::{ApiHandle, Rollouts};
+use crate::api::Services;
 use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
@@ -79,6 +79,10 @@ pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
 pub(crate) use served::Served;
 pub use startup::Startup;
+
+/// The type of the released field [`Node::api`]. The node itself does not read that field.
+#[doc(hidden)]
+pub use crate::released::api::ApiHandle;
 
 limits! {
     /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
@@ -101,6 +105,7 @@ pub struct Node {
     pub peers: PeerHandle,
     /// The REST API.
     pub router: axum::Router,
+    pub(crate) services: Arc<Services>,
     http: HttpState,
     host: Host,
     replicas: groups::Replicas,
@@ -178,25 +183,26 @@ impl Node {
         let upto = stores.wal.committed().map(|committed| committed.index);
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
         let surroundings = Surroundings { config: &config, peers: &peers, traces: startup.traces(), joining: None };
-        let Replica { api, raft, server, audit, .. } = Replica::start::<R>(&host, stores.clone(), surroundings).await?;
+        let Replica { api, services, raft, server, audit, .. } =
+            Replica::start::<R>(&host, stores.clone(), surroundings).await?;
         served.resume(&host, &raft, &stores.apply);
         if let Some(receivers) = &startup.receivers {
-            api.groups().set_receivers(receivers.clone());
+            services.hooks.set_receivers(receivers.clone());
         }
-        api.groups().vault().set_master_keys(startup.master_keys.clone());
-        Rollouts::new(&api.groups()).start(startup.interfaces.rollouts);
+        services.main().vault().set_master_keys(startup.master_keys.clone());
+        services.rollouts.start(startup.interfaces.rollouts);
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
-        api.register(metrics);
-        service.bind_api(api.clone());
+        services.register(metrics);
+        service.bind_api(services.clone());
         host.spawn("state-comparison", api.clone().watch_states());
-        host.spawn("health", api.groups().watch_health());
+        host.spawn("health", services.clone().watch_health());
         let replicas = service.replicas.clone();
         let context = groups::Context {
             host: plain,
             config: config.clone(),
-            groups: api.groups(),
+            services: services.clone(),
             main: stores.apply.clone(),
             peers: peers.clone(),
             replicas: replicas.clone(),
@@ -244,7 +250,7 @@ impl Node {
                 .zip(config.oidc)
                 .map(|(to, config)| IdentityProvider::new(&host, to, config)),
         };
-        let http = HttpState::with_options(&host, api.clone(), config.api_keys, options, metrics.clone());
+        let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
         http.set_interfaces(startup.interfaces.clone());
         if !startup.issuers.is_empty() {
             let issuers = startup.issuers.iter().cloned();
@@ -253,7 +259,20 @@ impl Node {
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());
         let stopped = Arc::default();
-        Ok(Node { storage, api, raft, apply: stores.apply, audit, peers, router, http, host, replicas, stopped })
+        Ok(Node {
+            storage,
+            api: ApiHandle::of(services.clone()),
+            services,
+            raft,
+            apply: stores.apply,
+            audit,
+            peers,
+            router,
+            http,
+            host,
+            replicas,
+            stopped,
+        })
     }
 
     /// The Apply actor of a group, if this node has a replica of it.
@@ -271,7 +290,7 @@ impl Node {
 
     /// Replaces the master keys.
     pub fn reload_master_keys(&self, keys: MasterKeys) {
-        self.api.groups().vault().set_master_keys(keys);
+        self.services.main().vault().set_master_keys(keys);
     }
 
     /// Replaces the grants of tokens.
@@ -286,7 +305,7 @@ impl Node {
 
     /// Ends all watches. They would never end by themselves.
     pub fn end_watches(&self) {
-        self.api.end_watches();
+        self.services.end_watches();
     }
 
     /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then
@@ -300,7 +319,7 @@ impl Node {
         self.end_watches();
         let (host, others) = (&self.host, self.replicas.all());
         let mut all = Vec::from_iter(others.iter().map(|other| (&other.api, &other.raft, &other.storage.apply)));
-        all.push((&self.api, &self.raft, &self.apply));
+        all.push((self.services.main(), &self.raft, &self.apply));
         let mut transfers = Vec::new();
         for (api, raft, _) in &all {
             transfers.push(finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())));
@@ -309,7 +328,7 @@ impl Node {
         let mut persisted = Vec::new();
         for (_, raft, apply) in all {
             // The node may also have shown the state of another replica.
-            let is_complete = raft.close() && apply.status().applied >= self.api.groups().seen(apply.group());
+            let is_complete = raft.close() && apply.status().applied >= self.services.groups.seen(apply.group());
             persisted.push(persist(host, raft, apply, is_complete));
         }
         let record = async { Served(join_all(persisted).await.into_iter().flatten().collect()).write(host).await };

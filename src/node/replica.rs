@@ -7,7 +7,8 @@ use openraft::AsyncRuntime;
 use super::duties::Duties;
 use super::groups::Context;
 use super::{StartError, backup};
-use crate::api::{self, ApiHandle};
+use crate::api::latest::ApiHandle;
+use crate::api::{self, Services};
 use crate::audit::AuditHandle;
 use crate::base::LogId;
 use crate::config::NodeConfig;
@@ -18,6 +19,8 @@ use crate::raft::{self, GroupStorage, RaftHandle, RaftServer, RaftSettings};
 /// A running replica.
 pub(super) struct Replica {
     pub api: ApiHandle,
+    /// The features of the node, which all its replicas share.
+    pub services: Arc<Services>,
     pub raft: RaftHandle,
     pub server: RaftServer,
     pub audit: AuditHandle,
@@ -62,7 +65,7 @@ impl Replica {
         let audit = AuditHandle::start(host, group, storage.apply.views());
         let version = env!("CARGO_PKG_VERSION").to_owned();
         let who = api::Identity { cluster: cluster.clone(), node, group, version, unencrypted: config.unencrypted() };
-        let backend = api::Backend {
+        let backend = api::latest::Backend {
             consensus: Arc::new(raft.clone()),
             status: raft.subscribe(),
             state: Arc::new(storage.apply.clone()),
@@ -76,17 +79,24 @@ impl Replica {
             api.export_traces(traces, config.sample_percent);
         }
         let apply = storage.apply.clone();
-        let (groups, main) = match joining {
+        let (services, main) = match joining {
             Some(Joining { context, .. }) => {
                 context.served.resume(host, &raft, &apply);
-                (context.groups.clone(), context.main.clone())
+                (context.services.clone(), context.main.clone())
             }
-            None => (api.groups(), apply.clone()),
+            None => (Services::new(api.clone()), apply.clone()),
         };
-        groups.listen_to(&apply);
-        let duties = Duties { host: host.clone(), api: api.clone(), raft: raft.clone(), apply, groups, main };
+        services.groups.listen_to(&apply);
+        let duties = Duties {
+            host: host.clone(),
+            api: api.clone(),
+            raft: raft.clone(),
+            apply,
+            services: services.clone(),
+            main,
+        };
         host.spawn("shredder", super::shredder::run(duties.clone(), storage.wal.clone()));
         duties.start(config);
-        Ok(Replica { api, raft, server, audit, storage })
+        Ok(Replica { api, services, raft, server, audit, storage })
     }
 }

@@ -37,7 +37,7 @@ async fn old_cluster() -> Old {
     for n in 0..5 {
         set_value(&node, &format!("v{n}")).await;
     }
-    let mut backup = node.api.backup(&Default::default()).await.expect("a backup");
+    let mut backup = node.services.backups.backup(&Default::default()).await.expect("a backup");
     let last = backup.revision;
     let lost = set_value(&node, "lost").await.revision;
     let mut bytes = Vec::new();
@@ -64,7 +64,7 @@ async fn stage_backup(old: &Old, fake: &FakeHost) {
 async fn check_restored(old: &Old, fake: &FakeHost, case: &str) -> Node {
     let node = start(fake).await;
     let (namespace, key) = (Namespace::parse("a").expect("a namespace"), Key::parse("k").expect("a key"));
-    let read = node.api.read(&namespace, &key).await.expect("it reads").value.expect("an entry");
+    let read = node.services.main().read(&namespace, &key).await.expect("it reads").value.expect("an entry");
     assert_eq!((read.content.value.as_str(), read.version, read.revision), ("v4", 5, old.last), "{case}");
     let written = set_value(&node, "new").await;
     assert_eq!(written.version, 6, "{case}");
@@ -168,7 +168,10 @@ async fn a_restore_does_not_overwrite_existing_data() {
     fake.host.files.remove(STAGED).await.expect("it goes away");
     let node = start(&fake).await;
     let (namespace, key) = (Namespace::parse("a").expect("a namespace"), Key::parse("k").expect("a key"));
-    assert_eq!(node.api.read(&namespace, &key).await.expect("it reads").value.expect("an entry").content.value, "mine");
+    assert_eq!(
+        node.services.main().read(&namespace, &key).await.expect("it reads").value.expect("an entry").content.value,
+        "mine"
+    );
 }
 
 #[tokio::test(start_paused = true)]

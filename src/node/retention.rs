@@ -4,7 +4,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use rand::RngExt;
 
-use crate::api::{ApiHandle, HistoryLimits};
+use crate::api::HistoryLimits;
+use crate::api::latest::ApiHandle;
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
@@ -244,7 +245,8 @@ mod tests {
         let fake = fake::host();
         let node = start_with(&fake, "").await;
         let limits = |days: u64, max_bytes| HistoryLimits { retention_ms: days * 86_400_000, max_bytes };
-        let mut trimmer = Trimmer::new(fake.host.clone(), limits(7, 1 << 20), node.raft, node.apply, node.api);
+        let mut trimmer =
+            Trimmer::new(fake.host.clone(), limits(7, 1 << 20), node.raft, node.apply, node.services.main().clone());
         trimmer.known = [(NodeId(2), limits(30, 1 << 10)), (NodeId(3), limits(1, 1 << 30))].into();
         assert_eq!(trimmer.limits(), limits(30, 1 << 30));
         assert_eq!(trimmer.held_min(), Duration::from_secs(86_400), "at most a day");

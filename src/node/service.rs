@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use super::addresses::AddressBook;
 use super::groups::Replicas;
-use crate::api::{ApiHandle, Groups};
+use crate::api::Services;
 use crate::base::{GroupId, NodeId};
 use crate::host::BoxFuture;
 use crate::log::Wal;
@@ -19,7 +19,7 @@ pub(super) struct Service {
     wal: Wal,
     address_book: Arc<AddressBook>,
     raft: OnceLock<RaftServer>,
-    api: OnceLock<ApiHandle>,
+    services: OnceLock<Arc<Services>>,
     pub replicas: Replicas,
 }
 
@@ -30,7 +30,7 @@ impl Service {
             wal,
             address_book,
             raft: OnceLock::new(),
-            api: OnceLock::new(),
+            services: OnceLock::new(),
             replicas: Replicas::default(),
         })
     }
@@ -39,8 +39,8 @@ impl Service {
         assert!(self.raft.set(raft).is_ok(), "consensus is bound once");
     }
 
-    pub(super) fn bind_api(&self, api: ApiHandle) {
-        assert!(self.api.set(api).is_ok(), "the API is bound once");
+    pub(super) fn bind_api(&self, services: Arc<Services>) {
+        assert!(self.services.set(services).is_ok(), "the API is bound once");
     }
 }
 
@@ -56,18 +56,18 @@ impl PeerService for Service {
             Box::pin(std::future::ready(Err("this node is starting: try again".to_owned())))
         };
         if kind == FrameKind::Group {
-            let groups = self.api.get().map(ApiHandle::groups);
+            let services = self.services.get().cloned();
             return Box::pin(async move {
-                match groups {
-                    Some(groups) => groups.handle(group, body).await,
-                    None => Groups::handle_while_starting(&body),
+                match services {
+                    Some(services) => services.handle(group, body).await,
+                    None => Services::handle_while_starting(&body),
                 }
             });
         }
         let other = self.replicas.get(group);
         let (api, raft) = match &other {
             Some(other) => (Some(&other.api), Some(&other.server)),
-            None if group == GroupId::MAIN => (self.api.get(), self.raft.get()),
+            None if group == GroupId::MAIN => (self.services.get().map(|services| services.main()), self.raft.get()),
             None => return Box::pin(std::future::ready(Err(format!("this node has no group {group}")))),
         };
         match kind {

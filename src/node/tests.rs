@@ -56,7 +56,7 @@ pub(super) const FEW_HEARTBEATS: &str =
 pub(super) async fn start_with(fake: &FakeHost, settings: &str) -> Node {
     let node = try_start_with(fake, settings).await.expect("it starts");
     let give_up = fake.host.clock.now().after(Duration::from_secs(60));
-    while !matches!(node.api.ready(), Readiness::Ready { .. }) {
+    while !matches!(node.services.main().ready(), Readiness::Ready { .. }) {
         let (status, died) = (node.raft.status(), fake.fatal_reason());
         assert!(fake.host.clock.now() < give_up, "it is not ready: {status:?} {died:?}");
         fake.host.sleep(Duration::from_millis(10)).await;
@@ -84,7 +84,7 @@ pub(crate) async fn set_value(node: &Node, value: &str) -> Entry {
     let operation = Write { op, condition, once, credential: None, clearance: None };
     let actor = "admin".to_owned();
     let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
-    let Outcome::Set { entry, .. } = node.api.write(request).await.expect("it writes").outcome else {
+    let Outcome::Set { entry, .. } = node.services.main().write(request).await.expect("it writes").outcome else {
         panic!("a set has the outcome of a set");
     };
     entry

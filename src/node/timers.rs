@@ -18,11 +18,11 @@ pub(super) async fn run(duties: Duties) {
     loop {
         duties.host.clock.sleep_until(duties.host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
         // It warns once if this node lacks the master key.
-        drop(duties.groups.vault().keys().await);
+        drop(duties.services.main().vault().current_keys().await);
         if duties.leads() {
             let open = duties.records::<OpenChange>(&duties.apply, usize::MAX).await.unwrap_or_default();
             duties.api.publish_timers(trouble(&duties, &open).await);
-            for op in open.iter().filter_map(|change| duties.groups.voiding(change)) {
+            for op in open.iter().filter_map(|change| duties.services.approvals.voiding(change)) {
                 drop(duties.write(&duties.api, op).await);
             }
             fire(&duties, open).await;
@@ -54,7 +54,7 @@ async fn fire(duties: &Duties, open: Vec<Record>) {
     let agreed: Option<WallTime> = duties.api.ask_voters().await.time;
     for (timer, id) in due {
         let (Some(agreed), Some(home)) = (agreed.filter(|agreed| timer.due <= *agreed), id.home) else { return };
-        if duties.groups.void_revoked_approvals(duties.apply.group(), &id.name).await.is_err() {
+        if duties.services.approvals.void_revoked_approvals(duties.apply.group(), &id.name).await.is_err() {
             continue;
         }
         let review = Review { home: home.clone(), id: id.name.clone(), step: Step::Fire(agreed) };

@@ -5,7 +5,8 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::duties::Duties;
-use crate::api::{ApiHandle, Upgrade};
+use crate::api::Upgrade;
+use crate::api::latest::ApiHandle;
 use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
 use crate::host::Host;
@@ -55,7 +56,7 @@ pub(super) async fn follow(duties: Duties) {
         if own.waits.is_none() {
             return;
         }
-        let next = Upgrade { newest: duties.groups.level(), ..own };
+        let next = Upgrade { newest: duties.services.main().level(), ..own };
         if duties.leads() && next.newest > next.level {
             drop(duties.write(&duties.api, next.finish()).await);
         }

@@ -4,4 +4,7 @@
 //! with its name, as adapters to the current ones. Only codecs and re-exports import this module. "How a type grows" in
 //! ARCHITECTURE.md has the rules.
 
+#[cfg(feature = "node")]
+pub(crate) mod api;
 mod convert;
+pub(crate) mod encoding;

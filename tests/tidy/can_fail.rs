@@ -55,8 +55,8 @@ fn a_constant_that_should_be_a_limit_is_found() {
 #[test]
 fn a_read_without_a_reader_is_found() {
     let found = |path: &str, text: &str| {
-        let api =
-            "impl Groups {\n    pub async fn entries() {}\n    pub(crate) fn novel() {}\n    pub fn level() {}\n}";
+        let api = "pub struct Services {\n    pub reads: Arc<Reads>,\n}\n\
+             impl Reads {\n    pub async fn entries() {}\n    pub(crate) fn novel() {}\n    pub fn level() {}\n}";
         let files = [("src/api/groups/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
         Vec::from_iter(reads::check(&read(files.into())).into_iter().map(|finding| finding.line))
     };
@@ -65,13 +65,24 @@ fn a_read_without_a_reader_is_found() {
         "groups.novel()",
         "replica.clone().entries(&query)",
         "let page = state\n    .groups()\n    .entries(&query);",
-        "Groups::entries(all, &query)",
+        "Reads::entries(all, &query)",
+        "state.services().reads.entries(&query)",
+        "services.reads.clone().novel()",
+        "state.services().main().novel()",
+        "let all = &state.services().reads;",
+        "let all = state.services();",
         "let all = state.groups();",
     ] {
         assert_eq!(found("src/http/rest/list.rs", bad).len(), 1, "{bad}");
         assert_eq!(found("src/node/timers.rs", bad), [0; 0], "{bad}");
     }
-    for good in ["reader.entries(&query)", "state.groups().level()", "groups.len()", "let groups = state.groups();"] {
+    for good in [
+        "reader.entries(&query)",
+        "state.groups().level()",
+        "services.reads.level()",
+        "groups.len()",
+        "let groups = state.groups();",
+    ] {
         assert_eq!(found("src/http/rest/list.rs", good), [0; 0], "{good}");
     }
 }

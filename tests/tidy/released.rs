@@ -44,7 +44,7 @@ fn is_reexport(source: &Source, at: usize) -> bool {
 }
 
 /// The paths that begin with `crate` or `super`, from the root of the crate, each with its line.
-fn paths(source: &Source) -> Vec<(usize, String)> {
+pub fn paths(source: &Source) -> Vec<(usize, String)> {
     let mut written = source.expanded.clone();
     for (at, line) in source.lines.iter().enumerate() {
         for root in ["crate::", "super::"] {

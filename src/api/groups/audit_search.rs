@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::inherited::Inheritors;
-use super::{Groups, Wanted};
+use super::Wanted;
+use super::audit::AuditLog;
+use super::inherited::{InheritedEvents, Inheritors};
+use crate::api::latest::ReadError;
 use crate::api::replica::write::forward;
-use crate::api::{AuditAnswer, AuditRecord, PageRequest, ReadError};
+use crate::api::{AuditAnswer, AuditRecord, PageRequest};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
 use crate::base::{VersionVector, WallTime};
 use crate::model::{AuditEvent, EventId, Grants, Namespace};
@@ -47,8 +49,18 @@ impl EventFilter {
     }
 }
 
-impl Groups {
-    /// Like [`Groups::events`]. A page can be short or empty, and still have a cursor.
+/// Searches the audit log.
+pub(crate) struct AuditSearch {
+    audit: Arc<AuditLog>,
+    inherited: Arc<InheritedEvents>,
+}
+
+impl AuditSearch {
+    pub(in crate::api) fn new(audit: &Arc<AuditLog>, inherited: &Arc<InheritedEvents>) -> Arc<AuditSearch> {
+        Arc::new(AuditSearch { audit: audit.clone(), inherited: inherited.clone() })
+    }
+
+    /// Like [`AuditLog::events`]. A page can be short or empty, and still have a cursor.
     pub(in crate::api) async fn matching_events(
         &self,
         mut namespace: Option<Namespace>,
@@ -58,20 +70,21 @@ impl Groups {
         wanted: &Wanted,
     ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), ReadError> {
         if *filter == EventFilter::default() {
-            return self.events(namespace, grants, page, wanted).await;
+            return self.audit.events(namespace, grants, page, wanted).await;
         }
         // The cursor of another filter would skip matching events, so each begins with a checksum of its own filter.
         let mark = format!("{:08x}", crc32c::crc32c(&forward::encode(&(filter, &namespace))));
         let cursor = page.cursor.map(|it| it.strip_prefix(&mark).ok_or(ReadError::InvalidCursor)).transpose()?;
         let heir = namespace.take_if(|_| filter.is_effective);
         if let Some(heir) = &heir {
-            grants = Arc::new(self.grants_on_sources(heir, wanted).await?);
+            grants = Arc::new(self.inherited.grants_on_sources(heir, wanted).await?);
         }
         let mut all = AuditAnswer { records: Vec::new(), next_cursor: cursor.map(str::to_owned) };
         let (mut first, mut limit, mut pages) = (None, page.limit, 0);
         while pages < PAGES_SEARCHED_MAX.get() && all.records.len() < page.limit {
             let next = PageRequest { limit, cursor: all.next_cursor.as_deref() };
-            let (revisions, mut found, until) = self.events(namespace.clone(), grants.clone(), next, wanted).await?;
+            let (revisions, mut found, until) =
+                self.audit.events(namespace.clone(), grants.clone(), next, wanted).await?;
             first.get_or_insert((revisions, until));
             let matching = self.matching(&found.records, filter, heir.as_ref()).await?;
             let mut places = (0..found.records.len()).filter(|n| matching.contains(&found.records[*n].event.id));
@@ -90,7 +103,7 @@ impl Groups {
             all.next_cursor = found.next_cursor.filter(|_| oldest.is_none() || oldest >= filter.since);
             let Some(cursor) = &mut all.next_cursor else { break };
             if let Some(until) = filter.until.filter(|until| oldest > Some(*until)) {
-                *cursor = self.skip_events_after(until, namespace.as_ref(), cursor).await?;
+                *cursor = self.audit.skip_events_after(until, namespace.as_ref(), cursor).await?;
             }
             (limit, pages) = (PAGE_ITEMS_MAX.min(limit * 8), pages + 1);
         }
@@ -108,7 +121,7 @@ impl Groups {
         let events = records.iter().map(|record| &record.event).filter(|event| filter.matches(event));
         let Some(heir) = heir else { return Ok(events.map(|event| event.id).collect()) };
         let events = Vec::from_iter(events.cloned());
-        let mut ids = self.inherited_events(&Inheritors::Only(heir.clone()), &events).await?;
+        let mut ids = self.inherited.inherited_events(&Inheritors::Only(heir.clone()), &events).await?;
         ids.extend(events.iter().filter(|event| event.namespace.as_ref() == Some(heir)).map(|event| event.id));
         Ok(ids)
     }

@@ -2,38 +2,41 @@
 
 use std::sync::Arc;
 
-use super::Groups;
+use super::write::Writes;
 use crate::api::{LeaderRequest, OnFollower, WriteError};
 use crate::model::{Applied, Clearance, ExtraOp, Key, Namespace, Outcome, Write};
 
-impl Groups {
-    /// The group of the entry comes last, so that the audit event says that all is done.
-    pub(super) async fn erase(
-        &self,
-        request: LeaderRequest<Write>,
-        namespace: Namespace,
-        key: Key,
-    ) -> Result<Applied, WriteError> {
-        let request = LeaderRequest { on_follower: OnFollower::Forward, ..request };
-        self.catch_up().await?;
-        let (known, owner) = (self.registry(), self.group_of(&namespace));
-        if !known.groups.is_empty() {
-            let clearance = Some(Box::new(Clearance { is_dry_run: true, ..Clearance::default() }));
-            let tried = self.route(request.clone().map(|write| Write { clearance, once: None, ..write })).await?;
-            if tried.outcome != Outcome::Deleted {
-                return Ok(tried);
-            }
+/// The group of the entry comes last, so that the audit event says that all is done.
+pub(in crate::api) async fn erase(
+    writes: &Writes,
+    request: LeaderRequest<Write>,
+    namespace: Namespace,
+    key: Key,
+) -> Result<Applied, WriteError> {
+    let request = LeaderRequest { on_follower: OnFollower::Forward, ..request };
+    writes.groups.main().catch_up().await?;
+    let known = writes.groups.registry();
+    let owner = writes.groups.group_of(&namespace);
+    if !known.groups.is_empty() {
+        let clearance = Some(Box::new(Clearance { is_dry_run: true, ..Clearance::default() }));
+        let tried = writes.route(request.clone().map(|write| Write { clearance, once: None, ..write })).await?;
+        if tried.outcome != Outcome::Deleted {
+            return Ok(tried);
         }
-        let op = ExtraOp::EraseCopies(namespace, key).into();
-        let copies = request.clone().map(|write| Arc::new(Write { op, once: None, ..write }));
-        for group in known.ids().filter(|group| *group != owner) {
-            let applied = self.write_elsewhere(group, copies.clone()).await?;
-            if applied.outcome != Outcome::Deleted {
-                return Ok(applied);
-            }
+    }
+    let op = ExtraOp::EraseCopies(namespace, key).into();
+    let copies = request.clone().map(|write| Arc::new(Write { op, once: None, ..write }));
+    for group in known.ids().filter(|group| *group != owner) {
+        let applied = writes.write_elsewhere(group, copies.clone()).await?;
+        if applied.outcome != Outcome::Deleted {
+            return Ok(applied);
         }
-        let applied = self.route(request).await?;
-        // A whole split has come in between.
-        if self.registry().groups.len() > known.groups.len() { Err(WriteError::OutcomeUnknown) } else { Ok(applied) }
+    }
+    let applied = writes.route(request).await?;
+    // A whole split has come in between.
+    if writes.groups.registry().groups.len() > known.groups.len() {
+        Err(WriteError::OutcomeUnknown)
+    } else {
+        Ok(applied)
     }
 }

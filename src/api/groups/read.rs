@@ -1,11 +1,16 @@
 //! Reads of one namespace, in whichever group has it.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
-use super::replica::Question;
-use super::{Groups, Wanted};
+use super::Wanted;
+use super::gateway::Gateway;
+use super::locator::Locator;
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective;
-use crate::api::{ApiHandle, Freshness, Moment, ReadAnswer, ReadError, Selection};
+use crate::api::{Moment, ReadAnswer, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, LogId, Monotonic};
 use crate::model::{ContentFilter, Entry, Key, Namespace};
@@ -48,68 +53,47 @@ impl EntryQuery {
     }
 }
 
-impl ApiHandle {
-    pub(super) async fn entry_page(&self, query: EntryQuery, deadline: Monotonic) -> Result<EntryPage, ReadError> {
-        let (view, at) = self.view_at(query.at, deadline).await?;
-        let read = self.look(&view, move |view| {
-            let EntryQuery { namespace, prefix, after, limit, is_effective, .. } = &query;
-            let of = Selection { namespace, prefix, content: &ContentFilter::default(), is_effective: *is_effective };
-            let limits = (*limit, PAGE_ITEMS_BYTES.get());
-            let (found, _) = effective::page(view, of, at.map(|at| at.index), after.as_ref(), limits)?;
-            let revision = at.or(view.applied()).unwrap_or_default();
-            Ok(EntryPage { entries: found.entries, revision, next: found.next })
-        });
-        read.await
-    }
+/// Reads entries without checking grants.
+pub(crate) struct EntryReads {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
 }
 
-impl Groups {
-    /// The group that has a namespace, by the routes of this node.
-    pub fn group_of(&self, namespace: &Namespace) -> GroupId {
-        if self.splits() == 0 { GroupId::MAIN } else { self.registry().routes.group_of(namespace) }
-    }
-
-    /// Repeats a read if a split was applied in the meantime, because it may have seen sealed rows.
-    pub async fn between_splits<T, F: Future<Output = T>>(&self, mut read: impl FnMut() -> F) -> T {
-        loop {
-            let splits = self.splits();
-            let outcome = read().await;
-            if self.splits() == splits {
-                return outcome;
-            }
-        }
-    }
-
-    /// Fails if this node would have to ask another one a question that only format level 3 has.
-    pub(in crate::api) async fn must_reach(&self, group: GroupId) -> Result<(), ReadError> {
-        if self.local(group).is_some() || self.has_resources().await? {
-            Ok(())
-        } else {
-            Err(ReadError::UpgradeInProgress)
-        }
+impl EntryReads {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<EntryReads> {
+        Arc::new(EntryReads { groups: groups.clone(), gateway: gateway.clone() })
     }
 
     /// A page of entries, whoever asks. Protocols use a `Reader`.
     pub async fn entries(&self, query: &EntryQuery, wanted: &Wanted) -> Result<EntryPage, ReadError> {
-        self.learn(&wanted.versions, wanted.timeout).await?;
-        self.between_splits(|| async {
-            let group = self.group_of(&query.namespace);
-            if group != GroupId::MAIN {
-                self.main.fresh(&wanted.of_main(group, false)).await?;
-                self.must_reach(group).await?;
-            }
-            self.ask(group, wanted, Question::Entries(query.clone())).await
-        })
-        .await
+        self.groups.learn(&wanted.versions, wanted.timeout).await?;
+        self.groups
+            .between_splits(|| async {
+                let group = self.groups.group_of(&query.namespace);
+                if group != GroupId::MAIN {
+                    self.groups.main().fresh(&wanted.of_main(group, false)).await?;
+                    self.gateway.must_reach(group).await?;
+                }
+                self.gateway.ask(group, wanted, query.clone()).await
+            })
+            .await
     }
 
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
     pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, ReadError> {
         let any = Wanted::default();
-        self.between_splits(|| self.ask(self.group_of(namespace), &any, Question::Lineage(namespace.clone(), at))).await
+        self.groups
+            .between_splits(|| {
+                self.gateway.ask(
+                    self.groups.group_of(namespace),
+                    &any,
+                    LineageQuery { namespace: namespace.clone(), at },
+                )
+            })
+            .await
     }
 
-    /// One entry. See [`Groups::entries`].
+    /// One entry. See [`EntryReads::entries`].
     pub async fn entry(
         &self,
         (namespace, key): (&Namespace, &Key),
@@ -124,16 +108,40 @@ impl Groups {
     }
 }
 
-impl Wanted {
-    /// What a read in another group requires of group 0. That has the routes and the API keys. It also has the versions
-    /// from before the split, which a restore may have lost.
-    pub fn of_main(&self, group: GroupId, has_cluster_key: bool) -> Freshness<'static> {
-        let is_needed = has_cluster_key || self.versions.get(group).is_none();
-        Freshness {
-            min_version: self.versions.get(GroupId::MAIN).filter(|_| is_needed),
-            linearizable: self.linearizable && has_cluster_key,
-            timeout: self.timeout,
-            ..Freshness::default()
-        }
+async fn entry_page(replica: &ApiHandle, query: EntryQuery, deadline: Monotonic) -> Result<EntryPage, ReadError> {
+    let (view, at) = replica.view_at(query.at, deadline).await?;
+    let read = replica.look(&view, move |view| {
+        let EntryQuery { namespace, prefix, after, limit, is_effective, .. } = &query;
+        let of = Selection { namespace, prefix, content: &ContentFilter::default(), is_effective: *is_effective };
+        let limits = (*limit, PAGE_ITEMS_BYTES.get());
+        let (found, _) = effective::page(view, of, at.map(|at| at.index), after.as_ref(), limits)?;
+        let revision = at.or(view.applied()).unwrap_or_default();
+        Ok(EntryPage { entries: found.entries, revision, next: found.next })
+    });
+    read.await
+}
+
+impl Rpc for EntryQuery {
+    const KIND: RpcKind = RpcKind::Entries;
+    type Response = EntryPage;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&entry_page(on.replica, self, on.deadline).await?))
+    }
+}
+
+/// Requests a namespace and its ancestors at a revision.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct LineageQuery {
+    pub namespace: Namespace,
+    pub at: LogId,
+}
+
+impl Rpc for LineageQuery {
+    const KIND: RpcKind = RpcKind::Lineage;
+    type Response = Vec<Namespace>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&on.replica.lineage_at(self.namespace, self.at, on.deadline).await?))
     }
 }

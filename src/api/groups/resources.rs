@@ -8,10 +8,12 @@ use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 
+use super::Wanted;
+use super::gateway::Gateway;
 use super::lists::fitting;
-use super::replica::Question;
-use super::{Groups, Wanted};
-use crate::api::{ApiHandle, ReadError};
+use super::locator::Locator;
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
 use crate::base::{GroupId, Level, LogId, VersionVector};
@@ -151,28 +153,15 @@ impl Found {
     }
 }
 
-impl ApiHandle {
-    /// The resources in this replica, and its version.
-    pub async fn resources(&self, query: ResourceQuery) -> Result<(Option<LogId>, ResourcePage), ReadError> {
-        let view = self.view()?;
-        let (applied, host) = (view.applied(), &self.shared.host);
-        let read = host.offload(Work::Read, move || query.read(&view));
-        Ok((applied, host.until(self.read_deadline(), read).await.ok_or(ReadError::Overloaded)??))
-    }
+/// Reads policies, change requests, hooks and the keyring.
+pub(crate) struct Resources {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
 }
 
-impl Groups {
-    /// Whether the cluster can have resources. Nodes of older versions do not understand questions about them.
-    pub async fn has_resources(&self) -> Result<bool, ReadError> {
-        self.has_level(Level::REVIEWS).await
-    }
-
-    /// Whether the cluster has reached a format level, even if this node lags.
-    pub(crate) async fn has_level(&self, level: Level) -> Result<bool, ReadError> {
-        if self.main.view()?.level() < level {
-            self.head(GroupId::MAIN, &Wanted { linearizable: true, ..Wanted::default() }).await?;
-        }
-        Ok(self.main.view()?.level() >= level)
+impl Resources {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<Resources> {
+        Arc::new(Resources { groups: groups.clone(), gateway: gateway.clone() })
     }
 
     /// A page of resources, and the versions of the groups that were read. Resources have no history, so each group
@@ -182,7 +171,7 @@ impl Groups {
         query: &ResourceQuery,
         wanted: &Wanted,
     ) -> Result<(VersionVector, ResourcePage), ReadError> {
-        self.between_splits(|| self.read_resources(query, wanted)).await
+        self.groups.between_splits(|| self.read_resources(query, wanted)).await
     }
 
     async fn read_resources(
@@ -192,32 +181,35 @@ impl Groups {
     ) -> Result<(VersionVector, ResourcePage), ReadError> {
         let tree = query.name.as_deref().and_then(|name| Namespace::parse(name).ok());
         let mut groups = match (ResourceKind::of(query.kind).map(|kind| kind.scope), tree) {
-            (Some(Scope::Tree), Some(top)) => vec![GroupId::MAIN, self.registry().routes.group_of(&top)],
+            (Some(Scope::Tree), Some(top)) => vec![GroupId::MAIN, self.groups.registry().routes.group_of(&top)],
             (Some(Scope::Cluster), _) => vec![GroupId::MAIN],
-            _ if !self.has_resources().await? => vec![GroupId::MAIN],
-            _ => self.listed_groups("", &query.grants),
+            _ if !self.groups.main().has_level(Level::REVIEWS).await? => vec![GroupId::MAIN],
+            _ => self.groups.listed_groups("", &query.grants),
         };
         groups.dedup();
-        let ask = |group| self.ask::<(Option<LogId>, ResourcePage)>(group, wanted, Question::Resources(query.clone()));
+        let ask = |group| self.gateway.ask(group, wanted, query.clone());
         if query.name.is_some() {
             // The group that has it is enough.
             let mut asked = FuturesUnordered::from_iter(groups.into_iter().map(ask));
             let (mut versions, mut failure) = (VersionVector::default(), None);
             while let Some(share) = asked.next().await {
                 match share {
-                    Ok((applied, page)) if !page.found.is_empty() => return Ok((applied.into_iter().collect(), page)),
-                    Ok((applied, _)) => versions.extend(applied),
+                    Ok(Versioned { applied, value: page }) if !page.found.is_empty() => {
+                        return Ok((applied.into_iter().collect(), page));
+                    }
+                    Ok(share) => versions.extend(share.applied),
                     Err(error) => failure = Some(error),
                 }
             }
             return failure.map_or(Ok((versions, ResourcePage::default())), Err);
         }
         let shares = try_join_all(groups.into_iter().map(ask)).await?;
-        let versions = shares.iter().filter_map(|(applied, _)| *applied).collect();
+        let versions = shares.iter().filter_map(|share| share.applied).collect();
         let order = |one: &str, other: &str| if query.is_backward() { other.cmp(one) } else { one.cmp(other) };
         // The page ends where the first one does that has more.
-        let mut next = shares.iter().filter_map(|(_, page)| page.next.clone()).min_by(|one, other| order(one, other));
-        let mut found = Vec::from_iter(shares.into_iter().flat_map(|(_, page)| page.found));
+        let mut next =
+            shares.iter().filter_map(|share| share.value.next.clone()).min_by(|one, other| order(one, other));
+        let mut found = Vec::from_iter(shares.into_iter().flat_map(|share| share.value.found));
         found.retain(|it| next.as_ref().is_none_or(|end| order(it.name(), end).is_le()));
         found.sort_by(|one, other| order(one.name(), other.name()));
         found.dedup_by(|one, other| one.name() == other.name());
@@ -227,5 +219,27 @@ impl Groups {
             next = found.last().map(|last| last.name().to_owned());
         }
         Ok((versions, ResourcePage { found, next }))
+    }
+
+    /// The resources in one replica of this node, and its version.
+    pub async fn of_replica(
+        replica: &ApiHandle,
+        query: ResourceQuery,
+    ) -> Result<(Option<LogId>, ResourcePage), ReadError> {
+        let view = replica.view()?;
+        let applied = view.applied();
+        let host = &replica.shared.host;
+        let read = host.offload(Work::Read, move || query.read(&view));
+        Ok((applied, host.until(replica.read_deadline(), read).await.ok_or(ReadError::Overloaded)??))
+    }
+}
+
+impl Rpc for ResourceQuery {
+    const KIND: RpcKind = RpcKind::Resources;
+    type Response = Versioned<ResourcePage>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let (applied, value) = Resources::of_replica(on.replica, self).await?;
+        Ok(on.groups.host().offload(Work::Compute, move || Encoded::new(&Versioned { applied, value })).await)
     }
 }

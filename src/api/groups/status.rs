@@ -1,48 +1,32 @@
 //! The state of the groups, for operators.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::Groups;
-use crate::api::{GroupReport, MemberView, ReadError};
+use super::locator::Locator;
+use crate::api::latest::{ApiHandle, ReadError};
+use crate::api::{GroupReport, GroupView, MemberView, Readiness, Staleness};
 use crate::apply::model_view;
-use crate::base::{GroupId, LogId, NodeId};
+use crate::base::{GroupId, NodeId};
 use crate::host::Work;
 use crate::keys::split::SplitPreview;
-use crate::model::{Grants, GroupState, Phase, Registry, Role, Take, obstacle_to_split};
+use crate::model::{Grants, GroupState, Phase, Role, Take, obstacle_to_split};
 
-/// A group, according to the registry and to the reports of the nodes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupView {
-    pub group: GroupId,
-    pub routes: Take,
-    /// Until its split has ended.
-    pub phase: Option<Phase>,
-    pub birth: Option<LogId>,
-    pub voters: BTreeSet<NodeId>,
-    pub learners: BTreeSet<NodeId>,
-    /// The voters that it should have, if it has other members now.
-    pub target: Option<BTreeSet<NodeId>>,
-    pub leader: Option<NodeId>,
-    /// The newest entry that a replica has applied.
-    pub applied: Option<LogId>,
-    /// The voters that do not respond, or whose replica is missing, damaged, or cut off from the leader.
-    pub down: BTreeSet<NodeId>,
+/// Describes the groups, and says whether this node is ready in all of them.
+pub(crate) struct GroupStatus {
+    groups: Arc<Locator>,
+    has_caught_up: AtomicBool,
 }
 
-impl GroupView {
-    /// Whether the group cannot take writes until more voters respond. While a node knows a leader, a missing report
-    /// may only be late.
-    pub fn lacks_majority(&self) -> bool {
-        let is_running = !self.voters.is_empty() && self.phase != Some(Phase::Preparing);
-        is_running && self.leader.is_none() && self.down.len() * 2 >= self.voters.len()
+impl GroupStatus {
+    pub(in crate::api) fn new(groups: &Arc<Locator>) -> Arc<GroupStatus> {
+        Arc::new(GroupStatus { groups: groups.clone(), has_caught_up: AtomicBool::default() })
     }
-}
 
-impl Groups {
     /// All groups, with one that is being prepared.
     pub fn describe(&self, members: &[MemberView]) -> Vec<GroupView> {
-        let registry = self.registry();
+        let registry = self.groups.registry();
         let preparing = registry.split.as_ref().filter(|split| split.phase == Phase::Preparing);
         let of_main = |voter: bool| members.iter().filter(|it| it.voter == voter).map(|it| it.node).collect();
         let describe = |group: GroupId| {
@@ -76,7 +60,7 @@ impl Groups {
 
     /// What a split would move, or the reason why it would be refused.
     pub async fn preview(&self, take: Take) -> Result<Result<SplitPreview, String>, ReadError> {
-        let view = self.main.view()?;
+        let view = self.groups.main().view()?;
         let read = move || {
             let quotas = view.quotas(&Grants::everywhere(Role::Reader))?.into_iter().map(|quota| quota.prefix);
             match view.registry().plan(&take, &Vec::from_iter(quotas)) {
@@ -87,20 +71,29 @@ impl Groups {
                 Err(why) => Ok(Err(why)),
             }
         };
-        self.host().offload(Work::Read, read).await
+        self.groups.host().offload(Work::Read, read).await
     }
 
-    /// Waits until the registry meets a condition, but no longer than `timeout`. Returns whether it does.
-    pub async fn wait_until(&self, timeout: Duration, is_met: impl Fn(&Registry) -> bool) -> bool {
-        let deadline = self.host().clock.now().after(timeout);
-        loop {
-            let changed = self.registry_changed();
-            if is_met(&self.registry()) {
-                return true;
+    /// Like [`ApiHandle::ready`]. After its start, a node must also have caught up in each group in which it votes:
+    /// otherwise a rolling restart could stop a second voter too early. A group without a majority does not count.
+    pub fn ready(&self) -> Readiness {
+        let (readiness, has_caught_up) = (self.groups.main().ready(), &self.has_caught_up);
+        if matches!(readiness, Readiness::Ready { .. }) && !has_caught_up.load(Ordering::Relaxed) {
+            let is_stranded = |group| {
+                let replica = self.groups.replica(group);
+                replica.is_some_and(|replica| replica.shared.backend.status.borrow().is_stranded)
+            };
+            let has_started = |it: ApiHandle| it.members().caught_up && it.age().staleness != Staleness::Unconfirmed;
+            let lags = |group| {
+                self.groups.is_staying_voter(group)
+                    && !self.groups.readable(group).is_some_and(has_started)
+                    && !is_stranded(group)
+            };
+            if self.groups.registry().ids().any(lags) {
+                return Readiness::NotCaughtUp;
             }
-            if self.host().until(deadline, changed).await.is_none() {
-                return false;
-            }
+            has_caught_up.store(true, Ordering::Relaxed);
         }
+        readiness
     }
 }

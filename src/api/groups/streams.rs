@@ -1,7 +1,7 @@
 //! Answers that are longer than a frame. The replica keeps the rest as a stream, and the gateway pulls it piece by piece.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,11 +11,10 @@ use rand::RngExt;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
-use super::Groups;
-use super::replica::GroupRequest;
-use crate::api::ReadError;
-use crate::base::limits::SEND_BYTES;
-use crate::base::limits::limits;
+use super::rpc::{NodeRpc, NodeRpcKind};
+use super::transport::Transport;
+use crate::api::latest::ReadError;
+use crate::base::limits::{SEND_BYTES, limits};
 use crate::base::{GroupId, Monotonic, NodeId};
 use crate::host::Host;
 
@@ -29,7 +28,7 @@ limits! {
     PIECE_BYTES_MIN: usize = 4 << 10;
 }
 
-pub(super) type ByteStream = BoxStream<'static, Result<Bytes, String>>;
+pub(in crate::api) type ByteStream = BoxStream<'static, Result<Bytes, String>>;
 
 /// A part of an answer.
 #[derive(Serialize, Deserialize)]
@@ -41,7 +40,7 @@ pub(in crate::api) struct Piece {
 
 /// The streams that other nodes are reading.
 #[derive(Default)]
-pub(super) struct OpenStreams(Mutex<BTreeMap<u128, OpenStream>>);
+pub(in crate::api) struct OpenStreams(Mutex<BTreeMap<u128, OpenStream>>);
 
 struct OpenStream {
     next: Bytes,
@@ -95,33 +94,66 @@ impl OpenStreams {
     }
 }
 
-impl Groups {
+impl Transport {
     /// Drops the streams whose readers are gone. To be called every few seconds.
     pub fn expire_streams(&self) {
-        let now = self.host().clock.now();
-        self.table().streams.lock().retain(|_, open| now.since(open.used) < SILENCE_MAX.get());
+        let now = self.groups.host().clock.now();
+        self.streams.lock().retain(|_, open| now.since(open.used) < SILENCE_MAX.get());
     }
 
     /// The answer that begins with this piece.
-    pub(in crate::api) fn pull(&self, node: NodeId, group: GroupId, first: Piece) -> ByteStream {
+    pub(in crate::api) fn pull(self: &Arc<Self>, node: NodeId, group: GroupId, first: Piece) -> ByteStream {
         let begin = stream::iter([Ok(first.bytes)]);
         let Some(id) = first.more else { return begin.boxed() };
-        let (groups, (reader, mut gone)) = (self.clone(), oneshot::channel::<()>());
-        self.host().spawn("group-stream", async move {
-            let host = groups.host();
+        let transport = self.clone();
+        let (reader, mut gone) = oneshot::channel::<()>();
+        self.groups.host().spawn("group-stream", async move {
+            let host = transport.groups.host();
             // If these calls fail, the stream expires.
             while host.until(host.clock.now().after(KEEP_INTERVAL.get()), &mut gone).await.is_none() {
-                let _ = groups.call::<()>(node, group, GroupRequest::Keep(id), KEEP_INTERVAL.get()).await;
+                let _ = transport.call(node, group, KeepStream { id }, KEEP_INTERVAL.get()).await;
             }
-            let _ = groups.call::<()>(node, group, GroupRequest::Discard(id), KEEP_INTERVAL.get()).await;
+            let _ = transport.call(node, group, DiscardStream { id }, KEEP_INTERVAL.get()).await;
         });
         let rest = stream::try_unfold(Some((self.clone(), reader)), move |open| async move {
-            let Some((groups, reader)) = open else { return Ok(None) };
-            let piece =
-                groups.call::<Result<Piece, ReadError>>(node, group, GroupRequest::More(id), SILENCE_MAX.get()).await;
+            let Some((transport, reader)) = open else { return Ok(None) };
+            let piece = transport.call(node, group, NextPiece { id }, SILENCE_MAX.get()).await;
             let piece = piece.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
-            Ok(Some((piece.bytes, piece.more.map(|_| (groups, reader)))))
+            Ok(Some((piece.bytes, piece.more.map(|_| (transport, reader)))))
         });
         begin.chain(rest).boxed()
     }
+}
+
+/// Requests the next piece of a stream.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct NextPiece {
+    pub id: u128,
+}
+
+impl NodeRpc for NextPiece {
+    const KIND: NodeRpcKind = NodeRpcKind::More;
+    type Response = Result<Piece, ReadError>;
+}
+
+/// Says that the reader of a stream is still there.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct KeepStream {
+    pub id: u128,
+}
+
+impl NodeRpc for KeepStream {
+    const KIND: NodeRpcKind = NodeRpcKind::Keep;
+    type Response = ();
+}
+
+/// Says that the reader of a stream is gone.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct DiscardStream {
+    pub id: u128,
+}
+
+impl NodeRpc for DiscardStream {
+    const KIND: NodeRpcKind = NodeRpcKind::Discard;
+    type Response = ();
 }

@@ -10,11 +10,17 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use futures_util::future::{Either, select, select_all, try_join_all};
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use super::replica::Question;
-use super::{Groups, Wanted};
-use crate::api::{ApiHandle, Filter, ReadError};
+use super::Wanted;
+use super::changes::Watches;
+use super::contacts::Contacts;
+use super::gateway::Gateway;
+use super::locator::Locator;
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::Filter;
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::{Branch, Detail, Scope, TREE_BYTES_MAX};
@@ -55,10 +61,6 @@ impl Tree {
     }
 }
 
-/// The running waits. All readers of one version of a scope share one.
-#[derive(Default)]
-pub(super) struct Waits(Mutex<BTreeMap<Vec<u8>, Wait>>);
-
 /// The tree of the first reader, and where all readers learn the end.
 type Wait = (Arc<Tree>, watch::Sender<Option<Ending>>);
 
@@ -72,60 +74,79 @@ enum Woken {
     Failed(ReadError),
 }
 
-impl ApiHandle {
-    pub(super) async fn branch(&self, scope: Arc<Scope>, detail: Detail) -> Result<(LogId, Branch), ReadError> {
-        let view = self.view()?;
-        let branch = self.look(&view, move |view| Ok(view.branch(&scope, detail)?)).await?;
-        Ok((view.applied().unwrap_or_default(), branch))
-    }
+/// Reads trees, and waits for their changes.
+pub(crate) struct Trees {
+    groups: Arc<Locator>,
+    contacts: Arc<Contacts>,
+    gateway: Arc<Gateway>,
+    watches: Arc<Watches>,
+    /// The running waits. All readers of one version of a scope share one.
+    waits: Mutex<BTreeMap<Vec<u8>, Wait>>,
 }
 
-impl Groups {
+impl Trees {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        contacts: &Arc<Contacts>,
+        gateway: &Arc<Gateway>,
+        watches: &Arc<Watches>,
+    ) -> Arc<Trees> {
+        Arc::new(Trees {
+            groups: groups.clone(),
+            contacts: contacts.clone(),
+            gateway: gateway.clone(),
+            watches: watches.clone(),
+            waits: Mutex::default(),
+        })
+    }
+
     /// Fails unless all groups of the scope respond. Protocols use a `Reader`, which checks the grants.
     pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail, wanted: &Wanted) -> Result<Tree, ReadError> {
-        self.between_splits(|| async {
-            let (splits, groups) = (self.splits(), self.groups_of(scope));
-            let ask = async |group: GroupId| {
-                // Every node has group 0, so its answer need not be encoded.
-                if group == GroupId::MAIN {
-                    self.main.fresh(&wanted.of(group)).await?;
-                    return self.main.branch(scope.clone(), detail).await;
+        self.groups
+            .between_splits(|| async {
+                let (splits, groups) = (self.groups.splits(), self.groups.groups_of(scope));
+                let ask = async |group: GroupId| {
+                    let query = BranchQuery { scope: scope.clone(), detail };
+                    // Every node has group 0, so its answer need not be encoded.
+                    if group == GroupId::MAIN {
+                        self.groups.main().fresh(&wanted.of(group)).await?;
+                        return query.read(self.groups.main()).await;
+                    }
+                    Box::pin(self.gateway.must_reach(group)).await?;
+                    Box::pin(self.gateway.ask(group, wanted, query)).await
+                };
+                let branches = match groups[..] {
+                    [group] => vec![ask(group).await?],
+                    _ => Box::pin(try_join_all(groups.iter().copied().map(ask))).await?,
+                };
+                let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
+                let mut version = Vec::with_capacity(8 * (2 + groups.len()));
+                version.extend([epoch, splits as u64].map(u64::to_le_bytes).as_flattened());
+                for (group, BranchShare { applied, mut branch }) in groups.into_iter().zip(branches) {
+                    version.extend(branch.changed.0.to_le_bytes());
+                    positions.push((group, applied));
+                    all.changed.0 += branch.changed.0;
+                    all.bytes += branch.bytes;
+                    all.entries.append(&mut branch.entries);
+                    all.ancestors.append(&mut branch.ancestors);
                 }
-                Box::pin(self.must_reach(group)).await?;
-                Box::pin(self.ask::<(LogId, Branch)>(group, wanted, Question::Branch(scope.clone(), detail))).await
-            };
-            let branches = match groups[..] {
-                [group] => vec![ask(group).await?],
-                _ => Box::pin(try_join_all(groups.iter().copied().map(ask))).await?,
-            };
-            let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
-            let mut version = Vec::with_capacity(8 * (2 + groups.len()));
-            version.extend([epoch, splits as u64].map(u64::to_le_bytes).as_flattened());
-            for (group, (applied, mut branch)) in groups.into_iter().zip(branches) {
-                version.extend(branch.changed.0.to_le_bytes());
-                positions.push((group, applied));
-                all.changed.0 += branch.changed.0;
-                all.bytes += branch.bytes;
-                all.entries.append(&mut branch.entries);
-                all.ancestors.append(&mut branch.ancestors);
-            }
-            let entries = (all.bytes <= TREE_BYTES_MAX.get()).then_some(all.entries);
-            let index = (epoch + all.changed.0).max(1);
-            Ok(Tree { index, entries, version, epoch, positions, ancestors: all.ancestors, splits })
-        })
-        .await
+                let entries = (all.bytes <= TREE_BYTES_MAX.get()).then_some(all.entries);
+                let index = (epoch + all.changed.0).max(1);
+                Ok(Tree { index, entries, version, epoch, positions, ancestors: all.ancestors, splits })
+            })
+            .await
     }
 
     /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if the node
     /// stops, or if `may_go_on` returns false.
     pub async fn tree_after(
-        &self,
+        self: &Arc<Self>,
         mut seen: Arc<Tree>,
         scope: &Arc<Scope>,
         (deadline, is_linearizable): (Monotonic, bool),
         may_go_on: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<Tree>, ReadError> {
-        let (host, mut wait) = (self.host(), self.join_wait(scope, &mut seen, is_linearizable));
+        let (host, mut wait) = (self.groups.host(), self.join_wait(scope, &mut seen, is_linearizable));
         loop {
             if let Some(ended) = host.until(host.clock.now().after(ROUND.get()).min(deadline), wait.changed()).await {
                 let (tree, is_stopping) = ended.ok().and(wait.borrow().clone()).unwrap_or(Err(ReadError::Stopping))?;
@@ -143,12 +164,12 @@ impl Groups {
     }
 
     fn waits(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, Wait>> {
-        self.table().waits.0.lock().expect("no holder of this lock can panic")
+        self.waits.lock().expect("no holder of this lock can panic")
     }
 
     /// Replaces `seen` with an equal tree that all readers share.
     fn join_wait(
-        &self,
+        self: &Arc<Self>,
         scope: &Arc<Scope>,
         seen: &mut Arc<Tree>,
         is_linearizable: bool,
@@ -162,25 +183,27 @@ impl Groups {
         let (readers, wait) = watch::channel(None);
         waits.insert(key.clone(), (seen.clone(), readers.clone()));
         drop(waits);
-        let (groups, scope, mut seen) = (self.clone(), scope.clone(), Tree::clone(seen));
-        self.host().spawn("tree-wait", async move {
+        let trees = self.clone();
+        let scope = scope.clone();
+        let mut seen = Tree::clone(seen);
+        self.groups.host().spawn("tree-wait", async move {
             let woken =
-                match select(pin!(groups.rounds(&scope, &mut seen, is_linearizable)), pin!(readers.closed())).await {
+                match select(pin!(trees.rounds(&scope, &mut seen, is_linearizable)), pin!(readers.closed())).await {
                     Either::Left((woken, _)) => woken,
                     // Another reader may be joining now.
                     Either::Right(_) => Woken::Changed,
                 };
             // So the read begins after that of each reader.
-            groups.waits().remove(&key);
+            trees.waits().remove(&key);
             if readers.is_closed() {
                 return;
             }
             let is_stopping = matches!(woken, Woken::Failed(ReadError::Stopping));
             if matches!(woken, Woken::Failed(_)) && !is_stopping {
-                groups.host().sleep(RETRY_PAUSE.get()).await;
+                trees.groups.host().sleep(RETRY_PAUSE.get()).await;
             }
             let linearizable = is_linearizable && !matches!(woken, Woken::Changed);
-            let tree = groups.tree(&scope, Detail::Nothing, &Wanted { linearizable, ..groups.not_before(&seen) }).await;
+            let tree = trees.tree(&scope, Detail::Nothing, &Wanted { linearizable, ..trees.not_before(&seen) }).await;
             readers.send_replace(Some(tree.map(|tree| (Arc::new(tree), is_stopping))));
         });
         wait
@@ -189,9 +212,10 @@ impl Groups {
     /// Waits until the tree has to be read again.
     async fn rounds(&self, scope: &Scope, seen: &mut Tree, is_linearizable: bool) -> Woken {
         loop {
-            let woken = self.wait(scope, seen, self.host().clock.now().after(ROUND.get())).await;
+            let woken = self.wait(scope, seen, self.groups.host().clock.now().after(ROUND.get())).await;
             // Only a quorum can tell a node without a leader that nothing has changed.
-            let is_cut_off = is_linearizable && seen.positions.iter().any(|(group, _)| self.is_cut_off(*group));
+            let is_cut_off =
+                is_linearizable && seen.positions.iter().any(|(group, _)| self.contacts.is_cut_off(*group));
             if is_cut_off || !matches!(woken, Woken::Late) {
                 return woken;
             }
@@ -200,34 +224,23 @@ impl Groups {
 
     /// For a read that shows nothing older than this tree.
     pub fn not_before(&self, tree: &Tree) -> Wanted {
-        let registry = self.registry();
+        let registry = self.groups.registry();
         let versions = tree.positions.iter().map(|(group, position)| registry.to_token(*group, *position)).collect();
         Wanted { versions, ..Wanted::default() }
     }
 
-    pub(crate) fn groups_of(&self, scope: &Scope) -> Vec<GroupId> {
-        match scope {
-            Scope::Nothing => vec![GroupId::MAIN],
-            Scope::Entry(namespace, _) => vec![self.group_of(namespace)],
-            Scope::Prefixes { namespaces, grants, keys } => {
-                let named = keys.iter().map(|(namespace, _)| self.group_of(namespace));
-                Vec::from_iter(BTreeSet::from_iter(named.chain(self.listed_groups(namespaces, grants))))
-            }
-        }
-    }
-
     async fn epoch(&self) -> Result<u64, ReadError> {
-        let view = self.main.view()?;
+        let view = self.groups.main().view()?;
         let Some(restored) = view.summary().restored else { return Ok(0) };
-        let term = Box::pin(self.main.look(&view, move |view| Ok(view.term_at(restored.next())?))).await?;
+        let term = Box::pin(self.groups.main().look(&view, move |view| Ok(view.term_at(restored.next())?))).await?;
         Ok(term.ok_or(ReadError::NotCaughtUp { leader_known: false })?.0 << EPOCH_SHIFT)
     }
 
     /// Waits for a change that may concern the tree, and advances its positions.
     async fn wait(&self, scope: &Scope, tree: &mut Tree, deadline: Monotonic) -> Woken {
-        let mut split = pin!(self.table().split_or_stall.clone().notified_owned());
+        let mut split = pin!(self.groups.split_or_stall().clone().notified_owned());
         split.as_mut().enable();
-        if self.splits() != tree.splits {
+        if self.groups.splits() != tree.splits {
             return Woken::Changed;
         }
         let Tree { positions, ancestors, .. } = tree;
@@ -241,10 +254,11 @@ impl Groups {
         let ancestors = &*ancestors;
         let waits = positions.iter_mut().map(|(group, position)| {
             Box::pin(async move {
-                let mut watcher = self.watch_group(*group, Some(*position), filter.clone(), &Wanted::default()).await?;
+                let mut watcher =
+                    self.watches.watch_group(*group, Some(*position), filter.clone(), &Wanted::default()).await?;
                 loop {
                     let next = watcher.next(deadline).await?;
-                    let is_late = next.is_none() || self.host().clock.now() >= deadline;
+                    let is_late = next.is_none() || self.groups.host().clock.now() >= deadline;
                     let is_changed = next.is_some_and(|revision| {
                         revision
                             .names()
@@ -267,5 +281,37 @@ impl Groups {
             }
         }
         Woken::Late
+    }
+}
+
+/// Requests the part of a tree that is in one group.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct BranchQuery {
+    scope: Arc<Scope>,
+    detail: Detail,
+}
+
+/// The branch of one group, and the last entry that its replica had applied.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct BranchShare {
+    applied: LogId,
+    branch: Branch,
+}
+
+impl BranchQuery {
+    async fn read(self, replica: &ApiHandle) -> Result<BranchShare, ReadError> {
+        let view = replica.view()?;
+        let branch = replica.look(&view, move |view| Ok(view.branch(&self.scope, self.detail)?)).await?;
+        Ok(BranchShare { applied: view.applied().unwrap_or_default(), branch })
+    }
+}
+
+impl Rpc for BranchQuery {
+    const KIND: RpcKind = RpcKind::Branch;
+    type Response = BranchShare;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let share = self.read(on.replica).await?;
+        Ok(on.groups.host().compute(share.branch.bytes, move || Encoded::new(&share)).await)
     }
 }

@@ -1,14 +1,17 @@
 //! Checks current entries against schemas: those below a prefix, and those that namespaces inherit.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::replica::Question;
-use super::{Groups, Wanted};
+use super::Wanted;
+use super::gateway::Gateway;
+use super::locator::Locator;
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::prepare::schemas::{compile, violations};
-use crate::api::{ApiHandle, ReadError};
 use crate::apply::model_view;
 use crate::base::GroupId;
 use crate::base::limits::{WATCH_BYTES, limits};
@@ -22,26 +25,12 @@ limits! {
     VIOLATIONS_MAX: usize = 1000;
 }
 
-/// The texts of schemas, by their patterns.
-type Texts = BTreeMap<String, String>;
-
-/// Among [`Texts`], this says that formats are checked. No pattern is empty, and the frames have no other place for it.
-const CHECKS_FORMATS: String = String::new();
-
-pub(in crate::api) fn texts_of(SchemaSet { mut texts, checks_formats }: SchemaSet) -> Texts {
-    texts.extend((checks_formats && !texts.is_empty()).then_some((CHECKS_FORMATS, String::new())));
-    texts
-}
-
-fn schemas_of(mut texts: Texts) -> SchemaSet {
-    SchemaSet { checks_formats: texts.remove(&CHECKS_FORMATS).is_some(), texts }
-}
-
 /// The schemas of a policy, and the entries to check against them. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct Check {
     prefix: Namespace,
-    schemas: Texts,
+    #[serde(with = "super::codec::schema_set")]
+    schemas: SchemaSet,
     /// One namespace. By default, the prefix and all below it.
     ancestor: Option<Namespace>,
     /// Whoever sets a schema learns something about the secrets that it checks.
@@ -52,7 +41,7 @@ pub(in crate::api) struct Check {
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) enum Heirs {
     /// For these schemas on the namespaces below a prefix.
-    Below(Namespace, Texts),
+    Below(Namespace, #[serde(with = "super::codec::schema_set")] SchemaSet),
     /// For a namespace that gets these parents.
     With(Namespace, Vec<Namespace>),
 }
@@ -61,13 +50,13 @@ impl Heirs {
     fn checks(self, view: &StateView) -> Result<Vec<Check>, StoreError> {
         let view = &model_view(view);
         let NewChecks { ancestors, schemas: policies, .. } = match self {
-            Heirs::Below(prefix, schemas) => NewChecks::of_policy(view, &prefix, schemas_of(schemas))?,
+            Heirs::Below(prefix, schemas) => NewChecks::of_policy(view, &prefix, schemas)?,
             Heirs::With(namespace, parents) => NewChecks::of_parents(view, &namespace, &parents)?,
         };
         let checks = policies.iter().flat_map(|(prefix, schemas)| {
             ancestors.iter().filter(|it| !it.is_within(prefix)).map(|ancestor| Check {
                 prefix: prefix.clone(),
-                schemas: texts_of(schemas.clone()),
+                schemas: schemas.clone(),
                 ancestor: Some(ancestor.clone()),
                 skips_secrets: true,
             })
@@ -76,37 +65,17 @@ impl Heirs {
     }
 }
 
-impl ApiHandle {
-    /// If no namespace exists yet, the prefix itself lacks the keys.
-    pub(super) async fn lacking(&self, prefix: Namespace, keys: BTreeSet<Key>) -> Result<Vec<Violation>, ReadError> {
-        let view = self.view()?;
-        let read = move || {
-            let (mut existing, mut all) = (Vec::new(), Vec::new());
-            for namespace in view.namespaces_within(&prefix)? {
-                existing.extend(view.namespace(&namespace)?.map(|_| namespace));
-            }
-            existing.extend(existing.is_empty().then(|| prefix.clone()));
-            for namespace in existing {
-                let Some(lineage) = view.lineage(&namespace, None)? else { continue };
-                for key in &keys {
-                    if all.len() < VIOLATIONS_MAX.get() && view.effective_entry(&lineage, key)?.is_none() {
-                        let violation = Violation::required(namespace.clone(), key.clone(), prefix.clone());
-                        all.push(Violation { message: violation.message + ", and is missing", ..violation });
-                    }
-                }
-            }
-            Ok(all)
-        };
-        self.shared.host.offload(Work::Read, read).await
-    }
-
-    pub(super) async fn checks_of(&self, heirs: Heirs) -> Result<Vec<Check>, ReadError> {
-        let view = self.view()?;
-        Ok(self.shared.host.offload(Work::Read, move || heirs.checks(&view)).await?)
-    }
+/// Finds the entries that break a policy.
+pub(crate) struct Violations {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
 }
 
-impl Groups {
+impl Violations {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<Violations> {
+        Arc::new(Violations { groups: groups.clone(), gateway: gateway.clone() })
+    }
+
     /// Adds the namespaces below a prefix that neither have nor inherit one of these keys. Returns whether there may be more.
     pub(in crate::api) async fn add_lacking(
         &self,
@@ -115,23 +84,32 @@ impl Groups {
         found: &mut Vec<Violation>,
     ) -> Result<bool, ReadError> {
         let newest = Wanted { linearizable: true, ..Wanted::default() };
-        let ask =
-            || self.ask::<Vec<_>>(self.group_of(prefix), &newest, Question::Lacking(prefix.clone(), keys.clone()));
-        found.extend(self.between_splits(ask).await?);
+        let ask = || {
+            self.gateway.ask(
+                self.groups.group_of(prefix),
+                &newest,
+                LackingKeys { prefix: prefix.clone(), keys: keys.clone() },
+            )
+        };
+        found.extend(self.groups.between_splits(ask).await?);
         found.truncate(VIOLATIONS_MAX.get());
         Ok(found.len() == VIOLATIONS_MAX.get())
     }
 
     /// The current entries below a prefix that these schemas refuse, and whether there may be more.
-    pub async fn violations(&self, prefix: &Namespace, schemas: &Texts) -> Result<(Vec<Violation>, bool), ReadError> {
+    pub async fn violations(
+        &self,
+        prefix: &Namespace,
+        schemas: &SchemaSet,
+    ) -> Result<(Vec<Violation>, bool), ReadError> {
         let check = Check { prefix: prefix.clone(), schemas: schemas.clone(), ancestor: None, skips_secrets: false };
-        self.run_checks(Vec::from_iter(Some(check).filter(|_| !schemas.is_empty()))).await
+        self.run_checks(Vec::from_iter(Some(check).filter(|_| !schemas.texts.is_empty()))).await
     }
 
     /// The same for what these namespaces inherit from others, overridden or not.
     pub async fn inherited_violations(
         &self,
-        (prefix, schemas): (&Namespace, &Texts),
+        (prefix, schemas): (&Namespace, &SchemaSet),
         rights: &Grants,
     ) -> Result<(Vec<Violation>, bool), ReadError> {
         self.run_checks(self.checks(prefix, Heirs::Below(prefix.clone(), schemas.clone()), rights).await?).await
@@ -151,8 +129,8 @@ impl Groups {
 
     async fn checks(&self, of: &Namespace, heirs: Heirs, rights: &Grants) -> Result<Vec<Check>, ReadError> {
         let newest = Wanted { linearizable: true, ..Wanted::default() };
-        let ask = || self.ask(self.group_of(of), &newest, Question::Checks(heirs.clone()));
-        let mut checks: Vec<Check> = self.between_splits(ask).await?;
+        let ask = || self.gateway.ask(self.groups.group_of(of), &newest, heirs.clone());
+        let mut checks = self.groups.between_splits(ask).await?;
         for check in &mut checks {
             check.skips_secrets = !check.ancestor.iter().all(|ancestor| rights.allow(Role::Secrets, ancestor));
         }
@@ -166,14 +144,14 @@ impl Groups {
             let mut wanted = Wanted { linearizable: true, ..Wanted::default() };
             while all.len() < VIOLATIONS_MAX.get() {
                 // After a split, the check begins again.
-                let owner = self.group_of(check.ancestor.as_ref().unwrap_or(&check.prefix));
+                let owner = self.groups.group_of(check.ancestor.as_ref().unwrap_or(&check.prefix));
                 if std::mem::replace(&mut group, owner) != owner {
                     all.truncate(before);
                     (from, wanted.linearizable) = (Some(Bytes::new()), true);
                 }
                 let Some(start) = from else { break };
-                let (found, next): (Vec<_>, _) =
-                    self.ask(group, &wanted, Question::Violations(check.clone(), start)).await?;
+                let ViolationPage { found, next } =
+                    self.gateway.ask(group, &wanted, CheckEntries { check: check.clone(), from: start }).await?;
                 all.extend(found);
                 (from, wanted.linearizable) = (next, false);
             }
@@ -181,24 +159,6 @@ impl Groups {
         let more = all.len() >= VIOLATIONS_MAX.get();
         all.truncate(VIOLATIONS_MAX.get());
         Ok((all, more))
-    }
-
-    /// Checks some entries of a replica, from a row on. Also returns the row to continue with.
-    pub(super) async fn check_entries(
-        &self,
-        replica: &ApiHandle,
-        check: Check,
-        from: Bytes,
-    ) -> Result<(Vec<Violation>, Option<Bytes>), ReadError> {
-        let (view, read) = (replica.view()?, check.clone());
-        let (values, next) = self.host().offload(Work::Read, move || read.entries_from(&view, from)).await?;
-        let keys = self.host().until(replica.read_deadline(), self.vault().keys_for(&values)).await;
-        let keys = keys.ok_or(ReadError::Overloaded)??;
-        let run = move || {
-            let schemas = [(check.prefix, compile(&schemas_of(check.schemas)))];
-            Vec::from_iter(values.iter().flat_map(|one| violations(&schemas, one, &keys, &mut Budget::of_write())))
-        };
-        Ok((self.host().offload(Work::Compute, run).await, next))
     }
 }
 
@@ -229,5 +189,89 @@ impl Check {
             }
         }
         Ok((values, None))
+    }
+}
+
+/// If no namespace exists yet, the prefix itself lacks the keys.
+async fn lacking(replica: &ApiHandle, prefix: Namespace, keys: BTreeSet<Key>) -> Result<Vec<Violation>, ReadError> {
+    let view = replica.view()?;
+    let read = move || {
+        let (mut existing, mut all) = (Vec::new(), Vec::new());
+        for namespace in view.namespaces_within(&prefix)? {
+            existing.extend(view.namespace(&namespace)?.map(|_| namespace));
+        }
+        existing.extend(existing.is_empty().then(|| prefix.clone()));
+        for namespace in existing {
+            let Some(lineage) = view.lineage(&namespace, None)? else { continue };
+            for key in &keys {
+                if all.len() < VIOLATIONS_MAX.get() && view.effective_entry(&lineage, key)?.is_none() {
+                    let violation = Violation::required(namespace.clone(), key.clone(), prefix.clone());
+                    all.push(Violation { message: violation.message + ", and is missing", ..violation });
+                }
+            }
+        }
+        Ok(all)
+    };
+    replica.shared.host.offload(Work::Read, read).await
+}
+
+/// Requests the violations of the namespaces below a prefix that lack one of these keys.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct LackingKeys {
+    prefix: Namespace,
+    keys: BTreeSet<Key>,
+}
+
+impl Rpc for LackingKeys {
+    const KIND: RpcKind = RpcKind::Lacking;
+    type Response = Vec<Violation>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&lacking(on.replica, self.prefix, self.keys).await?))
+    }
+}
+
+impl Rpc for Heirs {
+    const KIND: RpcKind = RpcKind::Checks;
+    type Response = Vec<Check>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let view = on.replica.view()?;
+        Ok(Encoded::new(&on.groups.host().offload(Work::Read, move || self.checks(&view)).await?))
+    }
+}
+
+/// Checks some entries of a replica, from a row on.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct CheckEntries {
+    check: Check,
+    from: Bytes,
+}
+
+/// The violations in some entries, and the row to continue with.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct ViolationPage {
+    found: Vec<Violation>,
+    next: Option<Bytes>,
+}
+
+impl Rpc for CheckEntries {
+    const KIND: RpcKind = RpcKind::Violations;
+    type Response = ViolationPage;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let CheckEntries { check, from } = self;
+        let host = on.groups.host();
+        let view = on.replica.view()?;
+        let read = check.clone();
+        let (values, next) = host.offload(Work::Read, move || read.entries_from(&view, from)).await?;
+        let keys = host.until(on.replica.read_deadline(), on.groups.main().vault().keys_for(&values)).await;
+        let keys = keys.ok_or(ReadError::Overloaded)??;
+        let run = move || {
+            let schemas = [(check.prefix, compile(&check.schemas))];
+            Vec::from_iter(values.iter().flat_map(|one| violations(&schemas, one, &keys, &mut Budget::of_write())))
+        };
+        let found = host.offload(Work::Compute, run).await;
+        Ok(Encoded::new(&ViolationPage { found, next }))
     }
 }

@@ -7,7 +7,6 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -16,9 +15,11 @@ use futures_util::future::{Either, select};
 use tokio::sync::futures::OwnedNotified;
 use tokio::sync::oneshot;
 
-use super::lists::is_watched;
-use super::{Groups, Wanted};
-use crate::api::{Age, Filter, ReadAnswer, ReadError, Watcher};
+use super::Wanted;
+use super::changes::Watches;
+use super::locator::is_watched;
+use crate::api::latest::ReadError;
+use crate::api::{Age, Filter, ReadAnswer, Watcher};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
 use crate::model::{GroupState, Registry};
@@ -36,7 +37,7 @@ limits! {
 
 /// See the module.
 pub struct GroupWatcher {
-    groups: Groups,
+    watches: Arc<Watches>,
     filter: Filter,
     registry: Arc<Registry>,
     /// The next one to be asked first.
@@ -60,25 +61,25 @@ enum PartState {
     Failed(ReadError),
 }
 
-impl Groups {
+impl Watches {
     /// Watches the changes after `from`. In a group that `from` does not name, the watch begins at the split if `from`
     /// is older, and otherwise now.
     pub async fn watch(
-        &self,
+        self: &Arc<Self>,
         from: VersionVector,
         filter: Filter,
         wanted: &Wanted,
     ) -> Result<ReadAnswer<GroupWatcher>, ReadError> {
-        self.learn(&from, wanted.timeout).await?;
-        let (registry, in_main) = (self.registry(), from.get(GroupId::MAIN));
+        self.groups.learn(&from, wanted.timeout).await?;
+        let (registry, in_main) = (self.groups.registry(), from.get(GroupId::MAIN));
         let mut watch = GroupWatcher {
-            groups: self.clone(),
+            watches: self.clone(),
             filter: filter.clone(),
             registry: registry.clone(),
             parts: VecDeque::new(),
             from,
             start: LogId::default(),
-            next_check: self.host().clock.now().after(CHECK_INTERVAL.get()),
+            next_check: self.groups.host().clock.now().after(CHECK_INTERVAL.get()),
         };
         for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
             let inherited = in_main.filter(|position| registry.is_in_history(group, *position));
@@ -94,7 +95,7 @@ impl Groups {
                         // A position from a history that a restore has ended must not pass for the present.
                         for version in watch.from.iter() {
                             let wanted = Wanted { versions: [version].into_iter().collect(), ..wanted.only_timeout() };
-                            self.head(version.group(), &wanted).await?;
+                            self.gateway.head(version.group(), &wanted).await?;
                         }
                     }
                     let wanted = if from.is_some() && !wanted.linearizable { &wanted.only_timeout() } else { wanted };
@@ -110,11 +111,11 @@ impl Groups {
             watch.parts.push_back(part);
         }
         watch.follow_splits();
-        let deadline = self.host().clock.now().after(START_WAIT.get());
+        let deadline = self.groups.host().clock.now().after(START_WAIT.get());
         for part in &mut watch.parts {
             if let PartState::Busy(opened) = &mut part.state
-                && !self.is_cut_off(part.group)
-                && let Some(Ok(opened)) = self.host().until(deadline, opened).await
+                && !self.contacts.is_cut_off(part.group)
+                && let Some(Ok(opened)) = self.groups.host().until(deadline, opened).await
             {
                 part.state = match opened {
                     Err(error) if is_final(&error) => return Err(error),
@@ -123,7 +124,7 @@ impl Groups {
             }
         }
         let first = watch.position().iter().next();
-        let of_main = self.main.view()?.applied().filter(|_| watch.concerns(GroupId::MAIN));
+        let of_main = self.groups.main().view()?.applied().filter(|_| watch.concerns(GroupId::MAIN));
         Ok(ReadAnswer { applied: of_main.or(first), value: watch })
     }
 }
@@ -148,13 +149,14 @@ impl GroupWatcher {
 
     /// Whether this node may be missing changes.
     pub fn is_cut_off(&self) -> bool {
-        self.deciding().any(|group| self.groups.is_cut_off(group))
+        self.deciding().any(|group| self.watches.contacts.is_cut_off(group))
     }
 
     /// The age of the watch. It goes on without a further group that it gets from no replica, but is then as old as that.
     pub(in crate::api) fn age(&self) -> Age {
-        let lost = self.parts.iter().map(|part| part.group).filter(|group| self.groups.is_out_of_reach(*group));
-        Age::oldest(self.deciding().chain(lost).map(|group| self.groups.age(group)))
+        let lost =
+            self.parts.iter().map(|part| part.group).filter(|group| self.watches.contacts.is_out_of_reach(*group));
+        Age::oldest(self.deciding().chain(lost).map(|group| self.watches.contacts.age(group)))
     }
 
     /// It helps to go to another node only if a fault concerns all groups of the watch, or the registry.
@@ -166,7 +168,7 @@ impl GroupWatcher {
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, ReadError> {
         let mut is_late = false;
         loop {
-            let mut split = pin!(self.groups.table().split_or_stall.clone().notified_owned());
+            let mut split = pin!(self.watches.groups.split_or_stall().clone().notified_owned());
             let mut wakeups = Vec::new();
             if let Some(revision) = self.step(&mut wakeups)? {
                 return Ok(Some(revision));
@@ -174,7 +176,9 @@ impl GroupWatcher {
             if is_late {
                 return Ok(None);
             }
-            if self.deciding().any(|group| self.groups.is_stalled(group)) && self.groups.host().clock.now() < deadline {
+            if self.deciding().any(|group| self.watches.contacts.is_stalled(group))
+                && self.watches.groups.host().clock.now() < deadline
+            {
                 return Err(ReadError::NoLeader);
             }
             let woken = poll_fn(|cx| {
@@ -191,8 +195,8 @@ impl GroupWatcher {
                 }
                 if is_woken { Poll::Ready(()) } else { Poll::Pending }
             });
-            self.groups.host().until(deadline, woken).await;
-            is_late = self.groups.host().clock.now() >= deadline;
+            self.watches.groups.host().until(deadline, woken).await;
+            is_late = self.watches.groups.host().clock.now() >= deadline;
         }
     }
 
@@ -220,11 +224,11 @@ impl GroupWatcher {
     fn step(&mut self, wakeups: &mut Vec<Pin<Box<OwnedNotified>>>) -> Result<Option<Arc<Revision>>, ReadError> {
         self.follow_splits();
         let mut next = Ok(None);
-        let now = self.groups.host().clock.now();
+        let now = self.watches.groups.host().clock.now();
         if now >= self.next_check {
             self.next_check = now.after(CHECK_INTERVAL.get());
             for part in &mut self.parts {
-                if matches!(&part.state, PartState::Idle(watcher) if self.groups.must_reopen(part.group, watcher)) {
+                if matches!(&part.state, PartState::Idle(watcher) if self.watches.must_reopen(part.group, watcher)) {
                     part.state = PartState::Failed(ReadError::GroupUnavailable(part.group));
                 }
             }
@@ -271,7 +275,7 @@ impl GroupWatcher {
     }
 
     fn has_ended(&self) -> bool {
-        self.groups.table().watches_ended.load(Ordering::Acquire)
+        self.watches.have_ended()
     }
 
     fn concerns(&self, group: GroupId) -> bool {
@@ -280,8 +284,8 @@ impl GroupWatcher {
 
     /// Adds the groups whose splits the watcher of group 0 has reached. To be called after each of its steps.
     fn follow_splits(&mut self) {
-        if self.registry.groups.len() != self.groups.splits() {
-            self.registry = self.groups.registry();
+        if self.registry.groups.len() != self.watches.groups.splits() {
+            self.registry = self.watches.groups.registry();
         }
         if self.parts.len() > self.registry.groups.len() {
             return;
@@ -304,12 +308,13 @@ impl GroupWatcher {
     }
 
     fn open(&self, group: GroupId, position: LogId, pause: Duration) -> Part {
-        let (groups, filter) = (self.groups.clone(), self.filter.clone());
+        let watches = self.watches.clone();
+        let filter = self.filter.clone();
         let state = self.spawn(async move {
             if !pause.is_zero() {
-                groups.host().sleep(pause).await;
+                watches.groups.host().sleep(pause).await;
             }
-            let mut watcher = groups.watch_group(group, Some(position), filter, &Wanted::default()).await?;
+            let mut watcher = watches.watch_group(group, Some(position), filter, &Wanted::default()).await?;
             if watcher.starts_in_store() {
                 watcher.read_store().await?;
             }
@@ -320,7 +325,7 @@ impl GroupWatcher {
 
     fn spawn(&self, work: impl Future<Output = Result<Watcher, ReadError>> + Send + 'static) -> PartState {
         let (mut done, outcome) = oneshot::channel();
-        self.groups.host().spawn("group-watch", async move {
+        self.watches.groups.host().spawn("group-watch", async move {
             let watcher = match select(pin!(work), pin!(done.closed())).await {
                 Either::Left((watcher, _)) => watcher,
                 Either::Right(_) => return,

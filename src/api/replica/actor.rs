@@ -12,12 +12,13 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
-use super::backup::BACKUPS_MAX;
+use super::backup::{BACKUPS_MAX, OpenBackupAt};
 use super::cluster::health::TimerTrouble;
 use super::cluster::upgrade::Formats;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
 use super::prepare::schemas::SchemaChecks;
 use super::read::watch::{self, Changes};
+use super::siblings::Siblings;
 use super::tickets::Tickets;
 use super::vault::Vault;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
@@ -25,7 +26,6 @@ use super::write::log_time::LogTime;
 use super::write::trace::Tracer;
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
 use crate::api::State;
-use crate::api::groups::GroupTable;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
@@ -80,7 +80,7 @@ pub(in crate::api) struct Shared {
     /// The time of the last complete backup, in Unix milliseconds, or 0.
     pub last_backup: AtomicU64,
     pub backups: Arc<Semaphore>,
-    pub open_backup_at: OnceLock<crate::api::OpenBackupAt>,
+    pub open_backup_at: OnceLock<OpenBackupAt>,
     /// The highest share of a quota that is used, as the bits of an `f64`.
     pub quota_used: AtomicU64,
     /// The schemas of descendants that only warn.
@@ -96,7 +96,7 @@ pub(in crate::api) struct Shared {
     pub formats: Mutex<Formats>,
     pub started: Monotonic,
     /// The other groups. Used only in group 0.
-    pub groups: Arc<GroupTable>,
+    pub siblings: OnceLock<Weak<dyn Siblings>>,
     /// The state of group 0, if this is another group.
     pub parent: OnceLock<Arc<dyn State>>,
     pub vault: Arc<OnceLock<Arc<Vault>>>,
@@ -137,7 +137,7 @@ impl ApiHandle {
         let log_time = LogTime::start(routing.clone());
         let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
         host.spawn("api", actor.run(messages));
-        let (state, groups) = (backend.state.clone(), Arc::new(GroupTable::new(backend.peers.heard())));
+        let state = backend.state.clone();
         let changes =
             |shared: &Weak<Shared>| Changes(state, WeakApi { inbox: inbox.downgrade(), shared: shared.clone() });
         let shared = Arc::new_cyclic(|shared| Shared {
@@ -163,7 +163,7 @@ impl ApiHandle {
             history: Mutex::default(),
             formats: Mutex::default(),
             started: host.clock.now(),
-            groups,
+            siblings: OnceLock::new(),
             parent: OnceLock::new(),
             vault,
         });
@@ -212,6 +212,11 @@ impl ApiHandle {
     pub fn export_traces(&self, traces: Arc<dyn Traces>, sample_percent: u64) {
         self.shared.backend.consensus.follow_replication();
         self.shared.tracer.start(traces, sample_percent);
+    }
+
+    /// The keys of this node. The replica of a further group has them once it was added to its node.
+    pub fn vault(&self) -> &Arc<Vault> {
+        self.shared.vault.get().expect("the API actor of group 0 starts with a vault")
     }
 
     pub fn tracer(&self) -> &Tracer {

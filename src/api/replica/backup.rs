@@ -8,7 +8,7 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::actor::{ApiHandle, Shared};
 use super::read::ReadError;
-use crate::api::{OpenedBackup, Wanted};
+use crate::api::OpenedBackup;
 use crate::base::limits::limits;
 use crate::base::{LogId, WallTime};
 use crate::host::BoxFuture;
@@ -55,21 +55,6 @@ impl ApiHandle {
     /// Makes backups of several groups possible.
     pub fn set_backup_at(&self, open: OpenBackupAt) {
         self.shared.open_backup_at.get_or_init(|| open);
-    }
-
-    /// Starts a backup of this node's current state. Fails with [`ReadError::Overloaded`] if `BACKUPS_MAX` are being
-    /// sent.
-    ///
-    /// In group 0, a section for each other group follows, and all are at one log time.
-    pub async fn backup(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
-        if self.groups().splits() == 0 {
-            let backup = self.section(None).await?;
-            if self.groups().splits() == 0 {
-                return Ok(backup);
-            }
-        }
-        self.readable()?;
-        Box::pin(self.groups().backup(wanted)).await
     }
 
     /// Starts a backup of this replica alone: at a log time, or as it is now.

@@ -7,10 +7,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::actor::ApiHandle;
-use super::cluster::{AlarmKind, Readiness};
+use super::cluster::AlarmKind;
 use crate::base::LogId;
 use crate::base::limits::limits;
-use crate::metrics::{Metrics, Report};
+use crate::metrics::Report;
 use crate::model::{Grants, QuotaState, Role};
 use crate::raft::{RaftRole, RaftStatus, Standing};
 
@@ -20,19 +20,14 @@ limits! {
 }
 
 impl ApiHandle {
-    /// Registers the metrics of this node and its Raft groups.
-    pub fn register(&self, metrics: &Metrics) {
-        let api = self.clone();
-        metrics.register(move |report| {
-            let status = api.members();
-            api.report_node(report, &status)?;
-            api.report_raft(report, &status)?;
-            api.report_groups(report)?;
-            api.report_health(report)?;
-            api.report_tenants(report)?;
-            api.groups().table().rollouts.report(report, api.shared.host.clock.now())?;
-            api.report_alarms(report, &status)
-        });
+    /// Writes the metrics of this node and its Raft groups, except the alarms. The arguments cover all groups.
+    pub(in crate::api) fn report_metrics(&self, report: &mut Report<'_>, ready: bool, watchers: usize) -> fmt::Result {
+        let status = self.members();
+        self.report_node(report, &status, ready, watchers)?;
+        self.report_raft(report, &status)?;
+        self.report_groups(report)?;
+        self.report_health(report)?;
+        self.report_tenants(report)
     }
 
     /// Reads the quotas of all replicas for the next report. If a store is slow, the last result stays.
@@ -108,15 +103,9 @@ impl ApiHandle {
         )
     }
 
-    /// The replicas on this node, with that of group 0.
-    pub(super) fn all_replicas(&self) -> impl Iterator<Item = ApiHandle> {
-        self.groups().replicas().into_iter().chain([self.clone()])
-    }
-
-    fn report_node(&self, report: &mut Report<'_>, status: &RaftStatus) -> fmt::Result {
+    fn report_node(&self, report: &mut Report<'_>, status: &RaftStatus, ready: bool, watchers: usize) -> fmt::Result {
         let version = [("version", &*self.shared.identity.version)];
         report.gauges("confman_build_info", "The version of this node, as a label.", [(version, 1.0)])?;
-        let ready = matches!(self.groups().ready(), Readiness::Ready { .. });
         report.gauge("confman_ready", "1 if clients can use this node, like /health/ready.", flag(ready))?;
         report.durations(
             "confman_write_duration_seconds",
@@ -135,8 +124,6 @@ impl ApiHandle {
         )?;
         let history: u64 = self.all_replicas().map(|api| api.shared.backend.state.view().history_bytes()).sum();
         report.gauge("confman_history_bytes", "Size of the old revisions.", history as f64)?;
-        let watchers =
-            self.shared.watches.watchers() + self.groups().watchers() + self.groups().table().rollouts.waiting_polls();
         report.gauge("confman_watchers", "Watches on this node.", watchers as f64)?;
         report.gauge(
             "confman_backup_last_success_timestamp_seconds",
@@ -173,7 +160,7 @@ impl ApiHandle {
 
     /// The replicas of the other groups on this node.
     fn report_groups(&self, report: &mut Report<'_>) -> fmt::Result {
-        let replicas = self.groups().replicas();
+        let replicas = self.other_replicas();
         if replicas.is_empty() {
             return Ok(());
         }
@@ -195,7 +182,7 @@ impl ApiHandle {
 
     /// The alarms of `GET /api/v1/cluster`: those of this node, and on the leader also those of the last comparison of
     /// the members. A scrape does not contact other nodes.
-    fn report_alarms(&self, report: &mut Report<'_>, status: &RaftStatus) -> fmt::Result {
+    pub(in crate::api) fn report_alarms(&self, report: &mut Report<'_>, status: &RaftStatus) -> fmt::Result {
         let mut alarms = BTreeMap::new();
         if status.role == RaftRole::Leader {
             alarms = self.shared.compared_alarms.lock().expect("no holder of this lock can panic").clone();

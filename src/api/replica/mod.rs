@@ -18,6 +18,7 @@ pub(super) mod cluster;
 mod metrics;
 pub(super) mod prepare;
 pub(super) mod read;
+pub(super) mod siblings;
 mod tickets;
 pub(super) mod vault;
 pub(super) mod write;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use rand::RngExt;
 
-use crate::api::{ReadError, State};
+use crate::api::State;
+use crate::api::latest::ReadError;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogIndex, Monotonic, sha256};
 use crate::host::{Host, Rng, StoreError, Work};
@@ -85,7 +86,7 @@ impl Vault {
     }
 
     /// The keys by the newest state of this node.
-    pub async fn keys(&self) -> Result<Keys, ReadError> {
+    pub(crate) async fn current_keys(&self) -> Result<Keys, ReadError> {
         let view = self.state.view();
         let row = match view.read_in_memory(keyring_row) {
             Some(row) => row,
@@ -94,12 +95,12 @@ impl Vault {
         self.open(row?)
     }
 
-    /// Like [`Vault::keys`], once this node has applied the keyring of all these values. The node that has encrypted one
+    /// Like [`Vault::current_keys`], once this node has applied the keyring of all these values. The node that has encrypted one
     /// can be ahead in group 0. The caller limits the wait.
     pub(in crate::api) async fn keys_for(&self, values: &[(Namespace, Key, Content)]) -> Result<Keys, ReadError> {
         loop {
             let next = self.state.status().applied.map_or(LogIndex(0), |applied| applied.index.next());
-            let keys = self.keys().await?;
+            let keys = self.current_keys().await?;
             if values.iter().all(|(.., content)| !content.is_sealed || keys.know(content)) {
                 return Ok(keys);
             }
@@ -109,7 +110,7 @@ impl Vault {
         }
     }
 
-    /// Like [`Vault::keys`]. `None` if that needs the disk.
+    /// Like [`Vault::current_keys`]. `None` if that needs the disk.
     pub(in crate::api) fn keys_in_memory(&self) -> Option<Keys> {
         self.open(self.state.view().read_in_memory(keyring_row)?.ok()?).ok()
     }

@@ -1,18 +1,27 @@
 //! The requests of this folder to groups and to other nodes.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::canaries::RolloutView;
 use super::collected::NodeReports;
 use super::offer::{Followed, Offer, Position};
+use super::requests::{FindAffected, GetOffer, GetPosition, GetRollout};
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
-use crate::api::groups::replica::{GroupRequest, Question};
+use crate::api::groups::changes::AwaitIndex;
+use crate::api::groups::contacts::Contacts;
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::rpc::Rpc;
 use crate::api::groups::streams::Piece;
-use crate::api::{Age, Groups, ReadError, Readiness, Wanted};
+use crate::api::groups::transport::Transport;
+use crate::api::latest::ReadError;
+use crate::api::{Age, Readiness, Wanted};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, NodeId};
 use crate::host::Host;
@@ -28,16 +37,31 @@ limits! {
 /// The instances and rollouts of a cluster, as one node sees them. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Rollouts {
-    groups: Groups,
+    groups: Arc<Locator>,
+    contacts: Arc<Contacts>,
+    transport: Arc<Transport>,
+    gateway: Arc<Gateway>,
+    table: Arc<RolloutTable>,
 }
 
 impl Rollouts {
-    pub fn new(groups: &Groups) -> Rollouts {
-        Rollouts { groups: groups.clone() }
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        contacts: &Arc<Contacts>,
+        transport: &Arc<Transport>,
+        gateway: &Arc<Gateway>,
+    ) -> Rollouts {
+        Rollouts {
+            groups: groups.clone(),
+            contacts: contacts.clone(),
+            transport: transport.clone(),
+            gateway: gateway.clone(),
+            table: Arc::default(),
+        }
     }
 
     pub(in crate::api) fn table(&self) -> &RolloutTable {
-        &self.groups.table().rollouts
+        &self.table
     }
 
     pub(super) fn host(&self) -> &Host {
@@ -45,15 +69,15 @@ impl Rollouts {
     }
 
     pub(super) fn level(&self) -> Level {
-        self.groups.level()
+        self.groups.main().level()
     }
 
     pub(super) fn members(&self) -> Vec<NodeId> {
-        self.groups.main.members().members.keys().copied().collect()
+        self.groups.main().members().members.keys().copied().collect()
     }
 
     pub(super) fn cluster_key(&self) -> Option<[u8; 32]> {
-        self.groups.main.shared.backend.state.view().cursor_key()
+        self.groups.main().shared.backend.state.view().cursor_key()
     }
 
     /// Fails unless all nodes understand reports.
@@ -61,29 +85,30 @@ impl Rollouts {
         if self.level() >= Level::TEAMS {
             return Ok(());
         }
-        self.groups.main.may_watch()?;
-        Err(if self.groups.main.is_initialized() { ReadError::UpgradeInProgress } else { ReadError::NoLeader })
+        self.groups.main().may_watch()?;
+        Err(if self.groups.main().is_initialized() { ReadError::UpgradeInProgress } else { ReadError::NoLeader })
     }
 
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
     pub(in crate::api) fn passes_reports_on(&self, namespace: &Namespace) -> bool {
-        matches!(self.groups.main.ready(), Readiness::Ready { .. }) && !self.is_cut_off(self.groups.group_of(namespace))
+        matches!(self.groups.main().ready(), Readiness::Ready { .. })
+            && !self.is_cut_off(self.groups.group_of(namespace))
     }
 
     pub(super) fn is_cut_off(&self, group: GroupId) -> bool {
-        self.groups.is_cut_off(group)
+        self.contacts.is_cut_off(group)
     }
 
     /// The age of what this node shows of a namespace.
     pub(super) fn age(&self, namespace: &Namespace) -> Age {
-        self.groups.age(self.groups.group_of(namespace))
+        self.contacts.age(self.groups.group_of(namespace))
     }
 
     pub(super) async fn position(&self, namespace: &Namespace, wanted: &Wanted) -> Result<Position, ReadError> {
         let read = || async {
             let group = self.groups.group_of(namespace);
             let Some(replica) = self.groups.local(group) else {
-                return Box::pin(self.groups.ask(group, wanted, Question::Position(namespace.clone()))).await;
+                return Box::pin(self.gateway.ask(group, wanted, GetPosition { namespace: namespace.clone() })).await;
             };
             replica.fresh(&wanted.of(group)).await?;
             serve::position(&replica, namespace.clone()).await
@@ -98,7 +123,7 @@ impl Rollouts {
         namespace: &Namespace,
         wanted: &Wanted,
     ) -> Result<(Position, Age), ReadError> {
-        let (position, age) = self.groups.with_age(&[group], self.position(namespace, wanted)).await;
+        let (position, age) = self.contacts.with_age(&[group], self.position(namespace, wanted)).await;
         Ok((position?, if wanted.linearizable { Age::default() } else { age }))
     }
 
@@ -106,17 +131,17 @@ impl Rollouts {
     pub(super) async fn next_position(&self, namespace: &Namespace, seen: Position) -> Result<Position, ReadError> {
         let any = Wanted::default();
         let group = self.groups.group_of(namespace);
-        let next = seen.revision.index.next();
+        let next = AwaitIndex { index: seen.revision.index.next() };
         match self.groups.local(group) {
-            Some(replica) => replica.advance_to(next).await,
-            None => self.groups.ask(group, &any, Question::Advanced(next)).await?,
+            Some(replica) => next.wait(&replica).await,
+            None => self.gateway.ask(group, &any, next).await?,
         }
         let position = self.position(namespace, &any).await?;
-        if self.groups.is_stalled(group) { Err(ReadError::NoLeader) } else { Ok(position) }
+        if self.contacts.is_stalled(group) { Err(ReadError::NoLeader) } else { Ok(position) }
     }
 
     pub(super) async fn fetch_offer(&self, followed: &Followed) -> Result<Offer, ReadError> {
-        self.ask_owner(&followed.namespace, &Wanted::default(), Question::Offer(followed.clone())).await
+        self.ask_owner(&followed.namespace, &Wanted::default(), GetOffer { followed: followed.clone() }).await
     }
 
     pub(super) async fn fetch_rollout(
@@ -125,7 +150,7 @@ impl Rollouts {
         id: &str,
         wanted: &Wanted,
     ) -> Result<Option<RolloutView>, ReadError> {
-        self.ask_owner(home, wanted, Question::Rollout(id.to_owned())).await
+        self.ask_owner(home, wanted, GetRollout { id: id.to_owned() }).await
     }
 
     /// The selections whose entries a change request would change.
@@ -134,31 +159,37 @@ impl Rollouts {
         rollout: &RolloutView,
         selections: BTreeSet<Followed>,
     ) -> Result<BTreeSet<Followed>, ReadError> {
-        self.ask_owner(&rollout.home, &Wanted::default(), Question::Affected(rollout.id.clone(), selections)).await
+        self.ask_owner(&rollout.home, &Wanted::default(), FindAffected { id: rollout.id.clone(), selections }).await
     }
 
     /// Returns `None` if the node does not respond in time.
     pub(super) async fn fetch_reports(&self, node: NodeId, query: &ReportQuery) -> Option<NodeReports> {
-        let round_trip = self.groups.main.shared.backend.peers.round_trips().get(&node).copied().unwrap_or_default();
+        let round_trip = self.groups.main().shared.backend.peers.round_trips().get(&node).copied().unwrap_or_default();
         let timeout = FIRST_PIECE_WAIT.get() + 4 * round_trip;
-        let ask = || self.groups.call(node, GroupId::MAIN, GroupRequest::Reports(query.clone()), timeout);
-        let first: Result<Piece, ReadError> = match ask().await {
+        let ask = || self.transport.call(node, GroupId::MAIN, query.clone(), timeout);
+        let first = match ask().await {
             // An idle link to a node that has restarted fails only when it is used.
             Err(PeerError::Broken(_)) => ask().await.ok()?,
             first => first.ok()?,
         };
-        let rest = self.groups.decode(self.groups.pull(node, GroupId::MAIN, first.ok()?));
+        let rest = self.transport.decode(self.transport.pull(node, GroupId::MAIN, first.ok()?));
         self.host().until(self.host().clock.now().after(REST_WAIT.get()), rest).await?
     }
 
+    /// Begins to send the reports of this node.
+    pub(in crate::api) async fn send_reports(&self, query: ReportQuery) -> Result<Piece, ReadError> {
+        let reports = self.encoded_reports(query).await;
+        self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
+    }
+
     /// Asks a replica of the group that has a namespace.
-    async fn ask_owner<T: DeserializeOwned + Send + 'static>(
+    async fn ask_owner<R: Rpc<Response: DeserializeOwned>>(
         &self,
         namespace: &Namespace,
         wanted: &Wanted,
-        request: Question,
-    ) -> Result<T, ReadError> {
-        let ask = || self.groups.ask(self.groups.group_of(namespace), wanted, request.clone());
+        request: R,
+    ) -> Result<R::Response, ReadError> {
+        let ask = || self.gateway.ask(self.groups.group_of(namespace), wanted, request.clone());
         Box::pin(self.groups.between_splits(ask)).await
     }
 }

@@ -7,8 +7,8 @@ use bytes::Bytes;
 
 use super::memo::Weighted;
 use super::offer::{Followed, Layer, Offer};
-use crate::api::service::references::{self, BrokenReference, Resolved};
-use crate::api::{Disclosure, Hidden, ReadError};
+use crate::api::groups::references::{self, BrokenReference, Resolved};
+use crate::api::latest::{Disclosure, Hidden, ReadError};
 use crate::base::limits::limits;
 use crate::base::{LogId, sha256};
 use crate::model::Key;
@@ -146,7 +146,7 @@ impl Shown {
     fn withhold(&mut self, key: Key, why: Hidden) -> Result<(), PollError> {
         match why {
             Hidden::Forbidden(_) => {}
-            Hidden::Locked(master_key) if master_key == Hidden::LOST => {}
+            Hidden::Lost => {}
             // The fault is this node's. A rejection would abort a good change.
             why => return Err(PollError::Hidden(key, why)),
         }

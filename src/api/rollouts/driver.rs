@@ -10,7 +10,8 @@ use super::pick::pick;
 use super::stage::{Decision, Disruptions, StageTracker};
 use super::store::ReportQuery;
 use super::{Rollouts, serve};
-use crate::api::{ApiHandle, WriteError};
+use crate::api::WriteError;
+use crate::api::latest::ApiHandle;
 use crate::base::limits::limits;
 use crate::model::{Applied, ChangeState, Denial, ExtraOp, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
 

@@ -21,7 +21,7 @@
 //! | file | content |
 //! |---|---|
 //! | `cluster` | requests to groups and to other nodes |
-//! | `serve` | how a replica responds to them |
+//! | `requests`, `serve` | their types, and how a replica responds to them |
 //! | `poll` | the long poll of a process |
 //! | `waits`, `memo` | the waits and the work that many polls share |
 //! | `fleet` | collects reports, and reads what their instances should run |
@@ -41,7 +41,8 @@ mod pages;
 mod pick;
 mod poll;
 mod report;
-pub(super) mod serve;
+pub(super) mod requests;
+mod serve;
 mod stage;
 mod status;
 mod store;

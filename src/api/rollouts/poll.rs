@@ -10,7 +10,8 @@ use super::Rollouts;
 use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
 use super::offer::{Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
-use crate::api::{Age, Disclosure, ReadError, Wanted};
+use crate::api::latest::{Disclosure, ReadError};
+use crate::api::{Age, Wanted};
 use crate::base::{GroupId, LogId, Monotonic, sha256};
 use crate::model::{Grants, InstanceId};
 

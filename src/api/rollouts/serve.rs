@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::canaries::{OnlyNamespace, RolloutView};
 use super::offer::{CanaryStamp, Effects, Followed, Layer, Offer, Overlay, Position, Proposal, Replacements, Stamp};
+use crate::api::Selection;
+use crate::api::groups::references::refer_to;
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective::{lineage, page};
-use crate::api::service::references::refer_to;
-use crate::api::{ApiHandle, ReadError, Selection};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
 use crate::base::{LogId, WallTime};

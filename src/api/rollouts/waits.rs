@@ -9,7 +9,7 @@ use tokio::sync::watch;
 
 use super::Rollouts;
 use super::offer::{Position, Stamp};
-use crate::api::ReadError;
+use crate::api::latest::ReadError;
 use crate::base::limits::limits;
 use crate::model::Namespace;
 

@@ -1,11 +1,15 @@
 //! The differences between two namespaces, which may be in different groups.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::api::groups::lists::fitting;
-use crate::api::groups::{EntryPage, EntryQuery, Groups, Wanted};
+use crate::api::groups::locator::Locator;
+use crate::api::groups::read::EntryReads;
+use crate::api::groups::{EntryPage, EntryQuery, Wanted};
+use crate::api::latest::ReadError;
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
-use crate::api::{DiffAnswer, Difference, Moment, PageRequest, ReadError};
+use crate::api::{DiffAnswer, Difference, Moment, PageRequest};
 use crate::base::Level;
 use crate::base::limits::limits;
 use crate::keys::heir_bytes;
@@ -16,7 +20,17 @@ limits! {
     STEPS_MAX: usize = 20;
 }
 
-impl Groups {
+/// Compares namespaces.
+pub(crate) struct Comparisons {
+    groups: Arc<Locator>,
+    entries: Arc<EntryReads>,
+}
+
+impl Comparisons {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, entries: &Arc<EntryReads>) -> Arc<Comparisons> {
+        Arc::new(Comparisons { groups: groups.clone(), entries: entries.clone() })
+    }
+
     /// A page of the keys whose content differs between two namespaces, each at a moment or now. Within one group, now
     /// is the same revision for both. All pages compare the same revisions.
     pub async fn compare(
@@ -29,7 +43,7 @@ impl Groups {
         let (query, [(one, mut from), (other, mut to)]) =
             (Query::Comparison(sides).encode_with(is_effective, Level::ENVIRONMENTS), sides);
         let mut after = None;
-        if let Some(cursor) = self.main.open_cursor(page.cursor, &query)? {
+        if let Some(cursor) = self.groups.main().open_cursor(page.cursor, &query)? {
             let Position::AfterDifference { key, from: first } = cursor.position else {
                 return Err(ReadError::InvalidCursor);
             };
@@ -37,7 +51,7 @@ impl Groups {
         }
         let read = async |namespace: &Namespace, at, after: &Option<Key>| {
             let query = EntryQuery { at, after: after.clone(), is_effective, ..EntryQuery::all(namespace.clone()) };
-            self.entries(&query, wanted).await.map_err(|error| match error {
+            self.entries.entries(&query, wanted).await.map_err(|error| match error {
                 ReadError::Compacted { current, .. } if page.cursor.is_some() => ReadError::CursorExpired { current },
                 other => other,
             })
@@ -46,7 +60,8 @@ impl Groups {
         let (mut differences, mut steps) = (Vec::new(), 0);
         loop {
             let later = read(other, to, &after).await?;
-            let is_together = from.is_none() && to.is_none() && self.group_of(one) == self.group_of(other);
+            let is_together =
+                from.is_none() && to.is_none() && self.groups.group_of(one) == self.groups.group_of(other);
             let earlier = read(one, from.or(is_together.then_some(Moment::Revision(later.revision))), &after).await?;
             let revisions = (earlier.revision, later.revision);
             (from, to) = (Some(Moment::Revision(revisions.0)), Some(Moment::Revision(revisions.1)));
@@ -62,7 +77,7 @@ impl Groups {
             if is_full || after.is_none() || steps >= STEPS_MAX.get() {
                 let (from, to) = revisions;
                 let next = after.map(|key| Position::AfterDifference { key, from });
-                let next_cursor = Cursor::of_next_page(&self.main.view()?, Some(to), next, &query)?;
+                let next_cursor = Cursor::of_next_page(&self.groups.main().view()?, Some(to), next, &query)?;
                 return Ok(DiffAnswer { from, to, differences, next_cursor });
             }
         }

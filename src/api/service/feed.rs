@@ -9,10 +9,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::api::groups::replica::Question;
-use crate::api::groups::{GroupWatcher, Groups, Wanted};
+use crate::api::groups::Wanted;
+use crate::api::groups::changes::Watches;
+use crate::api::groups::disclosure::Disclosures;
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::read::LineageQuery;
+use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::latest::{GroupWatcher, Hidden, ReadError};
 use crate::api::replica::read::effective::{Inherited, InheritedQuery};
-use crate::api::{Age, Audience, Difference, Filter, Hidden, ReadAnswer, ReadError, Reader};
+use crate::api::{Age, Audience, Difference, Filter, ReadAnswer, Reader};
 use crate::base::{Level, LogId, Monotonic, VersionVector};
 use crate::model::{Entry, Namespace};
 use crate::watch::{Event, Revision};
@@ -20,7 +26,7 @@ use crate::wire::{self, WatchAction, WatchEvent};
 
 /// See the module.
 pub struct Feed {
-    groups: Groups,
+    feeds: Arc<Feeds>,
     watcher: GroupWatcher,
     /// What the client has asked for.
     filter: Filter,
@@ -36,10 +42,32 @@ pub struct Message {
     pub withheld: Vec<String>,
 }
 
-impl Groups {
-    /// Like [`Groups::watch`], for a client. With `is_effective`, the filter must name a namespace.
+/// Opens the [`Feed`] of a client.
+pub(crate) struct Feeds {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+    watches: Arc<Watches>,
+    disclosures: Arc<Disclosures>,
+}
+
+impl Feeds {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        gateway: &Arc<Gateway>,
+        watches: &Arc<Watches>,
+        disclosures: &Arc<Disclosures>,
+    ) -> Arc<Feeds> {
+        Arc::new(Feeds {
+            groups: groups.clone(),
+            gateway: gateway.clone(),
+            watches: watches.clone(),
+            disclosures: disclosures.clone(),
+        })
+    }
+
+    /// Like [`Watches::watch`], for a client. With `is_effective`, the filter must name a namespace.
     pub async fn feed(
-        &self,
+        self: &Arc<Self>,
         from: VersionVector,
         (filter, is_effective): (Filter, bool),
         audience: Audience,
@@ -47,18 +75,20 @@ impl Groups {
     ) -> Result<ReadAnswer<Feed>, ReadError> {
         let heir = filter.namespace.clone().filter(|_| is_effective);
         let followed = heir.clone().map_or_else(|| filter.clone(), |heir| following(vec![heir]));
-        let ReadAnswer { applied, value: mut watcher } = self.watch(from, followed, wanted).await?;
+        let ReadAnswer { applied, value: mut watcher } = self.watches.watch(from, followed, wanted).await?;
         if let Some(heir) = heir
-            && self.level() >= Level::ENVIRONMENTS
+            && self.groups.main().level() >= Level::ENVIRONMENTS
         {
             let (start, any) = (watcher.start(), wanted.only_timeout());
-            let ask = || self.ask(self.group_of(&heir), &any, Question::Lineage(heir.clone(), start));
-            let lineage: Vec<Namespace> = self.between_splits(ask).await?;
+            let ask = || {
+                self.gateway.ask(self.groups.group_of(&heir), &any, LineageQuery { namespace: heir.clone(), at: start })
+            };
+            let lineage = self.groups.between_splits(ask).await?;
             if lineage.len() > 1 {
-                watcher = self.watch([start].into_iter().collect(), following(lineage), &any).await?.value;
+                watcher = self.watches.watch([start].into_iter().collect(), following(lineage), &any).await?.value;
             }
         }
-        Ok(ReadAnswer { applied, value: Feed { groups: self.clone(), watcher, filter, audience } })
+        Ok(ReadAnswer { applied, value: Feed { feeds: self.clone(), watcher, filter, audience } })
     }
 }
 
@@ -85,7 +115,7 @@ impl Feed {
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Message>, ReadError> {
         while let Some(revision) = self.watcher.next(deadline).await? {
             let message = self.message(revision).await?;
-            if message.is_some() || self.groups.host().clock.now() >= deadline {
+            if message.is_some() || self.feeds.groups.host().clock.now() >= deadline {
                 return Ok(message);
             }
         }
@@ -140,12 +170,13 @@ impl Feed {
         if keys.as_ref().is_some_and(Vec::is_empty) {
             return Ok(());
         }
-        let (groups, any) = (self.groups.clone(), Wanted::default());
-        let question = Question::Inherited(InheritedQuery { namespace: heir.clone(), prefix, at: revision.id, keys });
-        let ask = || groups.ask(groups.group_of(&heir), &any, question.clone());
+        let Feeds { groups, gateway, watches, .. } = &*self.feeds;
+        let any = Wanted::default();
+        let request = InheritedQuery { namespace: heir.clone(), prefix, at: revision.id, keys };
+        let ask = || gateway.ask(groups.group_of(&heir), &any, request.clone());
         let Inherited { lineage, differences } = groups.between_splits(ask).await?;
         if revision.is_of_parents() {
-            self.watcher = groups.watch([revision.id].into_iter().collect(), following(lineage), &any).await?.value;
+            self.watcher = watches.watch([revision.id].into_iter().collect(), following(lineage), &any).await?.value;
         }
         for difference in differences {
             self.add(&heir, difference, message).await?;
@@ -176,9 +207,9 @@ impl Feed {
     /// `None` for a secret that is withheld.
     async fn show(&self, entry: Option<Entry>, heir: &Namespace) -> Result<Option<wire::Entry>, ReadError> {
         match entry {
-            Some(secret) if secret.content.is_sealed => {
-                Hidden::withheld(self.groups.disclosure_of(&self.audience, &secret).await?.show(secret, heir))
-            }
+            Some(secret) if secret.content.is_sealed => Hidden::withheld(
+                self.feeds.disclosures.disclosure_of(&self.audience, &secret).await?.show(secret, heir),
+            ),
             plain => Ok(plain.map(|entry| Reader::masked(entry, heir))),
         }
     }
@@ -188,5 +219,14 @@ impl Message {
     fn push(&mut self, event: Bytes) {
         let comma = (!self.events.is_empty()).then_some(Bytes::from_static(b","));
         self.events.extend(comma.into_iter().chain([event]));
+    }
+}
+
+impl Rpc for InheritedQuery {
+    const KIND: RpcKind = RpcKind::Inherited;
+    type Response = Inherited;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&on.replica.inherited(self, on.deadline).await?))
     }
 }

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::api::{Groups, Keys, SubmitError, WriteError};
+use super::secrets::Secrets;
+use crate::api::groups::locator::Locator;
+use crate::api::{Keys, SubmitError, Vault, WriteError};
 use crate::base::{Level, RequestId};
 use crate::model::{ExtraOp, Hook, HookAnnex, HookSecret, HookUrl, Key, Namespace, Record, SigningSecret};
 use crate::secrets::DataKeys;
@@ -16,7 +18,7 @@ pub(crate) struct OpenHook {
 }
 
 /// Encrypts the credentials of hooks.
-pub(crate) struct Sealer<'a>(&'a Groups, Arc<DataKeys>);
+pub(crate) struct Sealer<'a>(&'a Vault, Arc<DataKeys>);
 
 /// What an encrypted credential is bound to.
 fn bound_to(hook: &str) -> (Namespace, Key) {
@@ -26,7 +28,7 @@ fn bound_to(hook: &str) -> (Namespace, Key) {
 impl Sealer<'_> {
     pub fn text(&self, hook: &str, plain: &str) -> String {
         let (namespace, key) = bound_to(hook);
-        self.0.vault().seal(&self.1, (&namespace, &key), plain)
+        self.0.seal(&self.1, (&namespace, &key), plain)
     }
 
     pub fn secret(&self, hook: &str, secret: SigningSecret) -> SigningSecret {
@@ -57,14 +59,29 @@ impl Keys {
     }
 }
 
-impl Groups {
+/// Encrypts and decrypts the credentials of hooks.
+pub(crate) struct HookCredentials {
+    groups: Arc<Locator>,
+    secrets: Arc<Secrets>,
+}
+
+impl HookCredentials {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, secrets: &Arc<Secrets>) -> Arc<HookCredentials> {
+        Arc::new(HookCredentials { groups: groups.clone(), secrets: secrets.clone() })
+    }
+
     /// `None` if the credentials stay plain: the cluster has no master key, or has not reached format level 4.
     pub(crate) async fn hook_sealer(&self, request_id: &RequestId) -> Result<Option<Sealer<'_>>, SubmitError> {
-        let is_unused = matches!(self.vault().keys().await.map_err(|_| WriteError::Overloaded)?, Keys::Unused);
-        if self.level() < Level::TEAMS || (is_unused && self.vault().master_keys().newest().is_none()) {
+        let is_unused = matches!(
+            self.groups.main().vault().current_keys().await.map_err(|_| WriteError::Overloaded)?,
+            Keys::Unused
+        );
+        if self.groups.main().level() < Level::TEAMS
+            || (is_unused && self.groups.main().vault().master_keys().newest().is_none())
+        {
             return Ok(None);
         }
-        Ok(Some(Sealer(self, self.data_keys(request_id).await?)))
+        Ok(Some(Sealer(self.groups.main().vault(), self.secrets.data_keys(request_id).await?)))
     }
 
     /// The operation that encrypts the credentials of a hook, if some are plain and need not be.
@@ -82,7 +99,8 @@ impl Groups {
 
     /// The error says why it cannot be decrypted.
     pub(crate) async fn open_hook(&self, record: &Record) -> Result<OpenHook, String> {
-        let (keys, (hook, annex)) = (self.vault().keys().await.unwrap_or(Keys::Unused), record.annexed::<HookAnnex>());
+        let (keys, (hook, annex)) =
+            (self.groups.main().vault().current_keys().await.unwrap_or(Keys::Unused), record.annexed::<HookAnnex>());
         let mut secrets = annex.secrets_of(&hook).into_iter().map(|secret| match secret {
             SigningSecret::Plain(plain) => Ok(plain),
             SigningSecret::Sealed(sealed) => {
@@ -91,7 +109,8 @@ impl Groups {
             }
         });
         let (url, secret) = (keys.hook_url(record)?, secrets.next().expect("a hook has a secret")?);
-        let old_secret = secrets.flatten().next().filter(|_| annex.overlap_until > Some(self.host().clock.wall()));
+        let old_secret =
+            secrets.flatten().next().filter(|_| annex.overlap_until > Some(self.groups.host().clock.wall()));
         Ok(OpenHook { hook: Hook { url, secret, ..hook }, old_secret })
     }
 }

@@ -1,15 +1,22 @@
 //! What hooks need to know of the groups: where to begin, what to send next, and how much is waiting.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use serde::{Deserialize, Serialize};
 
-use crate::api::groups::inherited::Inheritors;
-use crate::api::groups::replica::Question;
-use crate::api::groups::{Groups, Wanted};
-use crate::api::{ApiHandle, AuditRecord, Found, Moment, ReadError, Reader, ResourceFilter, ResourceQuery};
+use crate::api::groups::Wanted;
+use crate::api::groups::audit::{AuditLog, audit_values};
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::inherited::{InheritedEvents, Inheritors};
+use crate::api::groups::locator::Locator;
+use crate::api::groups::read::EntryReads;
+use crate::api::groups::resources::Resources;
+use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::latest::{ApiHandle, ReadError};
+use crate::api::{AuditRecord, Found, Moment, Reader, ResourceFilter, ResourceQuery};
 use crate::apply::model_view;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
@@ -30,31 +37,14 @@ limits! {
 /// The label for all hooks that a key may not see. No name of a hook begins with an underscore.
 const OTHER_HOOKS: &str = "_OTHER";
 
-/// What the hooks of a node share.
-#[derive(Default)]
-pub(in crate::api) struct HookTable {
-    receivers: OnceLock<Arc<dyn Receivers>>,
-    /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
-    failures: std::sync::Mutex<BTreeMap<(String, GroupId), u32>>,
-}
-
-/// The next revisions for a hook.
-pub struct Pending {
-    /// The events of each. None is empty.
-    pub revisions: Vec<Vec<AuditEvent>>,
-    /// The last revision that was looked at. `None` if there was none.
-    pub end: Option<LogId>,
-    /// The last entry in the state that was read.
-    pub applied: Option<LogId>,
-}
-
 /// The next whole revisions after a position, for all hooks that are there.
 pub(crate) struct NewEvents {
     events: Vec<AuditEvent>,
     /// Their namespaces that may have had heirs.
     parents: BTreeSet<Namespace>,
-    /// See [`Pending`].
+    /// The last revision that was looked at. `None` if there was none.
     pub end: Option<LogId>,
+    /// The last entry in the state that was read.
     pub applied: Option<LogId>,
     /// Whether there are no further events.
     pub is_all: bool,
@@ -73,7 +63,7 @@ impl NewEvents {
             || (is_effective && self.inheritable(filter).next().is_some())
     }
 
-    fn select(&self, is_wanted: impl Fn(&AuditEvent) -> bool) -> Vec<Vec<AuditEvent>> {
+    pub fn select(&self, is_wanted: impl Fn(&AuditEvent) -> bool) -> Vec<Vec<AuditEvent>> {
         let events = Vec::from_iter(self.events.iter().filter(|event| is_wanted(event)).cloned());
         events.chunk_by(|one, next| one.id.revision == next.id.revision).map(<[_]>::to_vec).collect()
     }
@@ -112,36 +102,49 @@ fn new_events(view: &StateView, position: LogId, count: usize) -> Result<NewEven
     Ok(NewEvents { events, parents, end, applied: view.applied(), is_all })
 }
 
-impl ApiHandle {
-    /// What a hook has to deliver next in this group, without what its namespaces inherit.
-    pub async fn pending_events(&self, filter: EventFilter, position: LogId) -> Result<Pending, ReadError> {
-        let new = self.new_events(position).await?;
-        Ok(Pending { revisions: new.select(|event| filter.matches(event)), end: new.end, applied: new.applied })
-    }
-
-    pub(crate) async fn new_events(&self, position: LogId) -> Result<NewEvents, ReadError> {
-        self.read_events(position, STEP_EVENTS.get()).await
-    }
-
-    async fn read_events(&self, position: LogId, count: usize) -> Result<NewEvents, ReadError> {
-        let view = self.view()?;
-        Ok(self.shared.host.offload(Work::Read, move || new_events(&view, position, count)).await?)
-    }
+/// Reads the events for hooks, and counts their failures.
+pub(crate) struct Hooks {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+    entries: Arc<EntryReads>,
+    audit: Arc<AuditLog>,
+    inherited: Arc<InheritedEvents>,
+    receivers: OnceLock<Arc<dyn Receivers>>,
+    /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
+    failures: Mutex<BTreeMap<(String, GroupId), u32>>,
 }
 
-impl Groups {
+impl Hooks {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        gateway: &Arc<Gateway>,
+        entries: &Arc<EntryReads>,
+        audit: &Arc<AuditLog>,
+        inherited: &Arc<InheritedEvents>,
+    ) -> Arc<Hooks> {
+        Arc::new(Hooks {
+            groups: groups.clone(),
+            gateway: gateway.clone(),
+            entries: entries.clone(),
+            audit: audit.clone(),
+            inherited: inherited.clone(),
+            receivers: OnceLock::default(),
+            failures: Mutex::default(),
+        })
+    }
+
     /// Lets hooks call receivers. Without it, they are off.
     pub fn set_receivers(&self, receivers: Arc<dyn Receivers>) {
-        self.table().hooks.receivers.get_or_init(|| receivers);
+        self.receivers.get_or_init(|| receivers);
     }
 
     pub fn receivers(&self) -> Option<&dyn Receivers> {
-        self.table().hooks.receivers.get().map(|receivers| &**receivers)
+        self.receivers.get().map(|receivers| &**receivers)
     }
 
     /// The failed attempts since the last delivery, for each hook and group that this node serves.
     pub fn hook_failures(&self) -> MutexGuard<'_, BTreeMap<(String, GroupId), u32>> {
-        self.table().hooks.failures.lock().expect("no holder of this lock can panic")
+        self.failures.lock().expect("no holder of this lock can panic")
     }
 
     /// The failures of hooks, as one scrape sees them. Hooks that it may not see are summed under one label, so that an
@@ -155,7 +158,7 @@ impl Groups {
             && !failures.is_empty()
         {
             let hooks = reader.resources::<Hook>(ResourceFilter::default(), None, usize::MAX);
-            let hooks = self.host().until(self.host().clock.now().after(VISIBLE_WAIT.get()), hooks).await;
+            let hooks = self.groups.host().until(self.groups.host().clock.now().after(VISIBLE_WAIT.get()), hooks).await;
             visible = hooks.and_then(Result::ok).map(|(_, page)| page.found).unwrap_or_default();
         }
         let mut sums = BTreeMap::<String, f64>::new();
@@ -176,13 +179,18 @@ impl Groups {
 
     /// See [`View::restored`](crate::model::View::restored), of group 0.
     pub fn restored(&self) -> Option<LogIndex> {
-        self.main.shared.backend.state.view().summary().restored
+        self.groups.main().shared.backend.state.view().summary().restored
     }
 
     /// The hooks that the principal of an API key has set last, as far as this node knows and these grants may see.
     pub(crate) async fn hooks_of_key(&self, name: &ApiKeyName, grants: Arc<Grants>) -> Vec<String> {
-        let principal = self.main.view().ok().and_then(|view| Some(view.api_keys().get(name)?.principal.clone()));
-        let all = self.main.resources(ResourceQuery::all::<Hook>(grants, usize::MAX)).await.unwrap_or_default().1.found;
+        let principal =
+            self.groups.main().view().ok().and_then(|view| Some(view.api_keys().get(name)?.principal.clone()));
+        let all = Resources::of_replica(self.groups.main(), ResourceQuery::all::<Hook>(grants, usize::MAX))
+            .await
+            .unwrap_or_default()
+            .1
+            .found;
         let is_own =
             |found: &&Found| matches!(found, Found::Record(hook) if Some(&hook.updated_by) == principal.as_ref());
         all.iter().filter(is_own).map(|hook| hook.name().to_owned()).collect()
@@ -191,9 +199,9 @@ impl Groups {
     /// The newest entry of each group. A new hook begins there.
     pub async fn heads(&self) -> Result<BTreeMap<GroupId, LogId>, ReadError> {
         let newest = Wanted { linearizable: true, ..Wanted::default() };
-        let main = self.head(GroupId::MAIN, &newest).await?;
-        let others = BTreeSet::from_iter(self.registry().groups.keys().copied());
-        let heads = try_join_all(others.iter().map(|group| self.head(*group, &newest))).await?;
+        let main = self.gateway.head(GroupId::MAIN, &newest).await?;
+        let others = BTreeSet::from_iter(self.groups.registry().groups.keys().copied());
+        let heads = try_join_all(others.iter().map(|group| self.gateway.head(*group, &newest))).await?;
         Ok(others.into_iter().zip(heads).chain([(GroupId::MAIN, main)]).collect())
     }
 
@@ -207,35 +215,40 @@ impl Groups {
         let mut inherited = BTreeSet::new();
         if let Some(top) = filter.namespace.clone().filter(|_| is_effective) {
             let events = Vec::from_iter(new.inheritable(filter).cloned());
-            inherited = self.inherited_events(&Inheritors::Within(top), &events).await?;
+            inherited = self.inherited.inherited_events(&Inheritors::Within(top), &events).await?;
         }
         Ok(new.select(|event| filter.matches(event) || inherited.contains(&event.id)))
     }
 
-    pub(in crate::api) async fn lag(
+    async fn lag(
         &self,
         replica: &ApiHandle,
         filter: &EventFilter,
         is_effective: bool,
         position: LogId,
     ) -> Result<u64, ReadError> {
-        let new = replica.read_events(position, COUNTED_EVENTS_MAX.get()).await?;
+        let new = read_events(replica, position, COUNTED_EVENTS_MAX.get()).await?;
         Ok(self.messages(&new, filter, is_effective).await?.len() as u64)
     }
 
     /// The number of revisions that a hook has not delivered yet.
-    pub async fn hook_lag(&self, hook: &Hook) -> Result<u64, ReadError> {
-        self.lag_in_all_groups(hook, false).await
-    }
-
     pub(crate) async fn lag_in_all_groups(&self, hook: &Hook, is_effective: bool) -> Result<u64, ReadError> {
-        let (registry, any) = (self.registry(), Wanted::default());
-        let question = if is_effective { Question::EffectiveLag } else { Question::Lag };
-        let ask = |group| self.ask::<u64>(group, &any, question(hook.filter.clone(), hook.position(group)));
+        let registry = self.groups.registry();
+        let any = &Wanted::default();
+        let ask = |group| {
+            let lag = HookLag { filter: hook.filter.clone(), position: hook.position(group) };
+            async move {
+                if is_effective {
+                    self.gateway.ask_with(self, group, any, EffectiveHookLag { lag }).await
+                } else {
+                    self.gateway.ask_with(self, group, any, lag).await
+                }
+            }
+        };
         Ok(try_join_all(registry.ids().map(ask)).await?.into_iter().sum())
     }
 
-    /// Like [`Groups::with_values`], without any value of an entry that is a secret now. Also returns whether other
+    /// Like [`Hooks::with_values`], without any value of an entry that is a secret now. Also returns whether other
     /// values are missing.
     pub(crate) async fn with_public_values(
         &self,
@@ -248,7 +261,7 @@ impl Groups {
                 continue;
             };
             let is_secret = |entry: Entry| entry.content.is_sealed && !entry.content.is_erased();
-            if self.entry(name, (None, false), &any).await?.value.is_some_and(is_secret) {
+            if self.entries.entry(name, (None, false), &any).await?.value.is_some_and(is_secret) {
                 (*old_value, *new_value) = (None, None);
                 continue;
             }
@@ -256,7 +269,7 @@ impl Groups {
                 [(event.old_revision, old_value), (event.new_digest.map(|_| event.id.revision), new_value)]
             {
                 if let (Some(revision), None, false) = (revision, value, is_trimmed) {
-                    let then = self.entry(name, (Some(Moment::Revision(revision)), false), &any).await;
+                    let then = self.entries.entry(name, (Some(Moment::Revision(revision)), false), &any).await;
                     is_trimmed = !then.is_ok_and(|then| then.value.is_some_and(is_secret));
                 }
             }
@@ -266,10 +279,51 @@ impl Groups {
 
     /// Adds the values to events of a replica, if they are kept and fit on a page.
     pub async fn with_values(&self, replica: &ApiHandle, events: &[AuditEvent]) -> Result<Vec<AuditRecord>, ReadError> {
-        let mut records = replica.audit_values(events.to_vec()).await?;
-        self.add_moved_values(&self.registry(), &mut records).await?;
+        let mut records = audit_values(replica, events.to_vec()).await?;
+        self.audit.add_moved_values(&self.groups.registry(), &mut records).await?;
         let rest = events[records.len()..].iter().cloned();
         records.extend(rest.map(|event| AuditRecord { event, old_value: None, new_value: None }));
         Ok(records)
+    }
+
+    /// The next revisions of a replica after a position.
+    pub async fn new_events(replica: &ApiHandle, position: LogId) -> Result<NewEvents, ReadError> {
+        read_events(replica, position, STEP_EVENTS.get()).await
+    }
+}
+
+async fn read_events(replica: &ApiHandle, position: LogId, count: usize) -> Result<NewEvents, ReadError> {
+    let view = replica.view()?;
+    Ok(replica.shared.host.offload(Work::Read, move || new_events(&view, position, count)).await?)
+}
+
+/// Requests the number of revisions after a position that a hook has to deliver.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct HookLag {
+    filter: EventFilter,
+    position: LogId,
+}
+
+impl Rpc<Hooks> for HookLag {
+    const KIND: RpcKind = RpcKind::Lag;
+    type Response = u64;
+
+    async fn serve(self, on: Serving<'_, Hooks>) -> Served<Self::Response> {
+        Ok(Encoded::new(&on.state.lag(on.replica, &self.filter, false, self.position).await?))
+    }
+}
+
+/// Like [`HookLag`], with inherited events.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct EffectiveHookLag {
+    lag: HookLag,
+}
+
+impl Rpc<Hooks> for EffectiveHookLag {
+    const KIND: RpcKind = RpcKind::EffectiveLag;
+    type Response = u64;
+
+    async fn serve(self, on: Serving<'_, Hooks>) -> Served<Self::Response> {
+        Ok(Encoded::new(&on.state.lag(on.replica, &self.lag.filter, true, self.lag.position).await?))
     }
 }

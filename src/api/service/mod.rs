@@ -1,14 +1,16 @@
 //! What protocols call. It works on any node, whichever groups it has.
 
-mod audit_event;
+pub(super) mod audit_event;
 pub(super) mod caller;
-mod compare;
-pub(super) mod disclosure;
+pub(super) mod compare;
 pub(super) mod feed;
-pub(in crate::api) mod hook_credentials;
+pub(super) mod health;
+pub(super) mod hook_credentials;
 pub(super) mod hooks;
 pub(super) mod reader;
-pub(super) mod references;
+pub(super) mod requests;
 pub(super) mod search;
+pub(super) mod secrets;
+pub(super) mod services;
 pub(super) mod submit;
-pub(in crate::api) mod warnings;
+pub(super) mod warnings;

@@ -6,11 +6,14 @@ use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 
-use crate::api::groups::replica::Question;
-use crate::api::groups::{Groups, Wanted};
+use crate::api::groups::Wanted;
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
+use crate::api::latest::ReadError;
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
-use crate::api::{ApiHandle, Match, PageRequest, ReadError};
-use crate::base::{GroupId, LogId, VersionVector};
+use crate::api::{Match, PageRequest};
+use crate::base::{GroupId, VersionVector};
 use crate::host::Work;
 use crate::keys::MatchPage;
 use crate::model::{Grants, Key, Namespace};
@@ -25,7 +28,7 @@ pub(in crate::api) struct SearchQuery {
 }
 
 /// A node searches on one thread at a time, and leaves the others to small requests.
-pub(in crate::api) struct SearchTurn(Arc<Semaphore>);
+struct SearchTurn(Arc<Semaphore>);
 
 impl Default for SearchTurn {
     fn default() -> SearchTurn {
@@ -33,7 +36,18 @@ impl Default for SearchTurn {
     }
 }
 
-impl Groups {
+/// Searches keys and values.
+pub(crate) struct Search {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+    turn: SearchTurn,
+}
+
+impl Search {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<Search> {
+        Arc::new(Search { groups: groups.clone(), gateway: gateway.clone(), turn: SearchTurn::default() })
+    }
+
     /// A page of the current entries that `grants` allow to read, and that have the text in their key or value. Returns
     /// the revisions that were read, the page, and the next cursor. A page can be empty, and still not be the last.
     pub async fn search_entries(
@@ -44,23 +58,25 @@ impl Groups {
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<Match>, Option<String>), ReadError> {
         let query = Query::Search(text).encode();
-        let after = match self.main.open_cursor(page.cursor, &query)?.map(|cursor| cursor.position) {
+        let after = match self.groups.main().open_cursor(page.cursor, &query)?.map(|cursor| cursor.position) {
             None => None,
             Some(Position::AfterEntry(namespace, key)) => Some((namespace, key)),
             Some(_) => return Err(ReadError::InvalidCursor),
         };
         let asked = SearchQuery { text: text.to_owned(), grants, after, limit: page.limit };
         let ask = async |group| {
-            self.must_reach(group).await?;
-            self.ask::<(Option<LogId>, MatchPage)>(group, wanted, Question::Search(asked.clone())).await
+            self.gateway.must_reach(group).await?;
+            self.gateway.ask_with(self, group, wanted, asked.clone()).await
         };
-        let shares =
-            self.between_splits(|| try_join_all(self.listed_groups("", &asked.grants).into_iter().map(&ask))).await?;
-        let revisions = VersionVector::from_iter(shares.iter().filter_map(|(applied, _)| *applied));
+        let shares = self
+            .groups
+            .between_splits(|| try_join_all(self.groups.listed_groups("", &asked.grants).into_iter().map(&ask)))
+            .await?;
+        let revisions = VersionVector::from_iter(shares.iter().filter_map(|share| share.applied));
         // The page ends where the first one does that has more.
-        let mut next = shares.iter().filter_map(|(_, page)| page.next.clone()).min();
+        let mut next = shares.iter().filter_map(|share| share.value.next.clone()).min();
         let name = |found: &Match| (found.namespace.clone(), found.key.clone());
-        let mut matches = Vec::from_iter(shares.into_iter().flat_map(|(_, page)| page.matches));
+        let mut matches = Vec::from_iter(shares.into_iter().flat_map(|share| share.value.matches));
         matches.retain(|found| next.as_ref().is_none_or(|end| name(found) <= *end));
         matches.sort_by_cached_key(name);
         if matches.len() > page.limit {
@@ -68,24 +84,29 @@ impl Groups {
             next = matches.last().map(name);
         }
         let next = next.map(|(namespace, key)| Position::AfterEntry(namespace, key));
-        let next_cursor = Cursor::of_next_page(&self.main.view()?, revisions.get(GroupId::MAIN), next, &query)?;
+        let next_cursor =
+            Cursor::of_next_page(&self.groups.main().view()?, revisions.get(GroupId::MAIN), next, &query)?;
         Ok((revisions, matches, next_cursor))
     }
+}
 
-    pub(in crate::api) async fn search_replica(
-        &self,
-        replica: &ApiHandle,
-        SearchQuery { text, grants, after, limit }: SearchQuery,
-    ) -> Result<(Option<LogId>, MatchPage), ReadError> {
+impl Rpc<Search> for SearchQuery {
+    const KIND: RpcKind = RpcKind::Search;
+    type Response = Versioned<MatchPage>;
+
+    async fn serve(self, on: Serving<'_, Search>) -> Served<Self::Response> {
+        let SearchQuery { text, grants, after, limit } = self;
+        let host = on.groups.host();
         let read = async {
-            let turn = self.table().search.0.clone().acquire_owned().await;
-            let view = replica.view()?;
+            let turn = on.state.turn.0.clone().acquire_owned().await;
+            let view = on.replica.view()?;
             let search = move || {
                 let _turn = turn;
-                Ok((view.applied(), view.search((&text, &grants), after.as_ref(), limit)?))
+                let value = view.search((&text, &grants), after.as_ref(), limit)?;
+                Ok(Encoded::new(&Versioned { applied: view.applied(), value }))
             };
-            self.host().offload(Work::Read, search).await
+            host.offload(Work::Read, search).await
         };
-        self.host().until(replica.read_deadline(), read).await.unwrap_or(Err(ReadError::Overloaded))
+        host.until(on.replica.read_deadline(), read).await.unwrap_or(Err(ReadError::Overloaded))
     }
 }

@@ -1,13 +1,18 @@
 //! The way of a client's write, whatever its protocol: grants, idempotency key, session, secrets, and then its group.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use crate::api::groups::Groups;
+use super::secrets::Secrets;
+use crate::api::groups::erasure::erase;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::write::Writes;
+use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
 use crate::base::{LogId, SessionToken};
 use crate::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing,
-    Namespace, Once, Op, Write,
+    Applied, Checked, Clearance, Condition, Credential, Denial, ExtraOp, Fingerprint, Grants, IdempotencyKey, Key,
+    Missing, Namespace, Once, Op, Qualifier, Step, Write,
 };
 use crate::secrets::DataKeys;
 
@@ -89,18 +94,40 @@ impl Submission {
     }
 }
 
-impl Groups {
+/// Executes the writes of clients.
+pub(crate) struct Submissions {
+    groups: Arc<Locator>,
+    writes: Arc<Writes>,
+    rollouts: Rollouts,
+    secrets: Arc<Secrets>,
+}
+
+impl Submissions {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        writes: &Arc<Writes>,
+        rollouts: &Rollouts,
+        secrets: &Arc<Secrets>,
+    ) -> Arc<Submissions> {
+        Arc::new(Submissions {
+            groups: groups.clone(),
+            writes: writes.clone(),
+            rollouts: rollouts.clone(),
+            secrets: secrets.clone(),
+        })
+    }
+
     /// Executes the write of a client. A refusal by the state, like a failed condition, is an outcome.
     pub async fn submit(&self, request: LeaderRequest<Submission>) -> Result<Applied, SubmitError> {
         let submission = &request.operation;
-        if !submission.session.versions.is_empty() && !Box::pin(self.order_after(&submission.session)).await? {
+        if !submission.session.versions.is_empty() && !Box::pin(self.writes.order_after(&submission.session)).await? {
             return Err(SubmitError::SessionAhead);
         }
         let has_secrets = submission.secrecy.values().any(|is_secret| *is_secret);
-        let keys = if has_secrets { Some(Box::pin(self.data_keys(&request.request_id)).await?) } else { None };
+        let keys = if has_secrets { Some(Box::pin(self.secrets.data_keys(&request.request_id)).await?) } else { None };
         // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
         let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
-        let vault = self.vault().clone();
+        let vault = self.groups.main().vault().clone();
         let prepare = move || {
             let LeaderRequest { operation, actor, request_id, on_follower, trace } = request;
             Ok(LeaderRequest {
@@ -111,6 +138,26 @@ impl Groups {
                 trace,
             })
         };
-        Ok(self.write(self.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?).await?)
+        Ok(self.write(self.groups.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?).await?)
+    }
+
+    /// Executes a write that is already prepared, in any group.
+    pub async fn write(&self, mut request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+        self.writes.require_level(&request.operation).await?;
+        if let Op::Resource(op) = &request.operation.op
+            && let Some(ExtraOp::Erase(namespace, key)) = ExtraOp::of(op).filter(|_| !request.operation.is_dry_run())
+        {
+            return Box::pin(erase(&self.writes, request, namespace, key)).await;
+        }
+        // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
+        if let Op::Review(review) = &request.operation.op
+            && matches!(review.step, Step::Publish(_))
+            && Box::pin(self.rollouts.lacks_instances(&review.home, &review.id))
+                .await
+                .map_err(|_| WriteError::NoLeader)?
+        {
+            request.operation.op = request.operation.op.qualified(Some(Qualifier::NoInstances));
+        }
+        self.writes.route(request).await
     }
 }

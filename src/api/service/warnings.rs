@@ -6,9 +6,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::api::groups::replica::Question;
+use crate::api::Wanted;
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::prepare::schemas::Subject;
-use crate::api::{ApiHandle, Groups, ReadError, Wanted};
 use crate::apply::model_view;
 use crate::base::Level;
 use crate::base::limits::limits;
@@ -94,7 +97,17 @@ fn unbound(Violation { namespace, key, policy, message, .. }: Violation) -> Stri
     format!("{policy} inherits {namespace}/-/{key}, and its policy refuses this: {message}")
 }
 
-impl Groups {
+/// Finds the warnings of a write.
+pub(crate) struct Warnings {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+}
+
+impl Warnings {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<Warnings> {
+        Arc::new(Warnings { groups: groups.clone(), gateway: gateway.clone() })
+    }
+
     /// Empty also if they cannot be read in time.
     pub(crate) async fn warnings(&self, mut written: Written, Applied { revision, outcome }: &Applied) -> Vec<String> {
         match outcome {
@@ -104,25 +117,30 @@ impl Groups {
             }
             _ => return Vec::new(),
         }
-        let (group, host) = (revision.group(), self.host());
+        let (group, host) = (revision.group(), self.groups.host());
         let read = async {
-            match self.local(group) {
-                Some(replica) => self.warnings_in(&replica, written).await,
-                None if self.level() < Level::TEAMS => Ok(Vec::new()),
-                None => Box::pin(self.ask(group, &Wanted::default(), Question::Warnings(written))).await,
+            match self.groups.local(group) {
+                Some(replica) => warnings_in(&self.groups, &replica, written).await,
+                None if self.groups.main().level() < Level::TEAMS => Ok(Vec::new()),
+                None => Box::pin(self.gateway.ask(group, &Wanted::default(), written)).await,
             }
         };
         host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await.and_then(Result::ok).unwrap_or_default()
     }
+}
 
-    pub(in crate::api) async fn warnings_in(
-        &self,
-        replica: &ApiHandle,
-        written: Written,
-    ) -> Result<Vec<String>, ReadError> {
-        let (mut warnings, subject) = replica.look(&replica.view()?, move |view| Ok(written.read(view)?)).await?;
-        let violations = replica.shared.advice.violations(self.host(), self.vault(), subject).await;
-        warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
-        Ok(warnings)
+async fn warnings_in(groups: &Locator, replica: &ApiHandle, written: Written) -> Result<Vec<String>, ReadError> {
+    let (mut warnings, subject) = replica.look(&replica.view()?, move |view| Ok(written.read(view)?)).await?;
+    let violations = replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await;
+    warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
+    Ok(warnings)
+}
+
+impl Rpc for Written {
+    const KIND: RpcKind = RpcKind::Warnings;
+    type Response = Vec<String>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&warnings_in(on.groups, on.replica, self).await?))
     }
 }

@@ -79,7 +79,7 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     let dated = if is_stale { groups.groups_of(&scope) } else { Vec::new() };
     let (tree, mut age) = {
         let read = pin!(reader.tree(&scope, if is_shared { Detail::Nothing } else { Detail::Values }));
-        groups.with_age(&dated, read).await
+        state.services().contacts.with_age(&dated, read).await
     };
     let mut tree = tree?;
     let (index, body) = if is_shared {
@@ -91,12 +91,12 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         let mut tree = Arc::new(tree);
         if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
             watch::stay(visitor.as_ref())?;
-            let is_stalled = || dated.iter().any(|group| groups.is_stalled(*group));
+            let is_stalled = || dated.iter().any(|group| state.services().contacts.is_stalled(*group));
             let began = state.host().clock.now();
             let woken = reader.tree_after(tree, &scope, deadline, &is_stalled).await;
             context.progress.blocked(state.host().clock.now().since(began));
             tree = woken?;
-            age = Age::oldest(dated.iter().map(|group| groups.age(*group)));
+            age = Age::oldest(dated.iter().map(|group| state.services().contacts.age(*group)));
         }
         match state.cache().find(key, &tree.version).await {
             Ok(kept) => (tree.index, Some(kept.bytes.clone())),

@@ -157,7 +157,7 @@ impl Writer {
         let new = NewValue {
             value,
             value_type: old.map_or(ValueType::String, |old| old.content.value_type.into()),
-            labels: (!labels.is_empty() || self.state.groups().level() >= Level::LABELS).then_some(labels),
+            labels: (!labels.is_empty() || self.state.main().level() >= Level::LABELS).then_some(labels),
             secret: old.is_some_and(|old| old.content.is_sealed).then_some(true),
         };
         let cost = new.value_type.check_cost(&new.value);

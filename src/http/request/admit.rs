@@ -87,7 +87,7 @@ impl Call {
     /// Reads for the caller, as the request asks.
     pub(crate) fn reader<'a>(&'a self, state: &'a HttpState) -> Reader<'a> {
         let client = self.relayed.as_ref().map_or_else(|| Client::Own(self.caller(), state), Client::Relayed);
-        Reader::new(state.groups(), client, &self.context.disclosed)
+        Reader::new(state.services(), client, &self.context.disclosed)
             .asked(&self.wanted, self.query.get(REVEAL.name) != Some("false"))
             .routed_to(self.is_routed.then(|| state.api()))
     }

@@ -8,7 +8,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-use crate::api::{Caller, Credentials, Ended, Freshness, Proof, ReadError};
+use crate::api::latest::ReadError;
+use crate::api::{Caller, Credentials, Ended, Freshness, Proof};
 use crate::base::limits::limits;
 use crate::base::sha256;
 use crate::config::{self, ApiKey, certificate_digest};
@@ -203,7 +204,7 @@ impl Credentials for HttpState {
                 (&now.principal, &now.rights, &now.proof) == (&caller.principal, &caller.rights, &caller.proof)
             }),
             // Only group 0 has the keys, whichever replica serves the request.
-            Proof::KeyInCluster { name, sha256 } => self.0.api.api_key(sha256).is_some_and(|now| {
+            Proof::KeyInCluster { name, sha256 } => self.main().api_key(sha256).is_some_and(|now| {
                 (&now.principal, &now.grants, &now.name) == (&caller.principal, &*caller.rights, name)
             }),
             Proof::Token(session) => self.issuers().any(|provider| provider.is_valid(session)),

@@ -77,7 +77,7 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
         let (query, context) = (call.query.clone(), call.context.clone());
         let dated = dated_groups(endpoint, state, &call);
-        let (outcome, age) = groups.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
+        let (outcome, age) = state.services().contacts.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
         let outcome = stale::mark(outcome, age);
         return consistency::or_redirect(state, outcome, redirect, &query, &context);
     }
@@ -94,7 +94,8 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
         None => {
             let is_eventual = !call.wanted.of(group).linearizable;
-            let (outcome, age) = groups.with_age(&[group], Box::pin(relay::send(state, group, call))).await;
+            let (outcome, age) =
+                state.services().contacts.with_age(&[group], Box::pin(relay::send(state, group, call))).await;
             // A replica marks its response itself, unless it runs version 0.3.0 or older.
             if is_eventual && age.staleness == Staleness::Stalled { stale::mark(outcome, age) } else { outcome }
         }

@@ -14,7 +14,8 @@ use tower::Service;
 use super::admit::Call;
 use super::consistency::{X_CONFMAN_CONSISTENCY, X_CONFMAN_MIN_VERSION};
 use super::session::X_CONFMAN_SESSION;
-use crate::api::{ApiHandle, Audience, ReadError};
+use crate::api::Audience;
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::base::{GroupId, Level, RequestId};
 use crate::http::response::answer::{Context, complete, discloses, make_canonical};
 use crate::http::response::problem::Problem;
@@ -79,8 +80,8 @@ pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
     let reader = call.reader(state);
     let audience = reader.relayed_audience().await?;
     let request =
-        if state.groups().level() >= Level::ENVIRONMENTS { encode(&(request, audience)) } else { encode(&request) };
-    let response = state.groups().relay(group, request, call.wanted.timeout).await;
+        if state.main().level() >= Level::ENVIRONMENTS { encode(&(request, audience)) } else { encode(&request) };
+    let response = state.services().relays.relay(group, request, call.wanted.timeout).await;
     reader.confirm_after_read()?;
     let invalid = || Problem::internal("another node has sent an invalid response to a relayed read");
     let RelayedResponse { status, headers, mut body } = postcard::from_bytes(&response?).map_err(|_| invalid())?;
@@ -89,7 +90,12 @@ pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
         call.context.disclosed.mark();
     }
     if headers.remove(SEALED).is_some() {
-        body = state.groups().open_response(String::from_utf8(body.into()).map_err(|_| invalid())?).await?.into();
+        body = state
+            .services()
+            .secrets
+            .open_response(String::from_utf8(body.into()).map_err(|_| invalid())?)
+            .await?
+            .into();
     }
     let mut response = if headers.get(header::CONTENT_TYPE).is_some_and(|it| it == wire::PROBLEM_CONTENT_TYPE) {
         let told: wire::Problem = serde_json::from_slice(&body).map_err(|_| invalid())?;
@@ -125,7 +131,8 @@ pub(crate) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes)
     // Pages and files have limits of their own. One ends early if its history is removed in the meantime.
     let mut body = axum::body::to_bytes(body, usize::MAX).await.map_err(|_| ReadError::Overloaded)?;
     if audience.has_seen_secrets() {
-        body = rest.state.groups().seal_response(String::from_utf8(body.into()).map_err(failed)?).await?.into();
+        body =
+            rest.state.services().secrets.seal_response(String::from_utf8(body.into()).map_err(failed)?).await?.into();
         parts.headers.insert(SEALED, HeaderValue::from_static("1"));
     }
     Ok(encode(&RelayedResponse { status: parts.status.as_u16(), headers: Headers::of(&parts.headers, |_| true), body }))

@@ -54,7 +54,9 @@ pub(crate) fn add(state: &HttpState, mut session: SessionToken, mut response: Re
     shown.extend(
         response.headers().get(shape::X_CONFMAN_VERSION).and_then(|value| value.to_str().ok()?.parse::<LogId>().ok()),
     );
-    let Some(time) = shown.iter().map(|version| state.groups().time_of(version)).max() else { return response };
+    let Some(time) = shown.iter().map(|version| state.services().writes.time_of(version)).max() else {
+        return response;
+    };
     session.merge(&SessionToken { versions: shown, time });
     response.headers_mut().insert(X_CONFMAN_SESSION, session.to_string().try_into().expect("a session is ASCII"));
     response

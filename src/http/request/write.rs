@@ -118,8 +118,8 @@ pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
     let (groups, newest) = (state.groups(), Wanted { linearizable: true, ..Wanted::default() });
     for _ in 0..CHECKS_MAX.get() {
         let mut submission = submission(headers, context, caller, op.clone())?;
-        let at = groups.head(groups.group_of(namespace), &newest).await?;
-        submission.checked_at = (groups.level() >= Level::TEAMS).then_some(at);
+        let at = state.services().gateway.head(groups.group_of(namespace), &newest).await?;
+        submission.checked_at = (state.main().level() >= Level::TEAMS).then_some(at);
         check().await?;
         let applied = execute(state, context, (caller, headers, hop), submission, on_follower(state, headers)).await?;
         if applied.outcome != Outcome::None {
@@ -150,7 +150,7 @@ pub(crate) async fn execute(
     let written = Written::by(submission.op(), &caller.rights).filter(|_| !submission.is_dry_run);
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
-    let applied = state.groups().submit(request).await.map_err(|error| match error {
+    let applied = state.services().submissions.submit(request).await.map_err(|error| match error {
         SubmitError::Write(WriteError::OutcomeUnknown) if is_once => Problem::new(
             Slug::OutcomeUnknown,
             "the outcome of the write is unknown: repeat the same request with the same Idempotency-Key, to any node. \
@@ -160,7 +160,7 @@ pub(crate) async fn execute(
     })?;
     context.progress.written(applied.revision);
     if let Some(written) = written {
-        context.warn(state.groups().warnings(written, &applied).await);
+        context.warn(state.services().warnings.warnings(written, &applied).await);
     }
     match applied.outcome {
         Outcome::PreconditionFailed { current } => Err(conditional::failed(current).version(Some(applied.revision))),

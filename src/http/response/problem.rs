@@ -7,7 +7,8 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
 use super::shape;
-use crate::api::{ReadError, Refusal, WriteError};
+use crate::api::latest::ReadError;
+use crate::api::{Refusal, WriteError};
 use crate::base::{LogId, with_short_quotes};
 use crate::http::endpoint::Header;
 use crate::http::rest::secrets;
@@ -292,7 +293,9 @@ impl From<ReadError> for Problem {
             )
             .rest_advice(". Try again after the time in Retry-After. If this persists, see GET /api/v1/groups")
             .retry_later(),
-            ref failed if let Some((at, name)) = failed.as_erased() => erased(name, at),
+            ReadError::Erased { namespace, key, revision } => {
+                erased(&format!("{namespace}/-/{key}"), &revision.to_string())
+            }
             ReadError::Failed(reason) => Problem::internal(&reason),
         }
     }

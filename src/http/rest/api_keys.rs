@@ -134,7 +134,7 @@ async fn may_have_principal(state: &HttpState, grants: &Grants, new: &NewApiKey)
         let detail = "choosing a principal requires admin on everything: omit it, and the name of the key is used";
         return Err(Problem::new(Slug::Forbidden, detail));
     }
-    state.groups().catch_up().await?;
+    state.main().catch_up().await?;
     let keys = state.api().api_keys()?;
     let is_foreign = |key: &ApiKeyState| {
         key.principal == new.principal && key.name != new.name && grants.require_management(&key.grants).is_err()
@@ -166,7 +166,7 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 async fn revoke(state: HttpState, call: Call) -> Result<Response, Problem> {
     let name = name(&call)?;
     let (context, hooks) =
-        (call.context.clone(), state.groups().hooks_of_key(&name, call.caller().grants.clone()).await);
+        (call.context.clone(), state.services().hooks.hooks_of_key(&name, call.caller().grants.clone()).await);
     let warning =
         format!("these hooks stay, and {name} has set them: {}. Check them, or delete them", hooks.join(", "));
     let applied = change(&state, call, Op::RevokeApiKey { name }).await?;

@@ -87,7 +87,7 @@ pub(crate) async fn of_namespace(state: HttpState, call: Call) -> Result<Respons
 pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Problem> {
     let mut found = state.api().verify_audit().await?;
     let mut groups = Vec::new();
-    for (group, Verification { verified, broken, .. }) in state.groups().verify_audits(&call.wanted).await? {
+    for (group, Verification { verified, broken, .. }) in state.services().audit.verify_audits(&call.wanted).await? {
         // Group 0 has counted the anchor.
         let events = verified.events.saturating_sub(1);
         groups.push(GroupChain {

@@ -8,7 +8,8 @@ use axum::response::Response;
 use futures_util::stream;
 use schemars::Schema;
 
-use crate::api::{Backup, ReadError, Refusal};
+use crate::api::latest::ReadError;
+use crate::api::{Backup, Refusal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, Media, answer, reads};
 use crate::http::request::admit::Call;

@@ -294,7 +294,7 @@ pub(super) async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namesp
         // This node may not have applied it yet.
         Err(_) => {
             call.wanted.linearizable = true;
-            state.groups().catch_up().await?;
+            state.main().catch_up().await?;
             resources::find::<ChangeRequest>(state, call).await?
         }
     };

@@ -51,7 +51,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
             .filter(|groups| groups.len() > 1)
             .unwrap_or_default(),
         alarms: view.alarms.iter().map(alarm).collect(),
-        warnings: state.api().warnings(&state.groups().describe(&view.members), &health),
+        warnings: state.api().warnings(&state.services().status.describe(&view.members), &health),
     };
     Ok(shape::json(StatusCode::OK, None, &body))
 }

@@ -6,7 +6,8 @@ use schemars::json_schema;
 
 use super::current::Asked;
 use super::{references, secrets};
-use crate::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
+use crate::api::latest::{Disclosure, ReadError};
+use crate::api::{ListAnswer, Moment, ReadAnswer, Reader, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
 use crate::formats::layout::Layout;
 use crate::host::Work;

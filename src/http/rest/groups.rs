@@ -144,8 +144,8 @@ fn take_of(request: &wire::SplitRequest) -> Result<Take, Problem> {
 }
 
 async fn preview(state: &HttpState, take: Take) -> Result<Response, Problem> {
-    state.groups().catch_up().await?;
-    let found = state.groups().preview(take).await?.map_err(conflict)?;
+    state.main().catch_up().await?;
+    let found = state.services().status.preview(take).await?.map_err(conflict)?;
     let transactions = found.newest.iter().map(|(revision, namespaces)| wire::SplitTransaction {
         revision: revision.to_string(),
         namespaces: namespaces.iter().map(Namespace::to_string).collect(),
@@ -203,7 +203,7 @@ fn number(call: &Call) -> Result<GroupId, Problem> {
 
 /// Fails if the newest registry does not have the group.
 async fn existing(state: &HttpState, group: GroupId) -> Result<GroupId, Problem> {
-    state.groups().catch_up().await?;
+    state.main().catch_up().await?;
     let registry = state.groups().registry();
     if registry.has(group) || registry.phase(group).is_some() { Ok(group) } else { Err(absent(group)) }
 }
@@ -211,7 +211,7 @@ async fn existing(state: &HttpState, group: GroupId) -> Result<GroupId, Problem>
 async fn find(state: &HttpState, grants: &Grants, group: GroupId) -> Result<wire::Group, Problem> {
     if group > state.groups().registry().last_group {
         // The split may have begun a moment ago. Without a quorum, this node shows what it knows.
-        state.groups().catch_up().await.ok();
+        state.main().catch_up().await.ok();
     }
     let all = describe(state, grants, &state.api().cluster().await.members);
     all.into_iter().find(|found| found.group == group.0).ok_or_else(|| absent(group))
@@ -254,5 +254,5 @@ pub(crate) fn describe(state: &HttpState, grants: &Grants, members: &[MemberView
         applied: view.applied.map(|applied| applied.to_string()),
         down: numbers(&view.down),
     };
-    state.groups().describe(members).into_iter().map(of_wire).collect()
+    state.services().status.describe(members).into_iter().map(of_wire).collect()
 }

@@ -3,7 +3,8 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::api::{ReadError, Readiness};
+use crate::api::Readiness;
+use crate::api::latest::ReadError;
 use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
@@ -41,7 +42,7 @@ pub(crate) async fn health(_: HttpState, _: Call) -> Result<Response, Problem> {
 
 /// Reports whether clients can use this node.
 pub(crate) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem> {
-    match state.groups().ready() {
+    match state.services().status.ready() {
         Readiness::Ready { leader_url } => {
             Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader: leader_url }))
         }
@@ -55,7 +56,7 @@ pub(crate) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem
             Err(Problem::new(Slug::VersionNotReached, detail).retry_later())
         }
         Readiness::NotAMember { detail } => Err(Problem::new(Slug::NotAMember, detail).retry_later()),
-        Readiness::NoLeader if state.groups().is_stalled(GroupId::MAIN) => Err(stale::stalled()),
+        Readiness::NoLeader if state.services().contacts.is_stalled(GroupId::MAIN) => Err(stale::stalled()),
         Readiness::NoLeader => Err(no_leader("this node is running, but cannot accept or forward writes")),
     }
 }

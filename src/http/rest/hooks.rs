@@ -130,7 +130,7 @@ impl Served for Hook {
 async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
     let (hook, revision, mut shown) = (record.body(), record.revision, shown(&state, record, None).await);
-    shown.base.lag = state.groups().lag_in_all_groups(&hook, shown.more.effective.is_some()).await.ok();
+    shown.base.lag = state.services().hooks.lag_in_all_groups(&hook, shown.more.effective.is_some()).await.ok();
     Ok(resources::tagged(shape::json(StatusCode::OK, version, &shown), revision))
 }
 
@@ -166,12 +166,12 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         has_values: values,
         secret,
         nonce: u128::from_be_bytes(*state.random_secret().first_chunk().expect("it has 32 bytes")),
-        positions: state.groups().heads().await?,
+        positions: state.services().hooks.heads().await?,
         attempts: Vec::new(),
     };
-    let is_effective = effective.filter(|is| *is || state.groups().level() >= Level::TEAMS);
+    let is_effective = effective.filter(|is| *is || state.main().level() >= Level::TEAMS);
     let mut annex = HookAnnex { is_effective, ..HookAnnex::default() };
-    let sealer = state.groups().hook_sealer(&call.context.request_id).await;
+    let sealer = state.services().hook_credentials.hook_sealer(&call.context.request_id).await;
     if let Some(sealer) = sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
         let url = sealer.text(&name, &hook.url.0);
         annex.seal(&mut hook, url, vec![sealer.secret(&name, SigningSecret::Plain(secret))]);
@@ -198,8 +198,10 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let RotateHookRequest { keep_old } = body::json(state.host(), &call.headers, body, r#"{"keepOld":"24h"}"#).await?;
     let keep_old = parse_duration(keep_old.as_deref().unwrap_or("24h"));
     let keep_old = keep_old.ok_or_else(|| Problem::invalid("keepOld is a number and a unit: 30m, 24h, 7d"))?;
-    let (plain, sealer) =
-        (HookSecret(state.random_secret()), state.groups().hook_sealer(&call.context.request_id).await);
+    let (plain, sealer) = (
+        HookSecret(state.random_secret()),
+        state.services().hook_credentials.hook_sealer(&call.context.request_id).await,
+    );
     let secret = match sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
         Some(sealer) => sealer.secret(&hook, SigningSecret::Plain(plain)),
         None => SigningSecret::Plain(plain),
@@ -238,7 +240,7 @@ async fn check_url(state: &HttpState, url: &str) -> Result<(), Problem> {
     }
     let refuse =
         |why: &str| Problem::new(Slug::HookNotAllowed, format!("nothing was written: {why}. Ask the operator"));
-    let (host, receivers) = (state.host(), state.groups().receivers().ok_or_else(|| refuse(hooks::OFF))?);
+    let (host, receivers) = (state.host(), state.services().hooks.receivers().ok_or_else(|| refuse(hooks::OFF))?);
     let allowed = host.until(host.clock.now().after(RESOLVE_WAIT.get()), receivers.allows(url)).await;
     allowed.unwrap_or(Ok(())).map_err(|why| refuse(&why))
 }
@@ -247,7 +249,8 @@ async fn test(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the message is always the same").await?;
     call.wanted.linearizable = true;
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
-    let (receivers, hook) = (state.groups().receivers(), state.groups().open_hook(&record).await);
+    let (receivers, hook) =
+        (state.services().hooks.receivers(), state.services().hook_credentials.open_hook(&record).await);
     let message = Message { revision: version.unwrap_or_default(), ..Message::default() };
     let (attempt, _) = hooks::send_message(state.host(), receivers, hook, message).await;
     Ok(shape::json(StatusCode::OK, None, &response(attempt)))
@@ -264,7 +267,7 @@ fn response(attempt: Attempt) -> HookResponse {
 }
 
 async fn shown(state: &HttpState, record: Record, secret: Option<HookSecret>) -> Shown {
-    let mut shown = of_wire(state, &state.groups().vault().keys().await.unwrap_or(Keys::Unused), record);
+    let mut shown = of_wire(state, &state.main().vault().current_keys().await.unwrap_or(Keys::Unused), record);
     shown.base.secret = secret.as_ref().map(hooks::secret_text);
     shown
 }
@@ -275,7 +278,7 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> Shown {
     let url = keys.hook_url(&record).map_or_else(|why| format!("{} (unreadable: {why})", hook.url.0), |url| url.0);
     let positions = hook.positions.iter().map(|(group, position)| registry.to_token(*group, *position));
     let base = wire::Hook {
-        paused: Hook::is_paused(&record, state.groups().restored()),
+        paused: Hook::is_paused(&record, state.services().hooks.restored()),
         name: record.id.name,
         position: VersionVector::from_iter(positions).to_string(),
         url,

@@ -8,9 +8,9 @@ use axum::response::Response;
 use super::config::EFFECTIVE;
 use super::references::{self, RESOLVE};
 use super::{list, watch};
+use crate::api::latest::ReadError;
 use crate::api::{
-    End, Followed, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal, Rejected, Report, Running,
-    Unreadable,
+    End, Followed, InstanceKey, InstancePage, News, Poll, Polled, Refusal, Rejected, Report, Running, Unreadable,
 };
 use crate::base::limits::limits;
 use crate::base::{Level, LogId};
@@ -167,7 +167,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 pub(super) async fn wanted_page(state: &HttpState, query: &Query) -> Result<(Option<InstanceKey>, usize), Problem> {
     let (asked, open) = (query.page()?, |cursor| postcard::from_bytes(&hex::decode(cursor).ok()?).ok());
     let after = asked.cursor.map(|cursor| open(cursor).ok_or(ReadError::InvalidCursor)).transpose()?;
-    if state.groups().has_level(Level::TEAMS).await? {
+    if state.main().has_level(Level::TEAMS).await? {
         Ok((after, asked.limit))
     } else {
         Err(ReadError::UpgradeInProgress.into())

@@ -12,9 +12,8 @@ use super::current::Asked;
 use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;
 use super::{file, past};
-use crate::api::{
-    Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
-};
+use crate::api::latest::{Disclosure, Hidden, ReadError};
+use crate::api::{ListAnswer, ListRequest, Moment, ReadAnswer, Reader, Resolved, Selection};
 use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::formats::layout::Layout;

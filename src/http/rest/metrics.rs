@@ -34,7 +34,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     state.api().measure_quotas().await;
     let reader = call.caller.is_some().then(|| call.reader(&state));
-    let (metrics, hooks) = (state.metrics().clone(), state.groups().hook_metrics(reader.as_ref()).await);
+    let (metrics, hooks) = (state.metrics().clone(), state.services().hooks.hook_metrics(reader.as_ref()).await);
     Ok(respond(state.host().offload(Work::Compute, move || metrics.text() + &hooks.text()).await))
 }
 

@@ -87,7 +87,7 @@ pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     let (revisions, items, next_cursor) = call.reader(&state).namespaces(prefix, page).await?;
     let pagination = shape::pagination(page.limit, next_cursor);
     let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
-    let (changed, shown) = (state.groups().namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));
+    let (changed, shown) = (state.services().lists.namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));
     let version = changed.value.and(page.cursor).and(changed.applied).or(shown);
     let etag = match changed.value {
         Some(changed) => shape::filtered_list_etag(Some(changed), &call.caller().grants),

@@ -5,7 +5,8 @@ use axum::response::Response;
 
 use super::config;
 use super::secrets::REVEAL;
-use crate::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
+use crate::api::latest::{Hidden, ReadError};
+use crate::api::{HistoryAnswer, Moment, ReadOptions};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};

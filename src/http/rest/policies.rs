@@ -129,7 +129,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
     let (asked, more) =
         body::extended(state.host(), &call.headers, body, (&["checkFormats", "required", "rollout"], example)).await?;
-    let (annex, hop, is_old) = (annex(more)?, call.query.hop()?, state.groups().level() < Level::TEAMS);
+    let (annex, hop, is_old) = (annex(more)?, call.query.hop()?, state.main().level() < Level::TEAMS);
     let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
     let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
     resources::require(

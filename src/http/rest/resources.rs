@@ -48,7 +48,7 @@ pub(crate) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<R
         Found::Record(record) => record.revision,
         Found::Change(_, change) => change.revision,
     };
-    let keys = state.groups().vault().keys().await?;
+    let keys = state.main().vault().current_keys().await?;
     Ok(tagged(
         respond(&state, StatusCode::OK, version, R::show(&state, &keys, &call.caller().grants, found)).await,
         revision,
@@ -74,7 +74,7 @@ pub(crate) async fn page<R: Served>(state: HttpState, call: Call, only: Resource
     let invalid = || Problem::new(Slug::InvalidCursor, "the cursor belongs to another query: start again without it");
     let after = asked.cursor.map(|cursor| name(cursor).ok_or_else(invalid)).transpose()?;
     let (versions, page) = call.reader(&state).resources::<R>(only, after, asked.limit).await?;
-    let keys = state.groups().vault().keys().await?;
+    let keys = state.main().vault().current_keys().await?;
     let list = ResourceList {
         items: page
             .found
@@ -103,7 +103,7 @@ pub(super) async fn require_level(state: &HttpState) -> Result<(), Problem> {
 }
 
 pub(super) async fn require(state: &HttpState, level: Level) -> Result<(), Problem> {
-    if state.groups().has_level(level).await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
+    if state.main().has_level(level).await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
 }
 
 /// The status of the response to a set, and what was stored.

@@ -6,7 +6,8 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::resources;
-use crate::api::{Hidden, KeyStatus, ReadOptions, Reader};
+use crate::api::latest::Hidden;
+use crate::api::{KeyStatus, ReadOptions, Reader};
 use crate::base::{Level, LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
@@ -72,7 +73,7 @@ pub(crate) fn hidden(key: &str, hidden: Hidden) -> Problem {
                 .rest_advice(". With ?reveal=false, an entry or a list is shown without such values")
                 .member("withheld", vec![key])
         }
-        Hidden::Locked(master_key) if master_key == Hidden::LOST => {
+        Hidden::Lost => {
             let detail = format!("the secret {key} was lost with its master key. Set it again, or delete it");
             Problem::new(Slug::Compacted, detail).member("withheld", vec![key])
         }
@@ -107,16 +108,16 @@ pub(super) fn warn_of_old_values(context: &Context, was_plain: bool) {
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     resources::require_level(&state).await?;
-    Ok(respond(None, state.groups().key_status(&call.wanted).await?))
+    Ok(respond(None, state.services().secrets.key_status(&call.wanted).await?))
 }
 
 async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the key is the last one in the file of the node").await?;
     let (is_forced, hop) = (call.query.is_true("force")?, call.query.hop()?);
     resources::require_level(&state).await?;
-    let rotated = state.groups().rotated_keyring().await;
+    let rotated = state.services().secrets.rotated_keyring().await;
     let keyring = rotated.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))?;
-    let KeyStatus { keyring: before, members } = state.groups().key_status(&call.wanted).await?;
+    let KeyStatus { keyring: before, members } = state.services().secrets.key_status(&call.wanted).await?;
     if !is_forced && before.is_some_and(|before| before.master_key == keyring.master_key) {
         let detail = format!(
             "nothing was changed: the newest master key of this node is {}, which the cluster uses already. Add a new one \
@@ -133,7 +134,7 @@ async fn reset(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
     resources::require(&state, Level::TEAMS).await?;
     call.wanted.linearizable = true;
-    let KeyStatus { keyring, members } = state.groups().key_status(&call.wanted).await?;
+    let KeyStatus { keyring, members } = state.services().secrets.key_status(&call.wanted).await?;
     let refuse = |why: &str| Problem::new(Slug::SecretConflict, format!("nothing was changed: {why}"));
     let lost = keyring.ok_or_else(|| refuse("the cluster has no keyring yet"))?;
     if let Some((node, _)) = members.iter().find(|(_, keys)| keys.iter().flatten().any(|id| *id == lost.master_key)) {
@@ -142,7 +143,7 @@ async fn reset(state: HttpState, mut call: Call) -> Result<Response, Problem> {
             lost.master_key
         )));
     }
-    let keyring = state.groups().keyring_after_loss(&lost);
+    let keyring = state.services().secrets.keyring_after_loss(&lost);
     let keyring = keyring.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))?;
     replace(&state, call, keyring, members).await
 }

@@ -15,8 +15,8 @@ use schemars::json_schema;
 
 use super::config::EFFECTIVE;
 use super::secrets::REVEAL;
-use crate::api::Caller;
-use crate::api::{Feed, Filter, Message, ReadAnswer, ReadError};
+use crate::api::latest::{Feed, ReadError};
+use crate::api::{Caller, Filter, Message, ReadAnswer};
 use crate::base::VersionVector;
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
 use crate::config::parse_duration;

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::Budget;
 use super::address::{Address, Label, Named, unknown_label};
-use crate::api::{EntryQuery, Groups, Moment, ReadError, Reader, Refusal};
+use crate::api::latest::ReadError;
+use crate::api::{EntryQuery, Locator, Moment, Reader, Refusal};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::response::problem::Problem;
 use crate::model::{Entry, Key, Namespace};
@@ -25,7 +26,7 @@ pub(super) struct Source {
 type Revisions = BTreeMap<GroupId, LogId>;
 
 /// Secrets are still encrypted.
-pub(super) async fn read(groups: &Groups, reader: &Reader<'_>, address: &Address) -> Result<Environment, Problem> {
+pub(super) async fn read(groups: &Locator, reader: &Reader<'_>, address: &Address) -> Result<Environment, Problem> {
     let mut readable = Vec::new();
     for named in &address.namespaces {
         match reader.require(&named.namespace) {
@@ -39,7 +40,7 @@ pub(super) async fn read(groups: &Groups, reader: &Reader<'_>, address: &Address
 }
 
 async fn read_labels(
-    groups: &Groups,
+    groups: &Locator,
     [newest, reader]: [&Reader<'_>; 2],
     named: &[&Named],
     labels: &[Label],
@@ -61,7 +62,7 @@ async fn read_labels(
 }
 
 /// The revision that each group has reached.
-async fn current(groups: &Groups, reader: &Reader<'_>, named: &[&Named]) -> Result<Revisions, Refusal> {
+async fn current(groups: &Locator, reader: &Reader<'_>, named: &[&Named]) -> Result<Revisions, Refusal> {
     let mut revisions = Revisions::new();
     for Named { namespace, .. } in named {
         let group = groups.group_of(namespace);
@@ -86,7 +87,7 @@ fn revisions(label: &Label, current: &Revisions) -> Result<Revisions, Problem> {
 /// The named sources, and then their ancestors. Those have only the entries that an effective read shows, because the
 /// caller may have no grant on them.
 async fn read_label(
-    groups: &Groups,
+    groups: &Locator,
     reader: &Reader<'_>,
     named: &[&Named],
     (label, revisions): (&Label, &Revisions),

@@ -42,10 +42,10 @@ fn what_it_cannot_be_asked_for_is_said() {
 fn two_at_once_and_not_three() {
     let rest = Rest::node(1);
     rest.put("/api/v1/config/a/k", r#"{"value":"v"}"#);
-    let (api, path) = (rest.node.api.clone(), format!("GET {PATH}"));
-    let held = rest
-        .world
-        .run(async move { (api.backup(&Default::default()).await.ok(), api.backup(&Default::default()).await.ok()) });
+    let (backups, path) = (rest.node.services.backups.clone(), format!("GET {PATH}"));
+    let held = rest.world.run(async move {
+        (backups.backup(&Default::default()).await.ok(), backups.backup(&Default::default()).await.ok())
+    });
     assert!(held.0.is_some() && held.1.is_some());
     let refused = rest.send(&path, &[ADMIN], "");
     assert_eq!((refused.status.as_u16(), refused.slug().as_deref()), (503, Some("overloaded")));

@@ -28,7 +28,7 @@ fn a_response_with_a_secret_is_not_kept() {
     let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
     rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
     let keys = |byte| MasterKeys::parse(&MasterKey::new([byte; 32]).line()).unwrap();
-    rest.state.groups().vault().set_master_keys(keys(1));
+    rest.state.main().vault().set_master_keys(keys(1));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter","secret":true}"#).status, 201);
     let show_it = || {
         ["/api/v1/config/a", "/api/v1/config/a?format=json", "/v1/kv/a/?recurse&stale"].map(|path| {
@@ -39,6 +39,6 @@ fn a_response_with_a_secret_is_not_kept() {
     };
     assert_eq!(show_it(), [true; 3]);
     revalidate(&rest, "/api/v1/config/a", "Accept-Encoding: gzip");
-    rest.state.groups().vault().set_master_keys(keys(2));
+    rest.state.main().vault().set_master_keys(keys(2));
     assert_eq!(show_it(), [false; 3]);
 }

@@ -224,7 +224,7 @@ fn only_the_right_on_its_own_namespace_shows_a_secret() {
     let rest = Rest::node(1);
     let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
     rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
-    rest.state.groups().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
+    rest.state.main().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter2","secret":true}"#).status, 201);
     assert_eq!(rest.put("/api/v1/namespaces/b", r#"{"parents":["a"]}"#).status, 201);
     let kinds =

@@ -88,7 +88,7 @@ impl Rest {
             key("boss", ADMIN.split_once(": ").expect("a header").1, Role::Admin),
             key("watcher", READER.split_once(": ").expect("a header").1, Role::Reader),
         ];
-        let state = HttpState::with_options(&node.host, node.api.clone(), keys, options, Metrics::default());
+        let state = HttpState::serving(&node.host, node.services.clone(), keys, options, Metrics::default());
         Rest { world, node, router: router(state.clone()), state }
     }
 

@@ -28,7 +28,7 @@ fn namespace(path: &str) -> Namespace {
 /// `a` has the secret `k` and the plain entry `p`, and `b` inherits them. Each has a hook.
 fn seeded(rest: Rest) -> Rest {
     apply(&rest, Op::RaiseLevel { level: Level::NEWEST, by: String::new() });
-    rest.state.groups().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
+    rest.state.main().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter2","secret":true}"#).status, 201);
     assert_eq!(rest.put("/api/v1/config/a/p", r#"{"value":"plain"}"#).status, 201);
     assert_eq!(rest.put("/api/v1/namespaces/b", r#"{"parents":["a"]}"#).status, 201);
@@ -44,7 +44,7 @@ fn seeded(rest: Rest) -> Rest {
             attempts: Vec::new(),
         };
         apply(&rest, ResourceOp::set(&format!("of-{name}"), Some(namespace(name)), &hook));
-        rest.state.groups().hook_failures().insert((format!("of-{name}"), GroupId::MAIN), failures);
+        rest.state.services().hooks.hook_failures().insert((format!("of-{name}"), GroupId::MAIN), failures);
     }
     rest
 }

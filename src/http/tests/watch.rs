@@ -284,7 +284,7 @@ fn a_node_that_stops_ends_its_watches_at_once() {
     let mut stream = rest.open("/api/v1/watch", &[READER]);
     stream.next();
     let begun = rest.world.elapsed();
-    rest.node.api.end_watches();
+    rest.node.services.end_watches();
     assert!(stream.next().starts_with(": this node is stopping"));
     assert_eq!(stream.next(), "");
     // A poll returns at once without events. The client loses nothing, and can continue on another node.

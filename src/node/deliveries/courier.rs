@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Deliveries, Served};
-use crate::api::AuditRecord;
+use crate::api::{AuditRecord, Hooks};
 use crate::apply::model_view;
 use crate::base::LogId;
 use crate::base::limits::limits;
@@ -61,12 +61,12 @@ impl Courier {
     }
 
     async fn serve(&mut self) -> Option<()> {
-        let Duties { api, groups, .. } = self.deliveries.duties.clone();
+        let Duties { api, services, .. } = self.deliveries.duties.clone();
         let is_effective = self.record.annexed::<HookAnnex>().1.is_effective.is_some();
         loop {
-            let new = api.new_events(self.position).await.ok()?;
+            let new = Hooks::new_events(&api, self.position).await.ok()?;
             self.checkpoint().await?;
-            let messages = groups.messages(&new, &self.hook.filter, is_effective).await.ok()?;
+            let messages = services.hooks.messages(&new, &self.hook.filter, is_effective).await.ok()?;
             for events in &messages {
                 self.deliver(events).await?;
                 self.advance(events[0].id.revision);
@@ -96,22 +96,22 @@ impl Courier {
 
     /// Repeats a message until its receiver accepts it. A single event that is too large loses its values.
     async fn send(&self, events: &[AuditEvent], part: Option<(usize, usize)>) -> Option<Sent> {
-        let (Duties { host, api, groups, .. }, revision) = (&self.deliveries.duties, events[0].id.revision);
+        let (Duties { host, api, services, .. }, revision) = (&self.deliveries.duties, events[0].id.revision);
         let (name, mut has_values) = (&self.record.id.name, self.hook.has_values);
         let (mut failures, mut backoff) = (0, BACKOFF_MIN.get());
         loop {
             self.checkpoint().await?;
             let (records, is_trimmed) = match has_values {
-                true => groups.with_public_values(api, events).await.ok()?,
+                true => services.hooks.with_public_values(api, events).await.ok()?,
                 false => (events.iter().map(bare).collect(), self.hook.has_values),
             };
             let sizes = Vec::from_iter(records.iter().map(AuditRecord::bytes));
             let message = Message { revision, records, part, is_trimmed };
             let is_large = message.bytes() > PART_BYTES.get() && self.hook.format == HookFormat::Json;
-            let hook = groups.open_hook(&self.record).await;
-            let (attempt, retry_after) = hooks::send_message(host, groups.receivers(), hook, message).await;
+            let hook = services.hook_credentials.open_hook(&self.record).await;
+            let (attempt, retry_after) = hooks::send_message(host, services.hooks.receivers(), hook, message).await;
             failures = if attempt.is_delivered() { 0 } else { failures + 1 };
-            groups.hook_failures().insert((name.clone(), revision.group()), failures);
+            services.hooks.hook_failures().insert((name.clone(), revision.group()), failures);
             let (is_refused, result) = (attempt.result == Ok(413), attempt.result.clone());
             self.update(|served| attempt.add_to(&mut served.progress.attempts));
             if failures == 0 {

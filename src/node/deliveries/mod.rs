@@ -15,6 +15,7 @@ use futures_util::future::join_all;
 
 use self::courier::Courier;
 use super::duties::{CHECK_INTERVAL, Duties};
+use crate::api::Hooks;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, LogIndex};
 use crate::model::{ExtraOp, Hook, HookAnnex, HookProgress, Op, Record};
@@ -41,7 +42,7 @@ struct Served {
 
 impl Drop for Deliveries {
     fn drop(&mut self) {
-        self.duties.groups.hook_failures().retain(|(_, group), _| *group != self.duties.apply.group());
+        self.duties.services.hooks.hook_failures().retain(|(_, group), _| *group != self.duties.apply.group());
     }
 }
 
@@ -71,23 +72,23 @@ impl Deliveries {
 
     /// The hooks to serve now. Forgets the others, once they have reported.
     async fn hooks(&self) -> Vec<Record> {
-        let Duties { main, groups, apply, .. } = &self.duties;
+        let Duties { main, services, apply, .. } = &self.duties;
         let found = if self.duties.leads() { self.duties.records::<Hook>(main, usize::MAX).await } else { None };
         let (mut hooks, restored) = (found.unwrap_or_default(), main.view().summary().restored);
         hooks.retain(|record| !Hook::is_paused(record, restored));
         let is_served = |name: &String| hooks.binary_search_by(|record| record.id.name.cmp(name)).is_ok();
-        groups.hook_failures().retain(|(name, group), _| *group != apply.group() || is_served(name));
+        services.hooks.hook_failures().retain(|(name, group), _| *group != apply.group() || is_served(name));
         self.served().retain(|name, it| is_served(name) || it.has_courier || !it.progress.attempts.is_empty());
         hooks
     }
 
     /// Moves each hook that has no courier past the next events, or starts one. Returns whether those were the last ones.
     async fn dispatch(self: &Arc<Self>, hooks: Vec<Record>) -> bool {
-        let (Duties { host, api, groups, apply, .. }, mut is_all) = (&self.duties, true);
+        let (Duties { host, api, services, apply, .. }, mut is_all) = (&self.duties, true);
         let mut waiting = BTreeMap::<LogId, Vec<_>>::new();
         for record in hooks {
             let (hook, annex): (_, HookAnnex) = record.annexed();
-            if hook.has_reached(apply.group(), &groups.registry())
+            if hook.has_reached(apply.group(), &services.groups.registry())
                 && let Some(position) = self.position(&record.id.name, &hook)
             {
                 waiting.entry(position).or_default().push((record, hook.filter, annex.is_effective.is_some()));
@@ -95,7 +96,9 @@ impl Deliveries {
         }
         let mut read = Vec::new();
         for (position, hooks) in waiting {
-            read.extend(api.new_events(position).await.ok().filter(|new| new.end.is_some()).map(|new| (new, hooks)));
+            read.extend(
+                Hooks::new_events(api, position).await.ok().filter(|new| new.end.is_some()).map(|new| (new, hooks)),
+            );
         }
         // An old filter must not pass over the events after its replacement.
         let current = if read.is_empty() { Vec::new() } else { self.hooks().await };
@@ -135,13 +138,13 @@ impl Deliveries {
                 other.insert_entry(Served { progress, reported: stored, has_courier: false }).into_mut()
             }
         };
-        self.duties.groups.hook_failures().insert((name.to_owned(), group), 0);
+        self.duties.services.hooks.hook_failures().insert((name.to_owned(), group), 0);
         served.progress.position = served.progress.position.max(stored);
         Some(served.progress.position)
     }
 
     async fn report_regularly(self: Arc<Self>) {
-        let Duties { host, groups, .. } = &self.duties;
+        let Duties { host, services, .. } = &self.duties;
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(REPORT_INTERVAL.get())).await;
             let take = |it: &mut Served| {
@@ -152,7 +155,7 @@ impl Deliveries {
                 })
             };
             let due = Vec::from_iter(self.served().values_mut().filter_map(take));
-            let together = if groups.level() >= Level::TEAMS { usize::MAX } else { 1 };
+            let together = if services.main().level() >= Level::TEAMS { usize::MAX } else { 1 };
             join_all(Vec::from_iter(due.chunks(together).map(|some| self.report(some)))).await;
         }
     }
@@ -162,7 +165,7 @@ impl Deliveries {
             [one] => Op::Delivered(Box::new(one.clone())),
             _ => ExtraOp::Delivered(all.to_vec()).into(),
         };
-        if self.duties.write(self.duties.groups.main(), op).await.is_ok() {
+        if self.duties.write(self.duties.services.main(), op).await.is_ok() {
             for progress in all {
                 self.served().entry(progress.name.clone()).and_modify(|served| served.reported = progress.position);
             }

@@ -17,7 +17,7 @@ limits! {
 }
 
 pub(super) async fn run(duties: Duties) {
-    let (Duties { host, main, groups, api, .. }, mut running) = (&duties, BTreeMap::<String, Weak<Record>>::new());
+    let (Duties { host, main, services, api, .. }, mut running) = (&duties, BTreeMap::<String, Weak<Record>>::new());
     loop {
         host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
         if !duties.leads() {
@@ -31,8 +31,8 @@ pub(super) async fn run(duties: Duties) {
             });
         }
         for record in duties.records::<Hook>(main, usize::MAX).await.into_iter().flatten() {
-            if !Hook::is_paused(&record, groups.restored())
-                && let Some(op) = groups.sealing(&record).await
+            if !Hook::is_paused(&record, services.hooks.restored())
+                && let Some(op) = services.hook_credentials.sealing(&record).await
             {
                 drop(duties.write(api, op.into()).await);
             }
@@ -41,15 +41,17 @@ pub(super) async fn run(duties: Duties) {
 }
 
 async fn end(duties: Duties, ended: Arc<Record>) {
-    let (Duties { host, main, groups, api, .. }, revision, EndedHook(record)) = (&duties, ended.revision, ended.body());
+    let (Duties { host, main, services, api, .. }, revision, EndedHook(record)) =
+        (&duties, ended.revision, ended.body());
     let (view, before) = (main.view(), (LogIndex(revision.index.0 - 1), u32::MAX));
     let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
     let message = Message { revision, records: events.iter().map(bare).collect(), ..Message::default() };
     // A restore fires nothing.
-    let attempts = if Hook::is_paused(&ended, groups.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS.get() as u32 };
+    let attempts =
+        if Hook::is_paused(&ended, services.hooks.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS.get() as u32 };
     for number in 0..attempts {
-        let hook = groups.open_hook(&record).await;
-        if hooks::send_message(host, groups.receivers(), hook, message.clone()).await.0.is_delivered() {
+        let hook = services.hook_credentials.open_hook(&record).await;
+        if hooks::send_message(host, services.hooks.receivers(), hook, message.clone()).await.0.is_delivered() {
             break;
         }
         host.sleep(BACKOFF_MIN.get() * (1 << number)).await;

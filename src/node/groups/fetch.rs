@@ -12,7 +12,8 @@ use openraft::AsyncRuntime;
 use serde::{Deserialize, Serialize};
 
 use super::Context;
-use crate::api::{OpenState, SentState};
+use crate::api::SentState;
+use crate::api::latest::OpenState;
 use crate::apply::DiskSpace;
 use crate::base::{GroupId, LogId, NodeId};
 use crate::host::Host;
@@ -71,13 +72,13 @@ pub(super) enum NoOffer {
 impl Sources {
     /// Finds a state that includes the entry `needed`.
     pub(super) async fn ask(&self, context: &Context, group: GroupId, needed: LogId) -> Result<Offer, NoOffer> {
-        let (registry, own) = (context.groups.registry(), context.config.node);
+        let (registry, own) = (context.services.groups.registry(), context.config.node);
         let state = registry.groups.get(&group).filter(|it| it.members.nodes.contains(&own)).ok_or(NoOffer::Absent)?;
         let mut others = Vec::from_iter(state.members.nodes.iter().copied().filter(|node| *node != own));
         others.sort_by_key(|node| node.0 <= self.last.load(Ordering::Relaxed));
         let mut failure = NoOffer::Absent;
         for from in others {
-            let Some(sent) = context.groups.fetch_state(from, group).await else { continue };
+            let Some(sent) = context.services.transfers.fetch_state(from, group).await else { continue };
             let offer =
                 sent.ok().and_then(|sent| Some(Offer { from, head: postcard::from_bytes(&sent.head).ok()?, sent }));
             if let Some(offer) = offer.filter(|offer| offer.head.last >= needed) {

@@ -27,7 +27,7 @@ use tracing::Instrument;
 
 use super::replica::Replica;
 use super::served::Served;
-use crate::api::{Groups, LeaderRequest, OnFollower};
+use crate::api::{LeaderRequest, OnFollower, Services};
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, RequestId};
@@ -49,7 +49,7 @@ limits! {
 pub(super) struct Context {
     pub host: Host,
     pub config: NodeConfig,
-    pub groups: Groups,
+    pub services: Arc<Services>,
     /// The state of group 0.
     pub main: ApplyHandle,
     pub peers: PeerHandle,
@@ -79,8 +79,8 @@ impl Replicas {
 /// Starts the tasks for each group in the registry. Does nothing before the first split.
 pub(super) async fn run<R: AsyncRuntime>(context: Context, main: RaftHandle) {
     let (context, mut started) = (Arc::new(context), GroupId::MAIN);
-    let first_split = context.groups.registry_changed();
-    if context.groups.registry().is_unused() {
+    let first_split = context.services.groups.registry_changed();
+    if context.services.groups.registry().is_unused() {
         first_split.await;
     }
     main.share_heartbeats().await;
@@ -88,11 +88,11 @@ pub(super) async fn run<R: AsyncRuntime>(context: Context, main: RaftHandle) {
     context.host.spawn("splits", split::run(context.clone()).instrument(span(GroupId::MAIN)));
     loop {
         let pause = context.next_check();
-        while started < context.groups.registry().last_group {
+        while started < context.services.groups.registry().last_group {
             started.0 += 1;
             context.host.spawn("replica", replica::run::<R>(context.clone(), started).instrument(span(started)));
         }
-        context.groups.expire_streams();
+        context.services.transport.expire_streams();
         pause.await;
     }
 }
@@ -100,7 +100,7 @@ pub(super) async fn run<R: AsyncRuntime>(context: Context, main: RaftHandle) {
 impl Context {
     /// Completes at the first change of the registry after this call, or within [`CHECK_INTERVAL`].
     fn next_check(&self) -> impl Future<Output = ()> + Send {
-        let changed = self.groups.registry_changed();
+        let changed = self.services.groups.registry_changed();
         async {
             self.host.until(self.host.clock.now().next_multiple(CHECK_INTERVAL.get()), changed).await;
         }
@@ -121,7 +121,7 @@ impl Context {
     /// Changes the registry. Returns whether that is known to have worked.
     async fn change_registry(&self, request: LeaderRequest<GroupOp>) -> bool {
         let what = request.operation.to_string();
-        let why = match self.groups.main().write(request.map(|op| Write::from(Op::from(op)))).await {
+        let why = match self.services.main().write(request.map(|op| Write::from(Op::from(op)))).await {
             Ok(Applied { outcome: Outcome::GroupRefused(why), .. }) => why,
             Ok(_) => return true,
             Err(error) => error.to_string(),

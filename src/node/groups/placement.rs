@@ -20,12 +20,13 @@ limits! {
 }
 
 pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
-    let Context { host, groups, .. } = &*context;
+    let Context { host, services, .. } = &*context;
     for round in 0.. {
-        let next = || next_step(group, &groups.registry(), &groups.main().members().members, &raft.status(), round);
+        let next =
+            || next_step(group, &services.groups.registry(), &services.main().members().members, &raft.status(), round);
         let pause = context.next_check();
         // The registry of this node may be old.
-        let step = if next().is_some() && groups.catch_up().await.is_ok() { next() } else { None };
+        let step = if next().is_some() && services.main().catch_up().await.is_ok() { next() } else { None };
         let is_done = match step {
             Some(Step::Report(members)) => {
                 context.change_registry(context.request(GroupOp::Report { group, members })).await

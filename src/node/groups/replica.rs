@@ -51,7 +51,7 @@ struct Opened {
 
 impl Keeper {
     async fn run<R: AsyncRuntime>(&self) -> Result<(), StartError> {
-        let Context { host, groups, .. } = &*self.context;
+        let Context { host, services, .. } = &*self.context;
         let mut offer = None;
         loop {
             let record = ReplicaRecord::read(&*host.files, self.group).await?;
@@ -64,7 +64,7 @@ impl Keeper {
                     if record.is_some() {
                         record::remove_data(host, self.group).await?;
                     }
-                    let registry = groups.registry();
+                    let registry = services.groups.registry();
                     if !registry.has(self.group) && registry.phase(self.group).is_none() {
                         // The split was cancelled.
                         return Ok(());
@@ -101,16 +101,17 @@ impl Keeper {
 
     /// Waits until this node needs a replica, and creates it. `None` if that must be tried again.
     async fn create<R: AsyncRuntime>(&self, record: Option<ReplicaRecord>) -> Result<Option<Opened>, StartError> {
-        let (Context { groups, config, .. }, group) = (&*self.context, self.group);
+        let (Context { services, config, .. }, group) = (&*self.context, self.group);
         let removed = match record {
             Some(ReplicaRecord::Removed { vote, votes_from }) => Some((vote, votes_from)),
             _ => None,
         };
         loop {
-            let (pause, main, registry) = (self.context.next_check(), groups.main().members(), groups.registry());
+            let (pause, main, registry) =
+                (self.context.next_check(), services.main().members(), services.groups.registry());
             let state = registry.groups.get(&group);
             if main.caught_up && state.is_none() {
-                groups.set_knows_seen(group);
+                services.contacts.set_knows_seen(group);
             }
             // A node that catches up passes through registries that are long gone.
             if main.caught_up && !main.storage_full {
@@ -134,11 +135,12 @@ impl Keeper {
 
     /// Makes the group from this node's rows of group 0.
     async fn derive<R: AsyncRuntime>(&self) -> Result<Option<Opened>, StartError> {
-        let (Context { groups, config, main, .. }, group) = (&*self.context, self.group);
+        let (Context { services, config, main, .. }, group) = (&*self.context, self.group);
         tracing::info!("copying the rows of a new group");
         self.write(ReplicaRecord::Unmade).await?;
         let (scope, storage) = self.open::<R>().await?;
-        let prepared = |keeps_up| groups.set_readied(group, if keeps_up { Readied::Prepared } else { Readied::No });
+        let prepared =
+            |keeps_up| services.transfers.set_readied(group, if keeps_up { Readied::Prepared } else { Readied::No });
         match raft::derive_replica::<R>(&scope.host, main, &storage, config.storage.reserve_bytes, prepared).await {
             Ok(birth) => {
                 storage.wal.save_vote(self.first_vote::<R>(birth)).await?;
@@ -232,28 +234,29 @@ impl Keeper {
 
     /// Runs the replica until the group has moved away, or until another node offers the state that it lacks.
     async fn serve<R: AsyncRuntime>(&self, opened: Opened) -> Result<Option<Offer>, StartError> {
-        let (Context { host, groups, replicas, config, .. }, group) = (&*self.context, self.group);
+        let (Context { host, services, replicas, config, .. }, group) = (&*self.context, self.group);
         let replica = Arc::new(self.start::<R>(&opened).await?);
         replicas.lock().insert(group, replica.clone());
-        groups.add_replica(
+        services.add_replica(
             &replica.api,
             fetch::sender(&opened.scope.host, &opened.storage, config.storage.reserve_bytes),
         );
         let Opened { scope, storage: GroupStorage { wal, apply, .. }, votes_from, is_newborn } = opened;
         if wal.synced() >= Some(votes_from) {
-            groups.set_readied(group, Readied::Made);
+            services.transfers.set_readied(group, Readied::Made);
         }
         if is_newborn {
             self.elect_first_leader(&replica.raft).await;
         }
         let abstains = || wal.last() < Some(votes_from);
         let needs_state =
-            || abstains() && replica.raft.status().leader.is_none() && !groups.main().members().storage_full;
+            || abstains() && replica.raft.status().leader.is_none() && !services.main().members().storage_full;
         let mut waits_since = host.clock.now();
         let offer = loop {
             let pause = self.context.next_check();
             // The registry of this node may be old.
-            if self.has_left(&replica.raft) && groups.catch_up().await.is_ok() && self.has_left(&replica.raft) {
+            if self.has_left(&replica.raft) && services.main().catch_up().await.is_ok() && self.has_left(&replica.raft)
+            {
                 break None;
             }
             if !needs_state() {
@@ -267,7 +270,7 @@ impl Keeper {
             }
             pause.await;
         };
-        groups.remove_replica(group);
+        services.remove_replica(group);
         replica.api.end_watches();
         scope.mute();
         replica.raft.stop().await;
@@ -293,7 +296,7 @@ impl Keeper {
         let is_without = |state: &GroupState| {
             !state.involves(self.context.config.node) && raft.status().members_at <= Some(state.members.at)
         };
-        self.context.groups.registry().groups.get(&self.group).is_some_and(is_without)
+        self.context.services.groups.registry().groups.get(&self.group).is_some_and(is_without)
     }
 
     async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
@@ -308,8 +311,9 @@ impl Keeper {
 
     /// The groups take turns among the voters, so their first leaders are spread over the nodes.
     async fn elect_first_leader(&self, raft: &RaftHandle) {
-        let Context { host, groups, config, .. } = &*self.context;
-        let Some(voters) = groups.registry().groups.get(&self.group).map(|state| state.members.voters.clone()) else {
+        let Context { host, services, config, .. } = &*self.context;
+        let Some(voters) = services.groups.registry().groups.get(&self.group).map(|state| state.members.voters.clone())
+        else {
             return;
         };
         if voters.iter().cycle().nth(self.group.0 as usize) != Some(&config.node) {

@@ -22,9 +22,9 @@ limits! {
 }
 
 pub(super) async fn run(context: Arc<Context>) {
-    let (Context { host, groups, .. }, mut split_since, mut majority_since) = (&*context, None, None);
+    let (Context { host, services, .. }, mut split_since, mut majority_since) = (&*context, None, None);
     loop {
-        let (pause, status, registry) = (context.next_check(), groups.main().members(), groups.registry());
+        let (pause, status, registry) = (context.next_check(), services.main().members(), services.groups.registry());
         let (leads, main) = (status.role == RaftRole::Leader && status.caught_up, status.settled_members());
         if let Some(main) = main.clone().filter(|main| leads && *main != registry.main) {
             context.change_registry(context.request(GroupOp::Follow { main })).await;
@@ -51,7 +51,7 @@ pub(super) async fn run(context: Arc<Context>) {
             }
         };
         if let Some((voters, needed, op)) = step {
-            let answers = join_all(voters.iter().map(|voter| groups.readied(*voter, group))).await;
+            let answers = join_all(voters.iter().map(|voter| services.transport.readied(*voter, group))).await;
             let ready = answers.iter().filter(|answer| **answer >= Some(needed)).count();
             majority_since = (ready > voters.len() / 2).then(|| majority_since.unwrap_or(began));
             let first = *split_since.get_or_insert(began);

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::api::{ApiHandle, GroupView, Staleness};
+use crate::api::latest::ApiHandle;
+use crate::api::{GroupView, Staleness};
 use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId};
 use crate::config::{RaftConfig, format_duration};

@@ -1,6 +1,7 @@
 //! The state of the cluster as its members report it, and its alarms.
 
 mod clocks;
+pub(in crate::api) mod group_view;
 pub(in crate::api) mod health;
 pub(in crate::api) mod upgrade;
 
@@ -250,7 +251,7 @@ impl ApiHandle {
     /// The report of this node.
     pub fn report(&self) -> NodeReport {
         let mut report = self.report_of_group();
-        report.groups.extend(self.groups().replicas().iter().flat_map(|replica| replica.report_of_group().groups));
+        report.groups.extend(self.other_replicas().iter().flat_map(|replica| replica.report_of_group().groups));
         report
     }
 

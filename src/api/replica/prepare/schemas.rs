@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use super::sealing::Unsealed;
-use crate::api::ReadError;
+use crate::api::latest::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
 use crate::apply::model_view;
 use crate::base::LogId;

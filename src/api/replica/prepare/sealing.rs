@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use crate::api::WriteError;
+use crate::api::latest::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::api::{ReadError, WriteError};
 use crate::apply::model_view;
 use crate::base::limits::BODY_BYTES_MAX;
 use crate::host::{Host, StoreError, Work};
@@ -37,7 +38,7 @@ impl Vault {
         if !matches!(write.op, Op::Set { .. } | Op::Txn(_) | Op::Rollback { .. }) && write.op.review().is_none() {
             return Ok(write.clone());
         }
-        let keys = self.keys().await?;
+        let keys = self.current_keys().await?;
         if matches!(keys, Keys::Unused) && !is_asked {
             return Ok(write.clone());
         }
@@ -82,7 +83,7 @@ impl Vault {
 
     /// Whether a write is to a secret, and this node has not applied any keyring yet.
     pub(in crate::api) async fn lacks_keyring(&self, host: &Host, view: StateView, write: &Arc<Write>) -> bool {
-        matches!(self.keys().await, Ok(Keys::Unused))
+        matches!(self.current_keys().await, Ok(Keys::Unused))
             && super::schemas::read_for(host, view, write, exposed).await.is_ok_and(|it| !it.values.is_empty())
     }
 
@@ -125,7 +126,7 @@ impl Vault {
         actor: &str,
         (write, sent): (&Arc<Write>, &Write),
     ) -> Option<Arc<Write>> {
-        let Ok(Keys::Open(keys)) = self.keys().await else { return None };
+        let Ok(Keys::Open(keys)) = self.current_keys().await else { return None };
         let (vault, write, actor, sent) = (self.clone(), write.clone(), actor.to_owned(), sent.once.clone()?);
         let find = move || {
             let first = model_view(&view).receipt(&actor, &sent.key).ok()??.fingerprint;

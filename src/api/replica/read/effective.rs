@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::past::Moment;
-use crate::api::{ApiHandle, Difference, ReadAnswer, ReadError};
+use crate::api::latest::{ApiHandle, ReadError};
+use crate::api::{Difference, ReadAnswer};
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic};
 use crate::keys::{Lineage, ListPage, Selection, StateView};

@@ -8,9 +8,10 @@ use std::time::Duration;
 use super::ReadError;
 use super::cursor::Cursor;
 use super::past::Moment;
+use crate::api::WriteError;
 use crate::api::replica::actor::ApiHandle;
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic};
+use crate::base::{GroupId, Level, LogId, Monotonic};
 use crate::keys::StateView;
 use crate::raft::{Age, ReadIndexError};
 
@@ -139,6 +140,24 @@ impl ApiHandle {
             // The version may exist: keep waiting.
             Ok(_) | Err(_) => std::future::pending().await,
         }
+    }
+
+    /// Waits until this replica has applied everything that the group has committed.
+    pub async fn catch_up(&self) -> Result<(), WriteError> {
+        self.fresh(&Freshness { linearizable: true, ..Freshness::default() }).await.map_err(|_| WriteError::NoLeader)
+    }
+
+    /// The format level of the cluster, by the state of this replica.
+    pub fn level(&self) -> Level {
+        self.shared.backend.state.view().level()
+    }
+
+    /// Whether the group has reached a format level, even if this replica lags.
+    pub async fn has_level(&self, level: Level) -> Result<bool, ReadError> {
+        if self.view()?.level() < level {
+            Box::pin(self.fresh(&Freshness { linearizable: true, ..Freshness::default() })).await?;
+        }
+        Ok(self.view()?.level() >= level)
     }
 }
 

@@ -157,7 +157,8 @@ impl ApiHandle {
         let group = view.registry().routes.group_of(&unread.namespace);
         // The rows may be gone from group 0 by now. The new group has the same history.
         if group != view.group() && view.registry().is_born(group) {
-            view = self.groups().local(group).ok_or(ReadError::GroupUnavailable(group))?.view()?;
+            let replica = self.siblings().and_then(|siblings| siblings.local(group));
+            view = replica.ok_or(ReadError::GroupUnavailable(group))?.view()?;
         }
         let (view, _) = kept(view, unread.at.expect("a part with entries has a revision"))?;
         self.look(&view, move |view| unread.read_part(view).map(&shape)).await

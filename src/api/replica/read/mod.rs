@@ -9,11 +9,8 @@ pub(in crate::api) mod watch;
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use self::cursor::{Cursor, Position, Query};
 use super::actor::ApiHandle;
-use crate::api::Wanted;
 use crate::audit::{AuditError, AuditRecord, Verification};
 use crate::base::{GroupId, Level, LogId, WallTime};
 use crate::host::{StoreError, Work};
@@ -36,18 +33,6 @@ pub struct PageRequest<'a> {
     pub cursor: Option<&'a str>,
 }
 
-/// A page of namespaces.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NamespacesAnswer {
-    pub namespaces: Vec<NamespaceState>,
-    /// See [`ListAnswer`](crate::api::ListAnswer).
-    pub revision: Option<LogId>,
-    /// See [`ListAnswer`](crate::api::ListAnswer).
-    pub changed: Option<LogId>,
-    /// Present if there are more namespaces.
-    pub next_cursor: Option<String>,
-}
-
 /// A page of audit events, newest first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuditAnswer {
@@ -56,8 +41,8 @@ pub struct AuditAnswer {
     pub next_cursor: Option<String>,
 }
 
-/// The reason why a read failed. It is sent between nodes, so the order of variants is fixed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+/// The reason why a read failed. Nodes send it in its released form (`released/encoding/read_error.rs`).
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
     /// The node has not caught up since it started. Its state may be older than the state that it served before.
     #[error("the node has not caught up since it started")]
@@ -116,20 +101,14 @@ pub enum ReadError {
     /// The read needs another node, which may have an older version.
     #[error("the upgrade of the cluster is not finished")]
     UpgradeInProgress,
+    /// The read needs the value that an entry got at a revision, and that value was erased.
+    #[error("the value that {namespace}/-/{key} got at {revision} was erased")]
+    Erased { namespace: Namespace, key: Key, revision: LogId },
 }
 
-/// [`ReadError`] is released and cannot grow. No other failure begins with this.
-const ERASED: &str = "erased ";
-
 impl ReadError {
-    /// A read needs the value that an entry got at a revision, and it was erased.
-    pub(crate) fn erased(Entry { namespace, key, .. }: &Entry, at: LogId) -> ReadError {
-        ReadError::Failed(format!("{ERASED}{at} {namespace}/-/{key}"))
-    }
-
-    /// The revision and the name of [`ReadError::erased`].
-    pub(crate) fn as_erased(&self) -> Option<(&str, &str)> {
-        if let ReadError::Failed(text) = self { text.strip_prefix(ERASED)?.split_once(' ') } else { None }
+    pub(crate) fn erased(entry: &Entry, revision: LogId) -> ReadError {
+        ReadError::Erased { namespace: entry.namespace.clone(), key: entry.key.clone(), revision }
     }
 }
 
@@ -176,21 +155,6 @@ impl ApiHandle {
         let view = self.view()?;
         let value = self.look(&view, move |view| Ok(view.quotas(&grants)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
-    }
-
-    /// An eventual read of [`Groups::namespaces`](crate::api::Groups::namespaces), converted by `shape`.
-    pub async fn namespaces<T: Send + 'static>(
-        &self,
-        prefix: &str,
-        grants: Arc<Grants>,
-        page: PageRequest<'_>,
-        shape: impl Fn(NamespacesAnswer) -> T + Send + 'static,
-    ) -> Result<ReadAnswer<T>, ReadError> {
-        let groups = self.groups();
-        let (revisions, namespaces, next_cursor) = groups.namespaces(prefix, grants, page, &Wanted::default()).await?;
-        let ReadAnswer { applied, value: changed } = groups.namespaces_changed(&revisions).await?;
-        let revision = revisions.get(GroupId::MAIN);
-        Ok(ReadAnswer { applied, value: shape(NamespacesAnswer { namespaces, revision, changed, next_cursor }) })
     }
 
     /// A page of the audit events of one namespace, or of all namespaces that `grants` allow to read. Events never

@@ -33,9 +33,8 @@ impl ApiHandle {
         self.readable()
     }
 
-    /// Ends all watches on this node, permanently.
+    /// Ends all watches of this replica, permanently.
     pub fn end_watches(&self) {
-        self.groups().end_watches();
         self.shared.watches.end();
     }
 }
@@ -78,8 +77,8 @@ impl Source for Changes {
     }
 
     fn fetch(&self, after: LogIndex, filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
-        let api = self.1.upgrade();
-        Box::pin(async move { api.ok_or(Ended::Stopped)?.groups().changes_before_splits(after, filter).await })
+        let siblings = self.1.upgrade().and_then(|api| api.siblings());
+        Box::pin(async move { siblings.ok_or(Ended::Stopped)?.changes_before_splits(after, filter).await })
     }
 }
 

@@ -268,7 +268,7 @@ fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyr
     let (world, master) = (World::new(), MasterKey::new([1; 32]));
     let (main, node) = (world.node(1), world.replica(1, GroupId(1), 100));
     let apply = |to: &FakeNode, write: Write| to.state.apply(write, set().actor, set().request_id).revision;
-    let vault = node.api.shared.vault.get_or_init(|| main.api.groups().vault().clone());
+    let vault = node.api.shared.vault.get_or_init(|| main.api.vault().clone());
     vault.set_master_keys(MasterKeys::parse(&master.line()).expect("a key"));
     let (keys, mut sealed) = (vault.with_rng(DataKeys::new), set_with_key().operation);
     vault.seal_write(&keys, &mut sealed, |_| true).expect("it is small");

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Reader, Refusal};
-use crate::api::groups::violations::texts_of;
+use crate::api::latest::Feed;
 use crate::api::{
-    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Feed, Filter, Found, Match, Moment,
+    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Filter, Found, Match, Moment,
     PageRequest, ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
@@ -41,7 +41,9 @@ impl Reader<'_> {
     ) -> Result<ReadAnswer<Option<Entry>>, Refusal> {
         self.require(namespace)?;
         let found = match (self.replica, at) {
-            (None, _) => Box::pin(self.groups.entry((namespace, key), (at, is_effective), &self.wanted)).await,
+            (None, _) => {
+                Box::pin(self.services.entries.entry((namespace, key), (at, is_effective), &self.wanted)).await
+            }
             (Some(replica), _) if is_effective => replica.read_effective(namespace, key, at).await,
             (Some(replica), None) => replica.read(namespace, key).await,
             (Some(replica), Some(at)) => replica.read_at(namespace, key, at).await,
@@ -51,7 +53,7 @@ impl Reader<'_> {
 
     /// An entry as this node has it, however old. `None` also if that takes another node, or fails.
     pub async fn entry_at_hand(&self, namespace: &Namespace, key: &Key) -> Option<Entry> {
-        let replica = self.groups.local(self.groups.group_of(namespace))?;
+        let replica = self.services.groups.local(self.services.groups.group_of(namespace))?;
         let reader = self.clone().routed_to(Some(&replica));
         reader.entry(namespace, key, ReadOptions::default()).await.ok()?.value
     }
@@ -59,19 +61,19 @@ impl Reader<'_> {
     /// A page of the own or effective entries of a namespace.
     pub async fn entries(&self, query: &EntryQuery) -> Result<EntryPage, Refusal> {
         self.require(&query.namespace)?;
-        self.confirmed(self.groups.entries(query, &self.wanted).await)
+        self.confirmed(self.services.entries.entries(query, &self.wanted).await)
     }
 
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
     pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, Refusal> {
         self.require(namespace)?;
-        self.confirmed(self.groups.lineage(namespace, at).await)
+        self.confirmed(self.services.entries.lineage(namespace, at).await)
     }
 
     /// The effective entries of many namespaces, with their index.
     pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail) -> Result<Tree, Refusal> {
         self.require_scope(scope)?;
-        self.confirmed(self.groups.tree(scope, detail, &self.wanted).await)
+        self.confirmed(self.services.trees.tree(scope, detail, &self.wanted).await)
     }
 
     /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if
@@ -85,7 +87,7 @@ impl Reader<'_> {
     ) -> Result<Arc<Tree>, Refusal> {
         self.require_scope(scope)?;
         let may_go_on = || !is_stalled() && self.may_go_on().is_ok();
-        let tree = self.groups.tree_after(seen, scope, (deadline, self.wanted.linearizable), &may_go_on).await;
+        let tree = self.services.trees.tree_after(seen, scope, (deadline, self.wanted.linearizable), &may_go_on).await;
         self.confirm()?;
         Ok(tree?)
     }
@@ -114,7 +116,7 @@ impl Reader<'_> {
             self.disclosed.mark();
         }
         let filter = Filter { grants: Some(self.grants().clone()), ..filter };
-        self.confirmed(self.groups.feed(from, (filter, is_effective), self.audience(), &self.wanted).await)
+        self.confirmed(self.services.feeds.feed(from, (filter, is_effective), self.audience(), &self.wanted).await)
     }
 
     /// A page of the differences between two namespaces, each at a moment or now.
@@ -125,7 +127,7 @@ impl Reader<'_> {
         page: PageRequest<'_>,
     ) -> Result<DiffAnswer, Refusal> {
         sides.iter().try_for_each(|(namespace, _)| self.require(namespace))?;
-        self.confirmed(self.groups.compare(sides, is_effective, page, &self.wanted).await)
+        self.confirmed(self.services.comparisons.compare(sides, is_effective, page, &self.wanted).await)
     }
 
     /// The revisions that were read, a page of the entries with this text, and the next cursor.
@@ -134,7 +136,7 @@ impl Reader<'_> {
         text: &str,
         page: PageRequest<'_>,
     ) -> Result<(VersionVector, Vec<Match>, Option<String>), Refusal> {
-        self.confirmed(self.groups.search_entries(text, self.grants().clone(), page, &self.wanted).await)
+        self.confirmed(self.services.search.search_entries(text, self.grants().clone(), page, &self.wanted).await)
     }
 
     /// The revisions that all pages show, a page of the namespaces that begin with `prefix`, and the next cursor.
@@ -143,14 +145,14 @@ impl Reader<'_> {
         prefix: &str,
         page: PageRequest<'_>,
     ) -> Result<(VersionVector, Vec<wire::Namespace>, Option<String>), Refusal> {
-        let found = self.groups.namespaces(prefix, self.grants().clone(), page, &self.wanted).await;
+        let found = self.services.lists.namespaces(prefix, self.grants().clone(), page, &self.wanted).await;
         self.confirmed(
             found.map(|(revisions, page, next)| (revisions, page.into_iter().map(Into::into).collect(), next)),
         )
     }
 
     pub async fn quotas(&self) -> Result<(VersionVector, Vec<QuotaState>), Refusal> {
-        self.confirmed(self.groups.quotas(self.grants().clone(), &self.wanted).await)
+        self.confirmed(self.services.lists.quotas(self.grants().clone(), &self.wanted).await)
     }
 
     /// A page of the audit log, and after a split the log time up to which it is complete.
@@ -161,13 +163,18 @@ impl Reader<'_> {
         page: PageRequest<'_>,
     ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
         namespace.iter().try_for_each(|namespace| self.require(namespace))?;
-        self.confirmed(self.groups.matching_events(namespace, self.grants().clone(), filter, page, &self.wanted).await)
+        self.confirmed(
+            self.services
+                .audit_search
+                .matching_events(namespace, self.grants().clone(), filter, page, &self.wanted)
+                .await,
+        )
     }
 
     /// A page with the resource of this name, or an empty one.
     pub async fn resource<R: Resource>(&self, name: &str) -> Result<(VersionVector, ResourcePage), Refusal> {
         let query = ResourceQuery::one::<R>(self.grants().clone(), name);
-        self.confirmed(self.groups.resources(&query, &self.wanted).await)
+        self.confirmed(self.services.resources.resources(&query, &self.wanted).await)
     }
 
     /// A page of the resources after a name.
@@ -178,19 +185,20 @@ impl Reader<'_> {
         limit: usize,
     ) -> Result<(VersionVector, ResourcePage), Refusal> {
         let query = ResourceQuery { namespace, state, after, ..ResourceQuery::all::<R>(self.grants().clone(), limit) };
-        self.confirmed(self.groups.resources(&query, &self.wanted).await)
+        self.confirmed(self.services.resources.resources(&query, &self.wanted).await)
     }
 
     /// The current values below a prefix that these schemas refuse, stored or inherited, and whether there may be more.
     pub async fn violations(&self, prefix: &Namespace, schemas: SchemaSet) -> Result<(Vec<Violation>, bool), Refusal> {
         self.require(prefix)?;
-        let schemas = &texts_of(schemas);
+        let schemas = &schemas;
         let read = async {
-            let (mut found, has_more) = self.groups.violations(prefix, schemas).await?;
-            if has_more || schemas.is_empty() {
+            let (mut found, has_more) = self.services.violations.violations(prefix, schemas).await?;
+            if has_more || schemas.texts.is_empty() {
                 return Ok((found, has_more));
             }
-            let (inherited, has_more) = self.groups.inherited_violations((prefix, schemas), self.rights()).await?;
+            let (inherited, has_more) =
+                self.services.violations.inherited_violations((prefix, schemas), self.rights()).await?;
             found.extend(inherited);
             Ok((found, has_more))
         };
@@ -205,7 +213,7 @@ impl Reader<'_> {
     ) -> Result<(Vec<Violation>, bool), Refusal> {
         let (mut found, mut has_more) = self.violations(prefix, SchemaSet::of(policy)).await?;
         if let Some(keys) = policy.annexed::<PolicyAnnex>().1.required {
-            has_more |= self.confirmed(self.groups.add_lacking(prefix, &keys, &mut found).await)?;
+            has_more |= self.confirmed(self.services.violations.add_lacking(prefix, &keys, &mut found).await)?;
         }
         Ok((found, has_more))
     }
@@ -216,7 +224,7 @@ impl Reader<'_> {
         for prefix in BTreeSet::from_iter(namespaces.iter().flat_map(Namespace::with_parents)) {
             let query = ResourceQuery::one::<Policy>(all.clone(), prefix.as_str());
             if let Some(Found::Record(policy)) =
-                self.confirmed(self.groups.resources(&query, &self.wanted).await)?.1.found.pop()
+                self.confirmed(self.services.resources.resources(&query, &self.wanted).await)?.1.found.pop()
             {
                 own.insert(prefix, policy.body::<Policy>().approvals);
             }
@@ -232,13 +240,13 @@ impl Reader<'_> {
         parents: &[Namespace],
     ) -> Result<Vec<Violation>, Refusal> {
         self.require(namespace)?;
-        self.confirmed(self.groups.violations_of_parents((namespace, parents), self.rights()).await)
+        self.confirmed(self.services.violations.violations_of_parents((namespace, parents), self.rights()).await)
     }
 
     /// A backup has the secrets of hooks, and the key of cursors.
     pub async fn backup(&self) -> Result<Backup, Refusal> {
         self.require_role(Role::Admin, None)?;
         self.disclosed.mark();
-        self.confirmed(self.groups.main.backup(&self.wanted).await)
+        self.confirmed(self.services.backups.backup(&self.wanted).await)
     }
 }

@@ -1,14 +1,15 @@
 //! The poll of an instance, and the lists of instances. `api/rollouts/` does the work.
 
 use super::{Reader, Refusal};
+use crate::api::Wanted;
+use crate::api::latest::{Disclosure, ReadError};
 use crate::api::rollouts::{InstanceKey, InstancePage, Poll, PollError, Polled, Recipient, Report, Rollouts};
-use crate::api::{Disclosure, ReadError, Wanted};
 use crate::base::{GroupId, LogId};
 use crate::model::{Grants, Namespace};
 
 impl Reader<'_> {
-    fn rollouts(&self) -> Rollouts {
-        Rollouts::new(self.groups)
+    fn rollouts(&self) -> &Rollouts {
+        &self.services.rollouts
     }
 
     /// Keeps the report of a poll.
@@ -39,10 +40,10 @@ impl Reader<'_> {
 
     /// The group of a namespace, once group 0 is as new as a read of that group needs it.
     async fn find_group(&self, namespace: &Namespace) -> Result<GroupId, ReadError> {
-        self.groups.learn(&self.wanted.versions, self.wanted.timeout).await?;
-        let group = self.groups.group_of(namespace);
+        self.services.groups.learn(&self.wanted.versions, self.wanted.timeout).await?;
+        let group = self.services.groups.group_of(namespace);
         if group != GroupId::MAIN {
-            self.groups.main.fresh(&self.of_main(group)).await?;
+            self.services.main().fresh(&self.of_main(group)).await?;
         }
         Ok(group)
     }

@@ -20,17 +20,19 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub(crate) use self::anywhere::{ReadOptions, ResourceFilter};
 use super::caller::{Caller, Credentials, Ended, Proof};
-use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Groups, Hidden, Keys, ReadError, Tree, Wanted};
+use crate::api::latest::{ApiHandle, Disclosure, Hidden, ReadError};
+use crate::api::{Audience, Freshness, Keys, Services, Tree, Wanted};
 use crate::base::GroupId;
 use crate::model::{Entry, Grants, Key, Missing, Namespace, Role};
 use crate::wire;
 
+pub(crate) use self::anywhere::{ReadOptions, ResourceFilter};
+
 /// See the module. It borrows all that it needs, so making one costs nothing.
 #[derive(Clone)]
 pub(crate) struct Reader<'a> {
-    groups: &'a Groups,
+    services: &'a Services,
     client: Client<'a>,
     wanted: Cow<'a, Wanted>,
     /// False if the client wants secrets without their values, which needs no right.
@@ -81,8 +83,8 @@ impl From<ReadError> for Refusal {
 
 impl<'a> Reader<'a> {
     /// A reader of whatever state it finds, which reveals the secrets that the client may see.
-    pub fn new(groups: &'a Groups, client: Client<'a>, disclosed: &'a Disclosed) -> Reader<'a> {
-        Reader { groups, client, wanted: Cow::Owned(Wanted::default()), reveal: true, disclosed, replica: None }
+    pub fn new(services: &'a Services, client: Client<'a>, disclosed: &'a Disclosed) -> Reader<'a> {
+        Reader { services, client, wanted: Cow::Owned(Wanted::default()), reveal: true, disclosed, replica: None }
     }
 
     /// With the consistency that a request names, and whether it wants the values of secrets.
@@ -98,16 +100,16 @@ impl<'a> Reader<'a> {
     /// A reader whose reads include all acknowledged writes.
     pub async fn linearizable(&self) -> Result<Reader<'a>, Refusal> {
         let newest = self.wanting(Wanted { linearizable: true, ..self.wanted.only_timeout() });
-        if self.groups.splits() > 0 && newest.needs_newest_keys() {
+        if self.services.groups.splits() > 0 && newest.needs_newest_keys() {
             let freshness = Freshness { linearizable: true, timeout: self.wanted.timeout, ..Freshness::default() };
-            Box::pin(self.groups.main.fresh(&freshness)).await?;
+            Box::pin(self.services.main().fresh(&freshness)).await?;
         }
         Ok(newest)
     }
 
     /// A reader that shows nothing older than this tree.
     pub fn not_before(&self, tree: &Tree) -> Reader<'a> {
-        self.wanting(self.groups.not_before(tree))
+        self.wanting(self.services.trees.not_before(tree))
     }
 
     fn wanting(&self, wanted: Wanted) -> Reader<'a> {
@@ -180,7 +182,7 @@ impl<'a> Reader<'a> {
 
     /// Fails if a watch must send nothing more: this node can no longer serve it, or the credential has ended.
     pub fn may_go_on(&self) -> Result<(), Refusal> {
-        self.groups.main.may_watch()?;
+        self.services.main().may_watch()?;
         self.confirm()
     }
 
@@ -198,7 +200,7 @@ impl<'a> Reader<'a> {
     /// What another node must know to read for the client.
     pub async fn relayed_audience(&self) -> Result<Audience, Refusal> {
         let mut audience = self.audience();
-        if let Keys::Locked(master_key) = self.groups.vault().keys().await? {
+        if let Keys::Locked(master_key) = self.services.main().vault().current_keys().await? {
             audience.locked = Some(master_key);
         }
         Ok(audience)
@@ -214,7 +216,7 @@ impl<'a> Reader<'a> {
         if !entry.content.is_sealed {
             return Ok(None);
         }
-        let disclosure = Box::pin(self.groups.disclosure_of(&self.audience(), entry)).await?;
+        let disclosure = Box::pin(self.services.disclosures.disclosure_of(&self.audience(), entry)).await?;
         let plain = disclosure.plain(entry).map_err(|why| Refusal::Hidden(entry.key.clone(), why))?;
         Ok(plain.inspect(|_| self.disclosed.mark()))
     }
@@ -226,7 +228,7 @@ impl<'a> Reader<'a> {
     }
 
     async fn marked_disclosure(&self) -> Result<Disclosure, ReadError> {
-        let disclosure = self.groups.disclosure(self.audience()).await?;
+        let disclosure = self.services.disclosures.disclosure(self.audience()).await?;
         if disclosure.rights().is_some() {
             self.disclosed.mark();
         }

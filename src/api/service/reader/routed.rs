@@ -2,9 +2,11 @@
 //! it has read to a function, which runs on another thread if the read does.
 
 use super::{ReadOptions, Reader, Refusal};
+use crate::api::groups::references::resolve_at;
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::{
-    ApiHandle, BrokenReference, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer,
-    ReadError, Resolved, Selection, UnreadEntries,
+    BrokenReference, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer, Resolved,
+    Selection, UnreadEntries,
 };
 use crate::base::LogId;
 use crate::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
@@ -78,7 +80,7 @@ impl Reader<'_> {
         entries: Vec<Entry>,
     ) -> Result<Result<Resolved, BrokenReference>, Refusal> {
         self.require(namespace)?;
-        self.confirmed(self.replica().resolve((namespace.clone(), at), entries, self.disclosure().await?).await)
+        self.confirmed(resolve_at(self.replica(), (namespace.clone(), at), entries, self.disclosure().await?).await)
     }
 
     pub fn parts(&self) -> Parts {

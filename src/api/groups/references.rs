@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::disclosure::{Disclosure, Hidden};
+use crate::api::Moment;
+use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective::lineage;
-use crate::api::{ApiHandle, Moment, ReadError};
 use crate::base::LogId;
 use crate::host::Work;
 use crate::model::references::{Referent, Resolver, Unresolved, has_references};
@@ -29,25 +30,6 @@ impl BrokenReference {
     pub fn text(&self) -> String {
         let why = self.1.as_deref().unwrap_or("the references of this read make more than 32 MiB. Select fewer keys");
         format!("cannot resolve {}: {why}", self.0)
-    }
-}
-
-impl ApiHandle {
-    pub(in crate::api) async fn resolve(
-        &self,
-        (namespace, at): (Namespace, Option<Moment>),
-        entries: Vec<Entry>,
-        disclosure: Disclosure,
-    ) -> Result<Result<Resolved, BrokenReference>, ReadError> {
-        if !entries.iter().any(may_refer) {
-            return Ok(Ok(Resolved { entries, ..Resolved::default() }));
-        }
-        let (view, at) = self.view_at(at, self.read_deadline()).await?;
-        let work = move || {
-            let lineage = lineage(&view, &namespace, at.map(|at: LogId| at.index))?;
-            resolve(&|key| Ok(view.effective_entry(&lineage, key)?), entries, &disclosure)
-        };
-        self.groups().host().offload(Work::Read, work).await
     }
 }
 
@@ -112,4 +94,21 @@ pub(in crate::api) fn resolve(
         entries.push(entry);
     }
     Ok(Ok(Resolved { entries, withheld, sources }))
+}
+
+pub(in crate::api) async fn resolve_at(
+    replica: &ApiHandle,
+    (namespace, at): (Namespace, Option<Moment>),
+    entries: Vec<Entry>,
+    disclosure: Disclosure,
+) -> Result<Result<Resolved, BrokenReference>, ReadError> {
+    if !entries.iter().any(may_refer) {
+        return Ok(Ok(Resolved { entries, ..Resolved::default() }));
+    }
+    let (view, at) = replica.view_at(at, replica.read_deadline()).await?;
+    let work = move || {
+        let lineage = lineage(&view, &namespace, at.map(|at: LogId| at.index))?;
+        resolve(&|key| Ok(view.effective_entry(&lineage, key)?), entries, &disclosure)
+    };
+    replica.shared.host.offload(Work::Read, work).await
 }

@@ -5,8 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde::{Deserialize, Serialize};
 
+use super::locator::Locator;
+use crate::api::Difference;
+use crate::api::latest::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::api::{Difference, Groups, ReadError, Reader};
 use crate::model::{Entry, Grants, Namespace, Role};
 use crate::secrets::Unopened;
 use crate::wire;
@@ -51,13 +53,12 @@ pub enum Hidden {
     Forbidden(Namespace),
     /// The node lacks the master key with this id.
     Locked(String),
+    /// Its master key was given up with `confman secrets reset`.
+    Lost,
     Failed(ReadError),
 }
 
 impl Hidden {
-    /// In [`Hidden::Locked`], stands for a master key that was given up with `confman secrets reset`.
-    pub(crate) const LOST: &'static str = "lost";
-
     /// `None` for a secret that a list leaves out.
     pub fn withheld<T>(shown: Result<T, Hidden>) -> Result<Option<T>, ReadError> {
         match shown {
@@ -67,24 +68,33 @@ impl Hidden {
     }
 }
 
-impl Groups {
+/// Makes the [`Disclosure`] of a reader.
+pub(crate) struct Disclosures {
+    groups: Arc<Locator>,
+}
+
+impl Disclosures {
+    pub(in crate::api) fn new(groups: &Arc<Locator>) -> Arc<Disclosures> {
+        Arc::new(Disclosures { groups: groups.clone() })
+    }
+
     pub async fn disclosure(&self, audience: Audience) -> Result<Disclosure, ReadError> {
-        let vault = self.vault().clone();
+        let vault = self.groups.main().vault().clone();
         let may_see = audience.reveal && audience.rights.allow_somewhere(Role::Secrets);
         let keys = match audience.locked.clone() {
             Some(master_key) => Keys::Locked(master_key),
-            None if may_see => vault.keys().await?,
+            None if may_see => vault.current_keys().await?,
             None => Keys::Unused,
         };
         Ok(Disclosure { audience, vault, keys })
     }
 
-    /// Like [`Groups::disclosure`], for a secret that was read. In another group, it can be newer than the keyring here.
+    /// Like [`Disclosures::disclosure`], for a secret that was read. In another group, it can be newer than the keyring here.
     pub async fn disclosure_of(&self, audience: &Audience, secret: &Entry) -> Result<Disclosure, ReadError> {
         let disclosure = self.disclosure(audience.clone()).await?;
         let is_wanted = audience.reveal && audience.rights.allow(Role::Secrets, &secret.namespace);
         if is_wanted && !disclosure.keys.know(&secret.content) {
-            self.catch_up().await.map_err(|_| ReadError::NoLeader)?;
+            self.groups.main().catch_up().await.map_err(|_| ReadError::NoLeader)?;
             return self.disclosure(audience.clone()).await;
         }
         Ok(disclosure)
@@ -93,10 +103,10 @@ impl Groups {
 
 impl Keys {
     /// The plain text of a secret, whoever asks.
-    pub fn open(&self, Entry { namespace, key, content, .. }: &Entry) -> Result<String, Hidden> {
+    pub(crate) fn decrypt(&self, Entry { namespace, key, content, .. }: &Entry) -> Result<String, Hidden> {
         match self {
             Keys::Open(_) if let Some(plain) = content.unveiled() => Ok(plain.to_owned()),
-            Keys::Open(keys) if keys.has_lost(&content.value) => Err(Hidden::Locked(Hidden::LOST.to_owned())),
+            Keys::Open(keys) if keys.has_lost(&content.value) => Err(Hidden::Lost),
             Keys::Open(keys) => keys.open((namespace, key), &content.value).map_err(|why| match why {
                 Unopened::NewerKey => Hidden::Failed(ReadError::Overloaded),
                 Unopened::Damaged => {
@@ -127,7 +137,7 @@ impl Disclosure {
             return Err(Hidden::Forbidden(entry.namespace.clone()));
         }
         let newer = (!self.keys.know(&entry.content)).then(|| self.vault.keys_in_memory()).flatten();
-        let plain = newer.as_ref().unwrap_or(&self.keys).open(entry)?;
+        let plain = newer.as_ref().unwrap_or(&self.keys).decrypt(entry)?;
         self.vault.log_read(&self.audience.principal, entry);
         self.audience.has_seen.store(true, Ordering::Relaxed);
         Ok(Some(plain))
@@ -136,7 +146,7 @@ impl Disclosure {
     /// An entry as a client sees it in the namespace `heir`.
     pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
         let plain = self.plain(&entry)?;
-        Ok(Reader::masked(entry, heir).revealed(plain))
+        Ok(wire::Entry::from(entry).inherited_by(heir.as_str()).revealed(plain))
     }
 
     /// Both entries of a difference, each in its namespace. `None` if only their encrypted forms differ.

@@ -5,10 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 
-use super::replica::GroupRequest;
-use super::{Found, Groups, ResourceQuery, Wanted};
-use crate::api::{Keys, LeaderRequest, OnFollower, ReadError, SubmitError, Vault, WriteError};
+use crate::api::groups::locator::Locator;
+use crate::api::groups::resources::Resources;
+use crate::api::groups::rpc::{NodeRpc, NodeRpcKind};
+use crate::api::groups::transport::Transport;
+use crate::api::groups::write::Writes;
+use crate::api::latest::ReadError;
+use crate::api::{Found, Keys, LeaderRequest, OnFollower, ResourceQuery, SubmitError, Wanted, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId, RequestId};
 use crate::model::{Denial, Grants, Key, Keyring, Namespace, ResourceOp, Role, Write};
@@ -28,16 +33,36 @@ pub struct KeyStatus {
     pub members: BTreeMap<NodeId, Option<Vec<String>>>,
 }
 
-impl Groups {
-    pub fn vault(&self) -> &Arc<Vault> {
-        self.main.shared.vault.get().expect("the API actor of group 0 starts with a vault")
+/// Keeps the keyring, and encrypts relayed responses with it.
+pub(crate) struct Secrets {
+    groups: Arc<Locator>,
+    transport: Arc<Transport>,
+    resources: Arc<Resources>,
+    writes: Arc<Writes>,
+}
+
+impl Secrets {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        transport: &Arc<Transport>,
+        resources: &Arc<Resources>,
+        writes: &Arc<Writes>,
+    ) -> Arc<Secrets> {
+        Arc::new(Secrets {
+            groups: groups.clone(),
+            transport: transport.clone(),
+            resources: resources.clone(),
+            writes: writes.clone(),
+        })
     }
 
     /// The keys for a new secret. The first one creates the keyring.
     pub(in crate::api) async fn data_keys(&self, request_id: &RequestId) -> Result<Arc<DataKeys>, SubmitError> {
-        let (vault, keys) = (self.vault(), async || self.vault().keys().await.map_err(|_| WriteError::Overloaded));
+        let (vault, keys) = (self.groups.main().vault(), async || {
+            self.groups.main().vault().current_keys().await.map_err(|_| WriteError::Overloaded)
+        });
         if let Keys::Unused = keys().await? {
-            self.catch_up().await?;
+            self.groups.main().catch_up().await?;
         }
         if let Keys::Unused = keys().await? {
             let masters = vault.master_keys();
@@ -46,8 +71,10 @@ impl Groups {
             let operation = Write::from(ResourceOp::set(Keyring::NAME, None, &keyring));
             let (actor, request_id) = ("confman".to_owned(), request_id.clone());
             let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
+            self.writes.require_level(&request.operation).await?;
             // The write of the client was not executed.
-            self.write(request)
+            self.writes
+                .route(request)
                 .await
                 .map_err(|error| if error == WriteError::OutcomeUnknown { WriteError::NoLeader } else { error })?;
         }
@@ -56,9 +83,9 @@ impl Groups {
 
     /// The keyring with the newest master key of this node, and one more data key. The caller writes it.
     pub async fn rotated_keyring(&self) -> Result<Keyring, SubmitError> {
-        self.catch_up().await?;
-        let (vault, masters) = (self.vault(), self.vault().master_keys());
-        let old = match vault.keys().await.map_err(|_| WriteError::Overloaded)? {
+        self.groups.main().catch_up().await?;
+        let (vault, masters) = (self.groups.main().vault(), self.groups.main().vault().master_keys());
+        let old = match vault.current_keys().await.map_err(|_| WriteError::Overloaded)? {
             Keys::Unused => None,
             keys => Some(opened(keys)?),
         };
@@ -69,29 +96,33 @@ impl Groups {
 
     /// A keyring with the newest master key of this node, that has none of the data keys so far. The caller writes it.
     pub(crate) fn keyring_after_loss(&self, lost: &Keyring) -> Result<Keyring, SubmitError> {
-        let masters = self.vault().master_keys();
+        let masters = self.groups.main().vault().master_keys();
         let master = masters.newest().ok_or_else(no_master_key)?;
-        Ok(self.vault().with_rng(|rng| DataKeys::after_loss(lost, rng).wrap(master, rng)))
+        Ok(self.groups.main().vault().with_rng(|rng| DataKeys::after_loss(lost, rng).wrap(master, rng)))
     }
 
     /// Encrypts a response with secrets for its way to a gateway.
     pub async fn seal_response(&self, text: String) -> Result<String, ReadError> {
-        let (Keys::Open(keys), vault) = (self.vault().keys().await?, self.vault().clone()) else {
+        let (Keys::Open(keys), vault) =
+            (self.groups.main().vault().current_keys().await?, self.groups.main().vault().clone())
+        else {
             return Err(ReadError::Overloaded);
         };
         let (namespace, key) = response_name();
-        Ok(self.host().compute(text.len(), move || vault.seal(&keys, (&namespace, &key), &text)).await)
+        Ok(self.groups.host().compute(text.len(), move || vault.seal(&keys, (&namespace, &key), &text)).await)
     }
 
-    /// The opposite of [`Groups::seal_response`].
+    /// The opposite of [`Secrets::seal_response`].
     pub async fn open_response(&self, sealed: String) -> Result<String, ReadError> {
-        if !matches!(self.vault().keys().await?, Keys::Open(keys) if keys.has_key_of(&sealed)) {
-            self.catch_up().await.map_err(|_| ReadError::NoLeader)?;
+        if !matches!(self.groups.main().vault().current_keys().await?, Keys::Open(keys) if keys.has_key_of(&sealed)) {
+            self.groups.main().catch_up().await.map_err(|_| ReadError::NoLeader)?;
         }
-        let (Keys::Open(keys), (namespace, key)) = (self.vault().keys().await?, response_name()) else {
+        let (Keys::Open(keys), (namespace, key)) = (self.groups.main().vault().current_keys().await?, response_name())
+        else {
             return Err(ReadError::Overloaded);
         };
-        self.host()
+        self.groups
+            .host()
             .compute(sealed.len(), move || keys.open((&namespace, &key), &sealed).map_err(|_| ReadError::Overloaded))
             .await
     }
@@ -99,13 +130,14 @@ impl Groups {
     /// Asks all members. The cluster must have format level 3.
     pub async fn key_status(&self, wanted: &Wanted) -> Result<KeyStatus, ReadError> {
         let query = ResourceQuery::one::<Keyring>(Arc::new(Grants::everywhere(Role::Admin)), Keyring::NAME);
-        let found = self.resources(&query, wanted).await?.1.found.pop();
+        let found = self.resources.resources(&query, wanted).await?.1.found.pop();
         let keyring =
             found.and_then(|found| if let Found::Record(record) = found { Some(record.body()) } else { None });
         let ask = async |node| {
-            (node, self.call(node, GroupId::MAIN, GroupRequest::MasterKeys, STATUS_TIMEOUT.get()).await.ok())
+            (node, self.transport.call(node, GroupId::MAIN, ListMasterKeys, STATUS_TIMEOUT.get()).await.ok())
         };
-        let members = join_all(Vec::from_iter(self.main.members().members.keys().copied()).into_iter().map(ask)).await;
+        let members =
+            join_all(Vec::from_iter(self.groups.main().members().members.keys().copied()).into_iter().map(ask)).await;
         Ok(KeyStatus { keyring, members: members.into_iter().collect() })
     }
 }
@@ -126,4 +158,13 @@ fn no_master_key() -> SubmitError {
     let why = "this node has no master key. Create one with `confman secrets new-key`, and name its file in \
                secrets.keyFile on all nodes";
     SubmitError::Denied(Denial::Secret(why.to_owned()))
+}
+
+/// Requests the ids of the master keys of a node.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct ListMasterKeys;
+
+impl NodeRpc for ListMasterKeys {
+    const KIND: NodeRpcKind = NodeRpcKind::MasterKeys;
+    type Response = Vec<String>;
 }

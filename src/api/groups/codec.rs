@@ -1,0 +1,3 @@
+//! The released encodings that requests between nodes still have.
+
+pub(super) use crate::released::encoding::schema_set;

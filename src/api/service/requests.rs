@@ -1,0 +1,183 @@
+//! Decodes the requests of other nodes, and passes each to its feature. The types of their responses are declared with
+//! [`Rpc`] and [`NodeRpc`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::hooks::{EffectiveHookLag, HookLag};
+use super::search::SearchQuery;
+use super::secrets::ListMasterKeys;
+use super::services::Services;
+use crate::api::groups::audit::{AuditQuery, AuditValues, VerifyChain};
+use crate::api::groups::backup::{Section, SectionAt};
+use crate::api::groups::changes::{AwaitIndex, ChangesAfter};
+use crate::api::groups::gateway::{Head, LastChange, RemoteWrite};
+use crate::api::groups::inherited::{AncestorsEver, InheritedBy};
+use crate::api::groups::lists::{NamespaceQuery, QuotaQuery};
+use crate::api::groups::read::LineageQuery;
+use crate::api::groups::relay::Relay;
+use crate::api::groups::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
+use crate::api::groups::state::GetState;
+use crate::api::groups::streams::{DiscardStream, KeepStream, NextPiece};
+use crate::api::groups::transport::{GetReadied, Loopback};
+use crate::api::groups::tree::BranchQuery;
+use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
+use crate::api::replica::read::effective::InheritedQuery;
+use crate::api::replica::write::forward;
+use crate::api::rollouts::ReportQuery;
+use crate::api::rollouts::requests::{FindAffected, GetOffer, GetPosition, GetRollout};
+use crate::api::{EntryQuery, ResourceQuery, Written};
+use crate::base::GroupId;
+use crate::host::BoxFuture;
+
+/// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
+macro_rules! requests {
+    ($(#[$attribute:meta])* enum $name:ident { $($variant:ident($request:ty),)* }) => {
+        $(#[$attribute])*
+        #[derive(Serialize, Deserialize)]
+        pub(in crate::api) enum $name {
+            $($variant($request),)*
+        }
+
+        const _: () = {
+            let tags = [$(<$request>::KIND as usize),*];
+            let mut position = 0;
+            while position < tags.len() {
+                assert!(tags[position] == position, "the variants must have the order of their kinds");
+                position += 1;
+            }
+        };
+    };
+}
+
+requests! {
+    /// The body of a [`FrameKind::Group`](crate::peer::FrameKind).
+    enum GroupRequest {
+        Ask(Ask<Box<Question>>),
+        More(NextPiece),
+        Keep(KeepStream),
+        Discard(DiscardStream),
+        Readied(GetReadied),
+        State(GetState),
+        MasterKeys(ListMasterKeys),
+        Reports(ReportQuery),
+    }
+}
+
+requests! {
+    /// A request to a replica.
+    enum Question {
+        Head(Head),
+        Advanced(AwaitIndex),
+        LastChange(LastChange),
+        Write(RemoteWrite),
+        Relay(Relay),
+        Changes(ChangesAfter),
+        Namespaces(NamespaceQuery),
+        Quotas(QuotaQuery),
+        Audit(AuditQuery),
+        Values(AuditValues),
+        Verify(VerifyChain),
+        Backup(Section),
+        BackupAt(SectionAt),
+        Resources(ResourceQuery),
+        Violations(CheckEntries),
+        Lag(HookLag),
+        Entries(EntryQuery),
+        Checks(Heirs),
+        Lineage(LineageQuery),
+        Inherited(InheritedQuery),
+        Search(SearchQuery),
+        Branch(BranchQuery),
+        AncestorsEver(AncestorsEver),
+        InheritedBy(InheritedBy),
+        EffectiveLag(EffectiveHookLag),
+        Lacking(LackingKeys),
+        Warnings(Written),
+        Position(GetPosition),
+        Offer(GetOffer),
+        Rollout(GetRollout),
+        Affected(FindAffected),
+    }
+}
+
+impl Question {
+    fn bind<'a>(&'a self, services: &'a Services) -> Box<dyn AnyRpc + 'a> {
+        match self {
+            Question::Head(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Advanced(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::LastChange(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Write(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Relay(request) => Box::new(BoundRpc { request, state: &*services.relays }),
+            Question::Changes(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Namespaces(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Quotas(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Audit(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Values(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Verify(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Backup(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::BackupAt(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Resources(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Violations(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Lag(request) => Box::new(BoundRpc { request, state: &*services.hooks }),
+            Question::Entries(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Checks(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Lineage(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Inherited(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Search(request) => Box::new(BoundRpc { request, state: &*services.search }),
+            Question::Branch(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::AncestorsEver(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::InheritedBy(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::EffectiveLag(request) => Box::new(BoundRpc { request, state: &*services.hooks }),
+            Question::Lacking(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Warnings(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Position(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Offer(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
+        }
+    }
+}
+
+impl Services {
+    /// Serves a request of another node.
+    pub async fn handle(&self, group: GroupId, body: Bytes) -> Result<Bytes, String> {
+        let streams = &self.transport.streams;
+        let host = self.groups.host();
+        Ok(match host.compute(body.len(), move || forward::decode(&body)).await? {
+            GroupRequest::Ask(request) => {
+                let bound = request.question.bind(self);
+                request.respond(&self.gateway.reply(group, &*bound, request.requirements).await)
+            }
+            GroupRequest::More(request) => request.respond(&streams.more(host, request.id).await),
+            GroupRequest::Keep(request) => {
+                streams.keep(host, request.id);
+                request.respond(&())
+            }
+            GroupRequest::Discard(request) => {
+                streams.discard(request.id);
+                request.respond(&())
+            }
+            GroupRequest::Readied(request) => request.respond(&self.transfers.own_readied(group)),
+            GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
+            GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
+            GroupRequest::Reports(request) => request.respond(&self.rollouts.send_reports(request.clone()).await),
+        })
+    }
+
+    /// Serves such a request on a node that has no actors yet. A gateway must learn that its write was not executed.
+    pub fn handle_while_starting(body: &[u8]) -> Result<Bytes, String> {
+        match forward::decode(body)? {
+            GroupRequest::Ask(request) => Ok(request.respond(&None)),
+            _ => Err("this node is starting: try again".to_owned()),
+        }
+    }
+}
+
+impl Loopback for Services {
+    fn serve(self: Arc<Self>, group: GroupId, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        Box::pin(async move { self.handle(group, body).await })
+    }
+}
