@@ -6,9 +6,7 @@ use http::{Method, Response};
 use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, Pages, Written, path};
-use crate::wire::{
-    ApiKeySecret, DiffItem, Entry, Keyring, Namespace, NamespaceSettings, NewApiKey, NewValue, SearchItem,
-};
+use crate::wire::{ApiKeySecret, DiffItem, Keyring, Namespace, NamespaceSettings, NewApiKey, SearchItem};
 
 /// Which options of a client apply to a read.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,7 +24,7 @@ impl Client {
         Client { is_effective: true, ..self.clone() }
     }
 
-    /// A client that gets secrets without their values, as [`masked`](Entry::masked) entries. That needs no right.
+    /// A client that gets secrets without their values, as [`masked`](crate::wire::Entry::masked) entries. That needs no right.
     pub fn masked(&self) -> Client {
         Client { is_masked: true, ..self.clone() }
     }
@@ -54,11 +52,6 @@ impl Client {
             }
         }
         self.exchange(&call).await
-    }
-
-    /// Like [`Client::set_entry`], of an entry that may be a secret.
-    pub async fn set_value(&self, namespace: &str, key: &str, new: &NewValue) -> Result<Written<Entry>, Error> {
-        self.put(Call::write(Method::PUT, path::entry(namespace, key)?, json(new))).await
     }
 
     /// Sets the parents of a namespace, and those of its other settings that are given. Creates it if it does not exist.

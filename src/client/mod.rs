@@ -91,7 +91,7 @@ mod rollouts;
 mod settings;
 mod staleness;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod transfer;
 mod verdict;
 mod warnings;
@@ -105,7 +105,7 @@ use self::pool::Pool;
 use self::read::Fallback;
 use crate::base::{RequestId, SessionToken, WallTime};
 use crate::host::{ClientHost, Rng};
-use crate::wire::DraftExtras;
+use crate::wire::Rollout;
 
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
@@ -114,10 +114,13 @@ pub use feed::{Feed, Mark, Reporter, Selection, Source, Start, Update};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
-pub use reviews::{ChangeStep, Resource};
+pub use reviews::{ChangeAction, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
 pub use staleness::Staleness;
 pub use watch::Watch;
+
+#[doc(hidden)]
+pub use crate::released::client::ChangeStep;
 
 /// A client for one cluster. Cheap to clone: clones share their connections and their session.
 #[derive(Clone)]
@@ -130,7 +133,7 @@ pub struct Client {
     /// See [`Client::with_override`].
     override_reason: Option<String>,
     /// See [`Client::with_rollout`].
-    draft_extras: Arc<DraftExtras>,
+    rollout: Option<Arc<Option<Rollout>>>,
     /// See [`Client::effective`].
     is_effective: bool,
     /// See [`Client::masked`].
@@ -185,7 +188,7 @@ impl Client {
             request_id: None,
             idempotency_key: None,
             override_reason: None,
-            draft_extras: Arc::default(),
+            rollout: None,
             is_effective: false,
             is_masked: false,
             is_resolved: false,

@@ -8,8 +8,8 @@ use super::environments::Shows;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
 use crate::wire::{
-    AuditEvent, Cluster, DiffItem, Entry, Erasure, Health, HistoryItem, Namespace, Ready, RollbackRequest,
-    SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType,
+    AuditEvent, Cluster, DiffItem, Entry, Erasure, Health, Namespace, Ready, RollbackRequest, SetNamespaceRequest,
+    SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType, latest,
 };
 
 /// The result of a write.
@@ -48,9 +48,18 @@ impl Client {
         self.read_entry(path::with_query(&path::entry(namespace, key)?, &[("at", at)])).await
     }
 
+    /// Reads an entry with all its members, now or `at` a revision or a time. `None` if it does not exist.
+    pub async fn entry(&self, namespace: &str, key: &str, at: Option<&str>) -> Result<Option<latest::Entry>, Error> {
+        let path = path::entry(namespace, key)?;
+        match at {
+            Some(at) => self.read_entry(path::with_query(&path, &[("at", at)])).await,
+            None => self.read_entry(path).await,
+        }
+    }
+
     /// The revisions of an entry, including deletions, newest first. If the key was never set, the request is refused
     /// with [`Slug::NotFound`].
-    pub fn history(&self, namespace: &str, key: &str) -> Result<Pages<HistoryItem>, Error> {
+    pub fn revisions(&self, namespace: &str, key: &str) -> Result<Pages<latest::HistoryItem>, Error> {
         self.history_as(namespace, key)
     }
 
@@ -96,6 +105,16 @@ impl Client {
     }
 
     /// Like [`Client::set`], with everything that an entry can have.
+    pub async fn put_entry(
+        &self,
+        namespace: &str,
+        key: &str,
+        new: &latest::NewValue,
+    ) -> Result<Written<latest::Entry>, Error> {
+        self.put(put(path::entry(namespace, key)?, new)).await
+    }
+
+    /// Like [`Client::set`], with labels.
     pub async fn set_entry(&self, namespace: &str, key: &str, new: &SetRequest) -> Result<Written<Entry>, Error> {
         self.put(put(path::entry(namespace, key)?, new)).await
     }
@@ -141,6 +160,20 @@ impl Client {
         prefix: &str,
         labels: &[L],
     ) -> Result<Pages<Entry>, Error> {
+        self.list_as(namespace, prefix, labels)
+    }
+
+    /// Like [`Client::list_with_labels`], with all members of each entry.
+    pub fn entries(&self, namespace: &str, prefix: &str, labels: &[String]) -> Result<Pages<latest::Entry>, Error> {
+        self.list_as(namespace, prefix, labels)
+    }
+
+    fn list_as<T: DeserializeOwned>(
+        &self,
+        namespace: &str,
+        prefix: &str,
+        labels: &[impl AsRef<str>],
+    ) -> Result<Pages<T>, Error> {
         let labels = labels.iter().map(|label| ("label", label.as_ref()));
         let query: Vec<(&str, &str)> = [("prefix", prefix)].into_iter().chain(labels).collect();
         Ok(Pages::new(self.clone(), path::list(namespace)?, &query).showing(Shows::Namespace))
@@ -220,7 +253,7 @@ impl Client {
         self.read_call(Call::read_state(path), Shows::Neither).await
     }
 
-    async fn read_entry(&self, path: String) -> Result<Option<Entry>, Error> {
+    async fn read_entry<T: DeserializeOwned>(&self, path: String) -> Result<Option<T>, Error> {
         self.read_call(Call::read_state(path), Shows::Namespace).await
     }
 

@@ -7,10 +7,10 @@ use serde::de::DeserializeOwned;
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
+use crate::wire::latest::{ChangeRequest, DraftRequest, Hook, Policy, PolicyCheck, SetHookRequest, SetPolicyRequest};
 use crate::wire::{
-    ChangeDetails, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName,
-    Extended, Hook, HookExtras, HookResponse, Policy, PolicyCheck, PolicyExtras, RotateHookRequest, SetHookRequest,
-    SetPolicyRequest, SkipMessageRequest, Warnings,
+    AbortRequest, AdvanceRequest, ChangeState, CommentRequest, DigestRequest, EditRequest, HookResponse,
+    PublishRequest, RotateHookRequest, SkipMessageRequest, TxnOp,
 };
 
 /// A kind of replicated resource, as the API shows it.
@@ -31,28 +31,28 @@ impl Resource for Hook {
     const COLLECTION: &'static str = "hooks";
 }
 
-impl Resource for ChangeDetails {
-    const COLLECTION: &'static str = ChangeRequest::COLLECTION;
-}
-
-impl<R: Resource, M: DeserializeOwned> Resource for Extended<R, M> {
-    const COLLECTION: &'static str = R::COLLECTION;
-}
-
 /// A step of a change request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ChangeStep {
-    /// Replaces its content. All approvals become void.
-    Edit(DraftRequest),
+#[non_exhaustive]
+pub enum ChangeAction {
     /// Approves the version with this digest.
-    Approve(String),
+    Approve { digest: String },
     /// Publishes or schedules the version with this digest.
-    Publish(String),
+    Publish { digest: String },
+    /// Like `Publish`, without any stage. It requires the role publisher.
+    PublishWithoutRollout { digest: String },
+    /// Passes a stage without evidence. Both fields are those of the progress of the change request.
+    Advance { rollout: String, stage: u64 },
+    /// Makes a rolling change request a draft again.
+    Abort { reason: String },
+    /// Keeps an unconfirmed change request from being reverted.
     Confirm,
-    /// Where approvals are needed, the result is a new draft.
+    /// Restores the old entries. Where approvals are needed, the result is a new draft.
     Revert,
+    /// Closes a draft or a scheduled change request.
     Reject,
-    Comment(String),
+    /// Adds a comment.
+    Comment { text: String },
 }
 
 impl Client {
@@ -71,56 +71,38 @@ impl Client {
         self.remove(Call::cluster_change(Method::DELETE, path::below(R::COLLECTION, name)?, Bytes::new())).await
     }
 
-    /// Without `force`, a schema that refuses current values is refused.
-    pub async fn set_policy(&self, prefix: &str, policy: &SetPolicyRequest, force: bool) -> Result<Policy, Error> {
-        self.change(Method::PUT, path::below(Policy::COLLECTION, prefix)?, force, policy).await
-    }
-
-    /// Like [`Client::set_policy`], with all members. With `revision`, only if the policy still has that one.
-    pub async fn replace_policy(
+    /// Sets a policy. With `revision`, only if the policy still has that one. Without `force`, a schema that refuses
+    /// current values is refused.
+    pub async fn put_policy(
         &self,
         prefix: &str,
-        policy: &Extended<SetPolicyRequest, PolicyExtras>,
+        policy: &SetPolicyRequest,
         revision: Option<&str>,
         force: bool,
-    ) -> Result<Extended<Extended<Policy, PolicyExtras>, Warnings>, Error> {
+    ) -> Result<Policy, Error> {
         let path = path::below(Policy::COLLECTION, prefix)? + if force { "?force=true" } else { "" };
         let call = Call::cluster_change(Method::PUT, path, json(policy));
         parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
     }
 
-    /// Like [`Client::check_policy`], with the warnings.
-    pub async fn examine_policy(&self, prefix: &str) -> Result<Option<Extended<PolicyCheck, Warnings>>, Error> {
-        self.read(path::of_resource(Policy::COLLECTION, prefix, "check")?).await
-    }
-
     /// The current values that the schemas of a policy refuse. `None` if the prefix has no policy.
-    pub async fn check_policy(&self, prefix: &str) -> Result<Option<PolicyCheck>, Error> {
+    pub async fn policy_violations(&self, prefix: &str) -> Result<Option<PolicyCheck>, Error> {
         self.read(path::of_resource(Policy::COLLECTION, prefix, "check")?).await
     }
 
-    /// Only the result that creates the hook contains its secret.
-    pub async fn set_hook(&self, name: &str, hook: &SetHookRequest) -> Result<Hook, Error> {
-        self.change(Method::PUT, path::below(Hook::COLLECTION, name)?, false, hook).await
-    }
-
-    /// Like [`Client::set_hook`], with all members.
-    pub async fn replace_hook(
-        &self,
-        name: &str,
-        hook: &Extended<SetHookRequest, HookExtras>,
-    ) -> Result<Extended<Hook, HookExtras>, Error> {
+    /// Sets a hook. Only the result that creates the hook contains its secret.
+    pub async fn put_hook(&self, name: &str, hook: &SetHookRequest) -> Result<Hook, Error> {
         self.change(Method::PUT, path::below(Hook::COLLECTION, name)?, false, hook).await
     }
 
     /// Gives up the message of a revision that a hook fails to deliver, by default that of its last failure.
-    pub async fn skip_message(&self, name: &str, revision: Option<&str>) -> Result<Hook, Error> {
+    pub async fn skip_hook_message(&self, name: &str, revision: Option<&str>) -> Result<Hook, Error> {
         let request = SkipMessageRequest { revision: revision.map(str::to_owned) };
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "skip")?, false, &request).await
     }
 
     /// Gives a hook a new secret, which the result contains. The old one signs too for a time like `24h`.
-    pub async fn rotate_hook(&self, name: &str, keep_old: &str) -> Result<Hook, Error> {
+    pub async fn rotate_hook_secret(&self, name: &str, keep_old: &str) -> Result<Hook, Error> {
         let request = RotateHookRequest { keep_old: Some(keep_old.to_owned()) };
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "rotate")?, false, &request).await
     }
@@ -132,7 +114,7 @@ impl Client {
     }
 
     /// The change requests in a namespace and below it, newest first. An empty namespace means all.
-    pub fn changes(&self, namespace: &str, state: Option<ChangeState>) -> Pages<ChangeRequest> {
+    pub fn list_changes(&self, namespace: &str, state: Option<ChangeState>) -> Pages<ChangeRequest> {
         self.changes_as(namespace, state)
     }
 
@@ -142,57 +124,47 @@ impl Client {
     }
 
     /// Creates a change request.
-    pub async fn propose(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
-        let path = format!("/api/v1/changes{}", duplicates(draft));
-        parse(
-            &self.must_find(&Call::write(Method::POST, path, json(&Extended::new(draft, &*self.draft_extras)))).await?,
-            true,
-        )
+    pub async fn create_change(&self, mut draft: DraftRequest) -> Result<ChangeRequest, Error> {
+        draft.rollout = draft.rollout.or_else(|| self.rollout.as_deref().cloned());
+        let path = format!("/api/v1/changes{}", duplicates(&draft.ops));
+        parse(&self.must_find(&Call::write(Method::POST, path, json(&draft))).await?, true)
     }
 
-    /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
-    pub async fn review(&self, id: &str, step: ChangeStep) -> Result<ChangeRequest, Error> {
-        Ok(self.review_in_detail(id, step).await?.change.base)
-    }
-
-    /// Like [`ChangeStep::Edit`]. The operations on the entries `keep` remain unchanged. With `revision`, only if the change
-    /// request still has that one.
-    pub async fn edit_change(
+    /// Replaces the content of a change request. All approvals become void. With `revision`, only if the change request
+    /// still has that one.
+    pub async fn update_change(
         &self,
         id: &str,
-        draft: &DraftRequest,
-        keep: &[(String, String)],
+        mut edit: EditRequest,
         revision: Option<&str>,
-    ) -> Result<ChangeDetails, Error> {
-        let DraftRequest { reason, ops, compare, publish_at, confirm_within } = draft.clone();
-        let keep = keep.iter().cloned().map(|(namespace, key)| EntryName { namespace, key }).collect();
-        let body = json(&Extended::new(
-            EditRequest { reason, ops, keep, compare, publish_at, confirm_within },
-            &*self.draft_extras,
-        ));
-        let call = Call::write(Method::PUT, path::below(ChangeRequest::COLLECTION, id)? + duplicates(draft), body);
+    ) -> Result<ChangeRequest, Error> {
+        edit.rollout = edit.rollout.or_else(|| self.rollout.as_deref().cloned());
+        let path = path::below(ChangeRequest::COLLECTION, id)? + duplicates(&edit.ops);
+        let call = Call::write(Method::PUT, path, json(&edit));
         parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
     }
 
-    /// Like [`Client::review`], with all members.
-    pub async fn review_in_detail(&self, id: &str, step: ChangeStep) -> Result<ChangeDetails, Error> {
-        let post = |what, body: Vec<u8>| {
-            path::of_resource(ChangeRequest::COLLECTION, id, what).map(|path| Call::write(Method::POST, path, body))
+    /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
+    pub async fn act_on_change(&self, id: &str, action: ChangeAction) -> Result<ChangeRequest, Error> {
+        let (segment, body) = match action {
+            ChangeAction::Approve { digest } => ("approve", json(&DigestRequest { digest })),
+            ChangeAction::Publish { digest } => ("publish", json(&DigestRequest { digest })),
+            ChangeAction::PublishWithoutRollout { digest } => {
+                ("publish", json(&PublishRequest { digest, no_rollout: true }))
+            }
+            ChangeAction::Advance { rollout, stage } => ("advance", json(&AdvanceRequest { rollout, stage })),
+            ChangeAction::Abort { reason } => ("abort", json(&AbortRequest { reason })),
+            ChangeAction::Confirm => ("confirm", Vec::new()),
+            ChangeAction::Revert => ("revert", Vec::new()),
+            ChangeAction::Reject => ("reject", Vec::new()),
+            ChangeAction::Comment { text } => ("comments", json(&CommentRequest { text })),
         };
-        let call = match step {
-            ChangeStep::Edit(draft) => return self.edit_change(id, &draft, &[], None).await,
-            ChangeStep::Approve(digest) => post("approve", json(&DigestRequest { digest }))?,
-            ChangeStep::Publish(digest) => post("publish", json(&DigestRequest { digest }))?,
-            ChangeStep::Confirm => post("confirm", Vec::new())?,
-            ChangeStep::Revert => post("revert", Vec::new())?,
-            ChangeStep::Reject => post("reject", Vec::new())?,
-            ChangeStep::Comment(text) => post("comments", json(&CommentRequest { text }))?,
-        };
-        parse(&self.must_find(&call).await?, true)
+        let path = path::of_resource(ChangeRequest::COLLECTION, id, segment)?;
+        parse(&self.must_find(&Call::write(Method::POST, path, body)).await?, true)
     }
 }
 
 /// A draft may restore an old value, which can have duplicate keys.
-fn duplicates(draft: &DraftRequest) -> &'static str {
-    if draft.ops.iter().any(super::operations::has_old_value) { "?duplicates=true" } else { "" }
+fn duplicates(ops: &[TxnOp]) -> &'static str {
+    if ops.iter().any(super::operations::has_old_value) { "?duplicates=true" } else { "" }
 }

@@ -2,20 +2,17 @@
 
 use std::sync::Arc;
 
-use http::Method;
-use serde::Serialize;
-
 use super::call::Call;
-use super::operations::{json, parse};
+use super::operations::parse;
 use super::{Client, Error, path};
 use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::wire::{AbortRequest, AdvanceRequest, ChangeDetails, DraftExtras, InstanceList, PublishRequest, Rollout};
+use crate::wire::{InstanceList, Rollout};
 
 impl Client {
     /// A client whose new and edited drafts get these stages, or with `None` lose theirs. The edits of other clients keep
-    /// the stages of a draft.
+    /// the stages of a draft. The member `rollout` of a request takes precedence.
     pub fn with_rollout(&self, rollout: Option<Rollout>) -> Client {
-        Client { draft_extras: Arc::new(DraftExtras { rollout: Some(rollout) }), ..self.clone() }
+        Client { rollout: Some(Arc::new(rollout)), ..self.clone() }
     }
 
     /// All instances of a namespace.
@@ -26,28 +23,6 @@ impl Client {
     /// All canaries of the current or last rollout of a change request.
     pub async fn canaries(&self, id: &str) -> Result<InstanceList, Error> {
         self.all_instances(&path::of_resource("changes", id, "instances")?).await
-    }
-
-    /// Passes a stage without evidence. `rollout` and `stage` are those of the progress of the change request.
-    pub async fn advance(&self, id: &str, rollout: &str, stage: u64) -> Result<ChangeDetails, Error> {
-        self.step(id, "advance", &AdvanceRequest { rollout: rollout.to_owned(), stage }).await
-    }
-
-    /// Makes a rolling change request a draft again.
-    pub async fn abort(&self, id: &str, reason: &str) -> Result<ChangeDetails, Error> {
-        self.step(id, "abort", &AbortRequest { reason: reason.to_owned() }).await
-    }
-
-    /// Like [`ChangeStep::Publish`](super::ChangeStep::Publish), without any stage. It requires the role publisher.
-    pub async fn publish_without_rollout(&self, id: &str, digest: &str) -> Result<ChangeDetails, Error> {
-        self.step(id, "publish", &PublishRequest { digest: digest.to_owned(), no_rollout: true }).await
-    }
-
-    async fn step(&self, id: &str, what: &str, body: &impl Serialize) -> Result<ChangeDetails, Error> {
-        parse(
-            &self.must_find(&Call::write(Method::POST, path::of_resource("changes", id, what)?, json(body))).await?,
-            true,
-        )
     }
 
     async fn all_instances(&self, path: &str) -> Result<InstanceList, Error> {

@@ -181,6 +181,19 @@ fn client(scripts: &[&'static str]) -> (Client, Net, fake::FakeHost) {
     (Client::new(config, outside), net, host)
 }
 
+/// Runs one operation against a node that responds with `body`. Returns its request as text, and its result as JSON.
+pub(crate) async fn round_trip<T: serde::Serialize>(
+    body: &Value,
+    operation: impl AsyncFnOnce(Client) -> Result<T, Error>,
+) -> (String, Value) {
+    let (client, net, _host) = client(&["200"]);
+    net.state().bodies.push_back(body.clone());
+    let result = operation(client).await.expect("the node responds with 200");
+    let request = net.state().requests.pop().expect("one request");
+    let text = format!("{} {} {}", request.method(), request.uri().path(), String::from_utf8_lossy(request.body()));
+    (text, json!(result))
+}
+
 async fn write(client: &Client) -> String {
     match client.set("n", "k", "v", ValueType::String).await {
         Ok(written) if written.created => "created".to_owned(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::{Destination, Item, Lines, Parsed, Unreadable};
-use crate::wire::{Entry, Labels, NewValue, ValueType};
+use crate::wire::{Entry, Labels, NewValue, ValueType, latest};
 
 const EXAMPLE: &str = r#"Each line must be like {"namespace":"payments","key":"db.url","type":"string","value":"..."}"#;
 
@@ -61,7 +61,7 @@ pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parse
             // A list has other members of an entry, too.
             let members: BTreeMap<String, &RawValue> =
                 serde_json::from_str(item.get()).map_err(|error| refuse(without_line(&error)))?;
-            let known = Entry::MEMBERS.iter().chain(&Entry::FURTHER_MEMBERS).chain(&["masked"]);
+            let known = latest::Entry::MEMBERS.iter().chain(latest::Entry::FURTHER_MEMBERS).chain(&["masked"]);
             if let Some(unknown) = members.keys().find(|name| !known.clone().any(|it| it == name)) {
                 return Err(refuse(format!("unknown field {unknown:?}")));
             }

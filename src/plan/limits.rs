@@ -44,7 +44,7 @@ impl Plan {
 
     /// The values that a schema refuses, also the schema of a namespace that inherits them.
     #[cfg(feature = "node")]
-    pub fn violations(&self, policies: &[crate::wire::Policy]) -> Vec<crate::wire::PlanNote> {
+    pub fn violations(&self, policies: &[crate::wire::latest::Policy]) -> Vec<crate::wire::PlanNote> {
         use crate::schema::{Budget, Schemas};
 
         let mut problems = Vec::new();

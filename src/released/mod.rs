@@ -8,3 +8,5 @@
 pub(crate) mod api;
 mod convert;
 pub(crate) mod encoding;
+pub(crate) mod client;
+pub(crate) mod wire;

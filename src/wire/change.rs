@@ -1,8 +1,8 @@
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::object::objects;
-use super::{Compare, Entry, Extended, Labels, TxnOp, ValueType};
+use super::latest::Entry;
+use super::object::{object_or_null, objects};
+use super::{Compare, Edited, Labels, Rollout, RolloutProgress, TxnOp, ValueType};
 #[cfg(feature = "node")]
 use crate::base::limits::TXN_OPS_MAX;
 
@@ -10,7 +10,7 @@ use crate::base::limits::TXN_OPS_MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::DraftExtras>))]
+#[non_exhaustive]
 pub struct DraftRequest {
     /// Why it is needed.
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
@@ -31,6 +31,10 @@ pub struct DraftRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["10m"], "pattern" = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$")))]
     pub confirm_within: Option<String>,
+    /// Its stages. An edit without this member keeps them, and `null` removes them.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "object_or_null")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
+    pub rollout: Option<Option<Rollout>>,
 }
 
 /// The new content of a change. It needs at least one item in `ops` or `keep`.
@@ -41,7 +45,6 @@ pub struct DraftRequest {
     feature = "node",
     schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "keep": { "maxItems": 0 } } }))
 )]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::DraftExtras>))]
 #[non_exhaustive]
 pub struct EditRequest {
     /// Why it is needed.
@@ -67,6 +70,18 @@ pub struct EditRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["10m"], "pattern" = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$")))]
     pub confirm_within: Option<String>,
+    /// Its stages. An edit without this member keeps them, and `null` removes them.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "object_or_null")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
+    pub rollout: Option<Option<Rollout>>,
+}
+
+/// An edit that keeps no operation.
+impl From<DraftRequest> for EditRequest {
+    fn from(draft: DraftRequest) -> EditRequest {
+        let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout } = draft;
+        EditRequest { reason, ops, keep: Vec::new(), compare, publish_at, confirm_within, rollout }
+    }
 }
 
 /// Names an entry.
@@ -129,10 +144,10 @@ impl ChangeState {
 }
 
 /// A stored transaction with a reason. Readers of entries see it only once it is published.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<ChangeExtras>))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "ChangeRequest"))]
+#[serde(remote = "Self", rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct ChangeRequest {
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
     pub id: String,
@@ -181,13 +196,54 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub notice: Option<String>,
+    /// The namespaces that lack approvals, until it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Vec<MissingApprovals>>", extend("examples" = [])))]
+    pub approvals_missing: Vec<MissingApprovals>,
+    /// Its stages, with the defaults of its policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<Rollout>>", extend("examples" = [])))]
+    pub rollout: Option<Rollout>,
+    /// Whether the stages are those of a policy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_is_default: bool,
+    /// Only while it is rolling out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<RolloutProgress>>", extend("examples" = [])))]
+    pub progress: Option<RolloutProgress>,
+    /// How far its last rollout had got when it ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<RolloutProgress>>", extend("examples" = [])))]
+    pub last_progress: Option<RolloutProgress>,
+    /// What its edits have replaced, until it is published. Only in the responses to reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<Edited>>", extend("examples" = [])))]
+    pub edited: Option<Edited>,
+}
+
+/// The members are sorted by name if the diff has an inherited or erased value, as in all releases.
+impl Serialize for ChangeRequest {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if self.diff.iter().all(|item| item.inherited.is_none() && item.erased.is_empty()) {
+            return ChangeRequest::serialize(self, serializer);
+        }
+        let sorted = ChangeRequest::serialize(self, serde_json::value::Serializer);
+        sorted.map_err(serde::ser::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ChangeRequest {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<ChangeRequest, D::Error> {
+        ChangeRequest::deserialize(from)
+    }
 }
 
 /// What a change does to one entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<DiffExtras>))]
+#[non_exhaustive]
 pub struct ChangeDiff {
     pub namespace: String,
     pub key: String,
@@ -211,6 +267,15 @@ pub struct ChangeDiff {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reaches_others: Option<u64>,
+    /// The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after
+    /// 4 MiB of such values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<InheritedValue>>", extend("examples" = [])))]
+    pub inherited: Option<InheritedValue>,
+    /// Which of `base` and `proposed` have lost their value in an erasure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub erased: Vec<String>,
 }
 
 /// What a change sets an entry to.
@@ -252,38 +317,6 @@ pub struct Comment {
     pub text: String,
 }
 
-/// More members of a change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct ChangeExtras {
-    /// The namespaces that lack approvals, until it is published.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub approvals_missing: Vec<MissingApprovals>,
-    /// Its stages, with the defaults of its policies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub rollout: Option<super::Rollout>,
-    /// Whether the stages are those of a policy.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub rollout_is_default: bool,
-    /// Only while it is rolling out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub progress: Option<super::RolloutProgress>,
-    /// How far its last rollout had got when it ended.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub last_progress: Option<super::RolloutProgress>,
-    /// What its edits have replaced, until it is published. Only in the responses to reads.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub edited: Option<super::Edited>,
-}
-
 /// How many more publishers of a namespace must approve.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -292,23 +325,6 @@ pub struct ChangeExtras {
 pub struct MissingApprovals {
     pub namespace: String,
     pub count: u64,
-}
-
-/// More members of an item of a diff.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct DiffExtras {
-    /// The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after
-    /// 4 MiB of such values.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub inherited: Option<InheritedValue>,
-    /// Which of `base` and `proposed` have lost their value in an erasure.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub erased: Vec<String>,
 }
 
 /// The value of an ancestor.
@@ -324,32 +340,9 @@ pub struct InheritedValue {
     pub content: Proposed,
 }
 
-/// A change with all its members.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(try_from = "Value")]
-#[non_exhaustive]
-pub struct ChangeDetails {
-    pub change: Extended<ChangeRequest, ChangeExtras>,
-    /// For each item of its diff.
-    pub diff: Vec<DiffExtras>,
-}
-
-impl TryFrom<Value> for ChangeDetails {
-    type Error = serde_json::Error;
-
-    fn try_from(json: Value) -> Result<ChangeDetails, serde_json::Error> {
-        Ok(ChangeDetails { diff: Vec::deserialize(&json["diff"])?, change: Extended::deserialize(json)? })
-    }
-}
-
-impl Serialize for ChangeDetails {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        if self.diff.iter().all(|more| *more == DiffExtras::default()) {
-            return self.change.serialize(serializer);
-        }
-        let mut all = json!(self.change);
-        all["diff"] =
-            self.change.diff.iter().zip(&self.diff).map(|(base, more)| json!(Extended { base, more })).collect();
-        all.serialize(serializer)
-    }
+/// The schema of `T` in place of a reference. Generated clients derive the names of their types from that place.
+#[cfg(feature = "node")]
+fn inlined<T: schemars::JsonSchema>(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    let settings = schemars::generate::SchemaSettings::draft2020_12().with(|it| it.inline_subschemas = true);
+    settings.into_generator().subschema_for::<T>()
 }

@@ -26,24 +26,11 @@ pub(super) fn limit_labels(schema: &mut schemars::Schema) {
     schema.insert("examples".to_owned(), serde_json::json!([{ "env": "prod" }]));
 }
 
-/// A [`NewValue`] that does not say whether it is a secret.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub struct SetRequest {
-    pub value: String,
-    #[serde(rename = "type", default)]
-    pub value_type: ValueType,
-    /// Absent: the entry keeps the labels that it has. `{}` removes them.
-    #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub labels: Option<Labels>,
-}
-
 /// What to set an entry to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetRequest"))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct NewValue {
     pub value: String,
     #[serde(rename = "type", default)]
@@ -58,24 +45,15 @@ pub struct NewValue {
     pub secret: Option<bool>,
 }
 
-impl From<SetRequest> for NewValue {
-    fn from(SetRequest { value, value_type, labels }: SetRequest) -> NewValue {
-        NewValue { value, value_type, labels, secret: None }
+impl NewValue {
+    /// A value that changes neither the labels of its entry nor whether that is a secret.
+    pub fn new(value: impl Into<String>, value_type: ValueType) -> NewValue {
+        NewValue { value: value.into(), value_type, ..NewValue::default() }
     }
-}
 
-impl From<NewValue> for SetRequest {
-    fn from(NewValue { value, value_type, labels, .. }: NewValue) -> SetRequest {
-        SetRequest { value, value_type, labels }
-    }
-}
-
-/// Does not check whether the value parses as its type.
-impl TryFrom<SetRequest> for model::Content {
-    type Error = model::InvalidLabels;
-
-    fn try_from(request: SetRequest) -> Result<model::Content, model::InvalidLabels> {
-        let SetRequest { value, value_type, labels } = request;
+    /// Does not check whether the value parses as its type, and does not seal a secret.
+    pub(crate) fn into_content(self) -> Result<model::Content, model::InvalidLabels> {
+        let NewValue { value, value_type, labels, secret: _ } = self;
         let labels = labels.map(model::Labels::try_from).transpose()?;
         Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false })
     }
@@ -83,12 +61,16 @@ impl TryFrom<SetRequest> for model::Content {
 
 /// One entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "EntryForm", into = "EntryForm")]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct Entry {
     pub namespace: String,
     pub key: String,
-    /// Empty if the entry is `masked`.
-    pub value: String,
+    /// Absent only from a secret that is shown without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    #[serde(rename = "type")]
     pub value_type: ValueType,
     pub version: u64,
     /// The write that made this state.
@@ -98,153 +80,24 @@ pub struct Entry {
     /// The principal that wrote it.
     pub updated_by: String,
     /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub labels: Option<Labels>,
-    pub secret: bool,
-    /// Whether it is a secret whose value is not shown.
-    pub masked: bool,
-    /// The namespace that it is inherited from.
-    pub from: Option<String>,
-}
-
-/// One entry.
-#[derive(Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-struct EntryForm {
-    namespace: String,
-    key: String,
-    /// Absent only from a secret that is shown without it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    value: Option<String>,
-    #[serde(rename = "type")]
-    value_type: ValueType,
-    version: u64,
-    /// The write that made this state.
-    revision: String,
-    created_at: String,
-    updated_at: String,
-    /// The principal that wrote it.
-    updated_by: String,
-    /// Absent if there are none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    labels: Option<Labels>,
     /// Present only in a secret.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    secret: Option<bool>,
+    pub secret: Option<bool>,
     /// The namespace that it is inherited from. Absent if it is an entry of the namespace itself.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [], "pattern" = "^[A-Za-z0-9][A-Za-z0-9._/-]*$")))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    from: Option<String>,
-}
-
-#[cfg(feature = "node")]
-impl schemars::JsonSchema for Entry {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "Entry".into()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        EntryForm::json_schema(generator)
-    }
-}
-
-impl From<EntryForm> for Entry {
-    fn from(form: EntryForm) -> Entry {
-        let EntryForm {
-            namespace,
-            key,
-            value,
-            value_type,
-            version,
-            revision,
-            created_at,
-            updated_at,
-            updated_by,
-            labels,
-            secret,
-            from,
-        } = form;
-        let (masked, value, secret) = (value.is_none(), value.unwrap_or_default(), secret.unwrap_or_default());
-        Entry {
-            namespace,
-            key,
-            value,
-            value_type,
-            version,
-            revision,
-            created_at,
-            updated_at,
-            updated_by,
-            labels,
-            secret,
-            masked,
-            from,
-        }
-    }
-}
-
-impl From<Entry> for EntryForm {
-    fn from(entry: Entry) -> EntryForm {
-        let Entry {
-            namespace,
-            key,
-            value,
-            value_type,
-            version,
-            revision,
-            created_at,
-            updated_at,
-            updated_by,
-            labels,
-            secret,
-            masked,
-            from,
-        } = entry;
-        let (value, secret) = ((!masked).then_some(value), secret.then_some(true));
-        EntryForm {
-            namespace,
-            key,
-            value,
-            value_type,
-            version,
-            revision,
-            created_at,
-            updated_at,
-            updated_by,
-            labels,
-            secret,
-            from,
-        }
-    }
+    pub from: Option<String>,
 }
 
 impl Entry {
     /// The names of the members of any entry, in their order.
-    pub const MEMBERS: [&str; 10] =
-        ["namespace", "key", "value", "type", "version", "revision", "createdAt", "updatedAt", "updatedBy", "labels"];
-    /// Those that only a secret or an inherited entry has.
-    pub const FURTHER_MEMBERS: [&str; 2] = ["secret", "from"];
-
-    /// With the plain text of a secret, if there is one.
-    pub fn revealed(self, plain: Option<String>) -> Entry {
-        if let Some(value) = plain { Entry { value, masked: false, ..self } } else { self }
-    }
-
-    /// As an entry of `heir`, which may be its own namespace.
-    pub fn inherited_by(self, heir: &str) -> Entry {
-        if self.namespace == heir {
-            self
-        } else {
-            Entry { namespace: heir.to_owned(), from: Some(self.namespace), ..self }
-        }
-    }
-
-    /// Whether value, type, labels and secrecy are known to be equal.
-    pub fn has_content_of(&self, other: &Entry) -> bool {
-        let content = |it: &'_ Entry| (it.value_type, it.secret, it.masked);
-        !self.masked && content(self) == content(other) && self.value == other.value && self.labels == other.labels
-    }
+    pub const MEMBERS: &[&str] =
+        &["namespace", "key", "value", "type", "version", "revision", "createdAt", "updatedAt", "updatedBy", "labels"];
+    /// The names of the members that only some entries have.
+    pub const FURTHER_MEMBERS: &[&str] = &["secret", "from"];
 }
 
 /// A secret is masked.
@@ -254,7 +107,7 @@ impl From<model::Entry> for Entry {
         Entry {
             namespace: entry.namespace.to_string(),
             key: entry.key.to_string(),
-            value: if secret { String::new() } else { entry.content.value },
+            value: (!secret).then_some(entry.content.value),
             value_type: entry.content.value_type.into(),
             version: entry.version,
             revision: entry.revision.to_string(),
@@ -262,8 +115,7 @@ impl From<model::Entry> for Entry {
             updated_at: entry.updated_at.to_string(),
             updated_by: entry.updated_by,
             labels: entry.content.labels.map(Labels::from),
-            secret,
-            masked: secret,
+            secret: secret.then_some(true),
             from: None,
         }
     }
@@ -330,7 +182,7 @@ impl schemars::JsonSchema for EntryView<'_> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<super::HistoryExtras>))]
+#[non_exhaustive]
 pub struct HistoryItem {
     pub namespace: String,
     pub key: String,
@@ -357,20 +209,27 @@ pub struct HistoryItem {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<bool>,
+    /// Present if the value was erased.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub erased: Option<bool>,
 }
 
 impl From<model::KeyState> for HistoryItem {
     fn from(state: model::KeyState) -> HistoryItem {
         match state {
             model::KeyState::Live(entry) => {
+                // An erased value also has `secret`. Older clients take any other revision without a value for a delete.
+                let is_erased = entry.content.is_erased();
                 let entry = Entry::from(entry);
                 HistoryItem {
                     namespace: entry.namespace,
                     key: entry.key,
                     revision: entry.revision,
                     deleted: false,
-                    value: (!entry.masked).then_some(entry.value),
-                    secret: entry.secret.then_some(true),
+                    value: entry.value,
+                    secret: entry.secret,
+                    erased: is_erased.then_some(true),
                     value_type: Some(entry.value_type),
                     labels: entry.labels,
                     version: Some(entry.version),
@@ -419,7 +278,7 @@ mod tests {
         let whole = written(None);
         assert_eq!(whole, serde_json::to_value(Entry::from(entry.clone())).expect("plain data"));
         assert_eq!(whole.as_object().map(serde_json::Map::len), Some(Entry::MEMBERS.len()));
-        for name in Entry::MEMBERS {
+        for &name in Entry::MEMBERS {
             assert_eq!(written(Some(&[name])), serde_json::json!({ name: whole[name] }));
         }
     }

@@ -1,12 +1,14 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{Entry, HistoryItem, Pagination};
+use super::latest::HistoryItem;
+use super::{Entry, Pagination};
 
 /// A page of an entry's history, newest first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct HistoryList {
     pub items: Vec<HistoryItem>,
     /// What this node had applied when it read the page. Absent before the first write.
@@ -69,18 +71,6 @@ pub struct DiffList {
 pub struct RollbackRequest {
     /// A revision from the entry's history.
     pub revision: String,
-}
-
-/// More members of a revision in a history.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct HistoryExtras {
-    /// Present if the value was erased.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub erased: Option<bool>,
 }
 
 /// The result of an erasure.

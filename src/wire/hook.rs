@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<HookExtras>))]
+#[non_exhaustive]
 pub struct SetHookRequest {
     /// The receiver. The setting `hooks.allow` must name it.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://[!-~]{1,2000}$", "examples" = ["https://ci.example.org/confman"])))]
@@ -21,6 +21,10 @@ pub struct SetHookRequest {
     /// Whether messages contain the values of entries.
     #[serde(default)]
     pub values: bool,
+    /// Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub effective: Option<bool>,
 }
 
 /// The form of the messages of a hook.
@@ -36,10 +40,10 @@ pub enum HookFormat {
 }
 
 /// A receiver of audit events.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[cfg_attr(feature = "node", schemars(transform = super::extended::add_members::<HookExtras>))]
+#[non_exhaustive]
 pub struct Hook {
     pub name: String,
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://", "examples" = ["https://ci.example.org/confman"])))]
@@ -67,6 +71,10 @@ pub struct Hook {
     pub updated_at: String,
     pub updated_by: String,
     pub revision: String,
+    /// Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub effective: Option<bool>,
 }
 
 /// The result of one message to a receiver.
@@ -86,18 +94,6 @@ pub struct HookResponse {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub error: Option<String>,
-}
-
-/// More members of a hook.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct HookExtras {
-    /// Whether it also gets the events of what its namespaces inherit. A request without it keeps what the hook has.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    pub effective: Option<bool>,
 }
 
 /// A new signing secret.

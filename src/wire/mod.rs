@@ -7,12 +7,12 @@
 
 mod api_key;
 mod audit;
+mod basic_entry;
 mod change;
 mod cluster;
 mod documents;
 mod edited;
 mod entry;
-mod extended;
 mod file;
 mod groups;
 mod history;
@@ -24,35 +24,37 @@ mod list;
 mod members;
 mod namespace;
 pub(crate) mod nesting;
-mod object;
+pub(crate) mod object;
 mod op;
 mod plan;
 mod policy;
 mod problem;
 mod quota;
-mod rollout;
+pub(crate) mod rollout;
 mod search;
 mod slug;
 mod txn;
 mod value;
 mod watch;
-mod whole;
+pub(crate) mod whole;
 
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
+pub use basic_entry::{Entry, NewValue, SetRequest};
 pub use change::{
-    Approval, ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, ChangeState, Comment, CommentRequest, DiffExtras,
-    DigestRequest, DraftRequest, EditRequest, EntryName, InheritedValue, MissingApprovals, Proposed,
+    Approval, ChangeState, Comment, CommentRequest, DigestRequest, EditRequest, EntryName, InheritedValue,
+    MissingApprovals, Proposed,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
-pub use entry::{Entry, EntryView, HistoryItem, Labels, NewValue, SetRequest};
-pub use extended::Extended;
+#[doc(hidden)]
+pub use entry::EntryView;
+pub use entry::Labels;
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
-pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryExtras, HistoryList, RollbackRequest};
-pub use hook::{Hook, HookExtras, HookFormat, HookResponse, RotateHookRequest, SetHookRequest, SkipMessageRequest};
+pub use history::{DiffChange, DiffItem, DiffList, Erasure, RollbackRequest};
+pub use hook::{HookFormat, HookResponse, RotateHookRequest, SkipMessageRequest};
 pub use identity::{IdentityProvider, Me, SignIn};
 pub use instance::{
     AppliedValues, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Rejection,
@@ -70,18 +72,37 @@ pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceReq
 pub use object::from_json;
 pub use op::TxnOp;
 pub use plan::{Plan, PlanEdit, PlanFile, PlanNote, PlanPromotion, PlanRequest, PlanRollback, PlanStep, PlanValue};
-pub use policy::{Policy, PolicyCheck, PolicyExtras, ResourceList, SetPolicyRequest, Violation, Warnings};
+pub use policy::{ResourceList, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
-pub use rollout::{AbortRequest, AdvanceRequest, DraftExtras, PublishRequest, Rollout, RolloutProgress, RolloutStage};
+pub use rollout::{AbortRequest, AdvanceRequest, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;
 pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};
 pub use value::{CheckValue, ValueType};
 pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
 
+#[doc(hidden)]
+pub use crate::released::wire::{
+    Extended,
+    change::{ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, DiffExtras, DraftExtras, DraftRequest},
+    history::{HistoryExtras, HistoryItem, HistoryList},
+    hook::{Hook, HookExtras, SetHookRequest},
+    policy::{Policy, PolicyCheck, PolicyExtras, SetPolicyRequest, Warnings},
+};
 pub use crate::syntax::InvalidValue;
 pub use crate::syntax::yaml::parseable_yaml;
+
+/// Entries, policies, change requests and hooks with all their members.
+///
+/// These types can get more fields. To make a request, start with its `Default`, and assign the fields.
+pub mod latest {
+    pub use super::change::{ChangeDiff, ChangeRequest, DraftRequest};
+    pub use super::entry::{Entry, HistoryItem, NewValue};
+    pub use super::history::HistoryList;
+    pub use super::hook::{Hook, SetHookRequest};
+    pub use super::policy::{Policy, PolicyCheck, SetPolicyRequest};
+}
 
 /// The warning of a write that makes a plain entry a secret. The commands have one of their own, with its name.
 #[cfg(feature = "node")]

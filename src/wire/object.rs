@@ -14,27 +14,27 @@ pub fn from_json<T: for<'de> Deserialize<'de>>(text: &str) -> serde_json::Result
 }
 
 /// Reads an array of them, as `#[serde(deserialize_with)]` asks.
-pub(super) fn objects<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Vec<T>, D::Error> {
+pub(crate) fn objects<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Vec<T>, D::Error> {
     Ok(Vec::<Object<T>>::deserialize(from)?.into_iter().map(|Object(object)| object).collect())
 }
 
 /// Reads a member that may be absent, but not null.
-pub(super) fn some<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
+pub(crate) fn some<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
     T::deserialize(from).map(Some)
 }
 
-pub(super) fn some_object<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
+pub(crate) fn some_object<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
     Object::deserialize(from).map(|Object(object)| Some(object))
 }
 
 /// Reads a member for which null means something else than its absence.
-pub(super) fn object_or_null<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub(crate) fn object_or_null<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<Option<T>>, D::Error> {
     Ok(Some(Option::<Object<T>>::deserialize(from)?.map(|Object(object)| object)))
 }
 
-pub(super) fn some_objects<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+pub(crate) fn some_objects<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
     from: D,
 ) -> Result<Option<Vec<T>>, D::Error> {
     objects(from).map(Some)

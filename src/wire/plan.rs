@@ -81,6 +81,7 @@ pub struct PlanEdit {
     pub key: String,
     /// Absent: the entry is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    #[cfg_attr(feature = "node", schemars(with = "Option<super::latest::NewValue>"))]
     pub set: Option<NewValue>,
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::object::{object_or_null, objects, some};
+use super::object::{objects, some};
 use super::whole::whole;
 
 #[cfg(feature = "node")]
@@ -52,18 +52,6 @@ pub struct RolloutStage {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[cfg_attr(feature = "node", schemars(schema_with = "super::instance::labels_schema"))]
     pub labels: BTreeMap<String, String>,
-}
-
-/// More members of a draft.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[serde(rename_all = "camelCase")]
-#[non_exhaustive]
-pub struct DraftExtras {
-    /// Its stages. An edit without this member keeps them, and `null` removes them.
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "object_or_null")]
-    #[cfg_attr(feature = "node", schemars(schema_with = "rollout_or_null"))]
-    pub rollout: Option<Option<Rollout>>,
 }
 
 /// How far a rollout has got.
@@ -123,7 +111,7 @@ pub struct AbortRequest {
 }
 
 #[cfg(feature = "node")]
-pub(super) fn rollout_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+pub(crate) fn rollout_or_null(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     // The document drops a `null` in the second place, where schemars puts that of an `Option`.
     schemars::json_schema!({ "anyOf": [{ "type": "null" }, { "$ref": "#/components/schemas/Rollout" }], "examples": [] })
 }

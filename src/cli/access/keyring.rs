@@ -14,7 +14,8 @@ use crate::cli::{Failure, input};
 use crate::client::Client;
 use crate::config::Loaded;
 use crate::secrets::MasterKeys;
-use crate::wire::{ChangeState, Hook, Keyring, NodeKeys};
+use crate::wire::latest::Hook;
+use crate::wire::{ChangeState, Keyring, NodeKeys};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -106,7 +107,7 @@ async fn unreadable(client: &Client) -> Result<Vec<String>, Failure> {
         all.extend(secrets.map(|entry| format!("secret {}/{}", entry.namespace, entry.key)));
     }
     for state in [ChangeState::Draft, ChangeState::Scheduled, ChangeState::Unconfirmed] {
-        let mut open = client.changes("", Some(state)).all().await?;
+        let mut open = client.list_changes("", Some(state)).all().await?;
         open.retain(|change| change.diff.iter().any(|it| it.proposed.as_ref().is_some_and(|new| new.value.is_none())));
         all.extend(open.iter().map(|change| format!("the secrets of change {}", change.id)));
     }

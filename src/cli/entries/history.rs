@@ -9,9 +9,8 @@ use crate::cli::output::{self, Cell, Listing, plain};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::client::{Client, Error, RolledBack};
 use crate::plan::{Pace, Wish};
-use crate::wire::{
-    DiffItem, Entry, Extended, HistoryExtras, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType,
-};
+use crate::wire::latest::HistoryItem;
+use crate::wire::{DiffItem, Entry, NewValue, PlanRollback, Slug, TxnOp, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -110,9 +109,9 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     let History { namespace, key, limit, connection } = arguments;
     let format = connection.format()?;
     let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
-    let row = |Extended { base: item, more }: Extended<HistoryItem, HistoryExtras>| {
-        let action = if item.deleted { "deleted" } else { more.erased.map_or("set", |_| "erased") };
-        let kind = if item.secret.is_some() && more.erased.is_none() {
+    let row = |item: HistoryItem| {
+        let action = if item.deleted { "deleted" } else { item.erased.map_or("set", |_| "erased") };
+        let kind = if item.secret.is_some() && item.erased.is_none() {
             "secret"
         } else {
             item.value_type.map_or("", ValueType::as_str)
@@ -124,7 +123,7 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     };
     connection.run(async |client| {
         let refused = |error| or_not_found(error, || not_found(namespace, key));
-        listing.print_pages(for_output(client, format).history_as(namespace, key)?, *limit, row, refused).await
+        listing.print_pages(for_output(client, format).revisions(namespace, key)?, *limit, row, refused).await
     })?;
     listing.end()
 }
@@ -235,7 +234,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
 /// The operation that restores a revision of an entry, with exactly its labels.
 async fn restoring_op(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<TxnOp, Failure> {
     let refused = |error: Error| or_not_found(error, || not_found(namespace, key));
-    let mut pages = client.masked().history(namespace, key)?;
+    let mut pages = client.masked().revisions(namespace, key)?;
     while let Some(page) = pages.next_page().await.map_err(refused)? {
         if let Some(item) = page.items.into_iter().find(|item| item.revision == revision) {
             let HistoryItem { value, value_type, labels, secret, .. } = item;

@@ -19,7 +19,7 @@ use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::{Failure, input, namespaces};
 use crate::client::{Client, Deleted, Page};
 use crate::formats::nesting;
-use crate::wire::{Entry, InvalidValue, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+use crate::wire::{Entry, InvalidValue, Labels, TxnOp, TxnRequest, ValueType, latest};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -232,7 +232,7 @@ pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
 }
 
 async fn was_deleted_as_plain(client: &Client, namespace: &str, key: &str) -> Option<bool> {
-    let newest = client.masked().history(namespace, key).ok()?.next_page().await.ok()??;
+    let newest = client.masked().revisions(namespace, key).ok()?.next_page().await.ok()??;
     Some(newest.items.iter().find(|item| !item.deleted)?.secret.is_none())
 }
 
@@ -249,16 +249,13 @@ pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
     let format = options.format()?;
     let entry = options.run(async |client| {
         let client = resolving(inheriting(client, *own), *resolve);
-        Ok(match at {
-            None => client.get(namespace, key).await?,
-            Some(at) => client.get_at(namespace, key, at).await?,
-        })
+        Ok(client.entry(namespace, key, at.as_deref()).await?)
     })?;
     let entry = entry.ok_or_else(|| not_found(namespace, key))?;
     match format {
         Format::Json => output::print_json(&entry),
-        Format::Text if Screen::stdout().is_terminal() => output::print(&(entry.value + "\n")),
-        Format::Text => output::print(&entry.value),
+        Format::Text if Screen::stdout().is_terminal() => output::print(&(entry.value.unwrap_or_default() + "\n")),
+        Format::Text => output::print(&entry.value.unwrap_or_default()),
     }
 }
 
@@ -307,7 +304,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
     let labels = (*no_labels || !labels.is_empty()).then_some(labels);
     // The content to set, the type that the entry loses, and whether it was plain.
-    let prepare = async |client: &Client| -> Result<(NewValue, Option<ValueType>, bool), Failure> {
+    let prepare = async |client: &Client| -> Result<(latest::NewValue, Option<ValueType>, bool), Failure> {
         let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_']);
         let mut old = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
         // An override, and an entry with other labels, stay at their place in a nested file.
@@ -323,7 +320,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
             (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
             (None, current) => (ValueType::String, Some(current)),
         };
-        let new = NewValue {
+        let new = latest::NewValue {
             value: typed(value_type).to_owned(),
             value_type,
             labels: with_place.or_else(|| labels.clone()),
@@ -356,7 +353,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
                 if *secret { "the secret does not parse as its type".to_owned() } else { error.to_string() }
             };
             new.value_type.check_new(&new.value).map_err(|error| Failure::refused(why(error)))?;
-            let op = TxnOp::set(namespace.clone(), key.clone(), new);
+            let op = TxnOp::set(namespace.clone(), key.clone(), new.into());
             Ok((change::propose_op(&client, review, reason, op).await?, lost_type, was_plain))
         })?;
         warn(lost_type, was_plain);
@@ -364,12 +361,15 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
     }
     let (written, lost_type, was_plain) = options.run(async |client| {
         let (new, lost_type, was_plain) = prepare(&client).await?;
-        Ok((review.writer(client).set_value(namespace, key, &new).await?, lost_type, was_plain))
+        Ok((review.writer(client).put_entry(namespace, key, &new).await?, lost_type, was_plain))
     })?;
     warn(lost_type, was_plain);
     let did = if written.created { "created" } else { "updated" };
-    let entry = if written.now.secret { masked(written.now) } else { written.now };
-    let Entry { version, revision, .. } = &entry;
+    let mut entry = written.now;
+    if entry.secret == Some(true) {
+        entry.value = None;
+    }
+    let latest::Entry { version, revision, .. } = &entry;
     output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
 }
 
@@ -411,7 +411,8 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
     let columns = if *show_labels { LIST_COLUMNS.len() } else { LIST_COLUMNS.len() - 1 };
     let (format, is_terminal) = (options.format()?, Screen::stdout().is_terminal());
     let mut listing = Listing::new(format, &LIST_COLUMNS[..columns]);
-    let row = |entry: Entry| {
+    let row = |entry: latest::Entry| {
+        let entry = Entry::from(entry);
         let labels = details(&entry).join(", ");
         let (kind, version) =
             (if entry.secret { "secret" } else { entry.value_type.as_str() }.to_owned(), entry.version.to_string());
@@ -421,7 +422,7 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
     };
     options.run(async |client| {
         let pages = for_output(resolving(inheriting(client.clone(), *own), *resolve), format)
-            .list_with_labels(namespace, prefix, labels)?;
+            .entries(namespace, prefix, labels)?;
         listing.print_pages(pages, None, row, Failure::from).await?;
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));

@@ -17,8 +17,9 @@ use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
 use crate::cli::output::{self, Listing, plain};
-use crate::client::{ChangeStep, Client};
-use crate::wire::{ChangeDetails, ChangeRequest, ChangeState, DraftRequest, Extended, TxnOp, TxnRequest};
+use crate::client::{ChangeAction, Client};
+use crate::wire::latest::{ChangeRequest, DraftRequest};
+use crate::wire::{ChangeState, EditRequest, EntryName, TxnOp, TxnRequest};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -248,7 +249,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let heading = &["ID", "STATE", "AUTHOR", "UPDATED", "APPROVALS", "ENTRIES", "REASON"];
             let mut listing = Listing::new(connection.format()?, heading);
             connection.run_linearizable(async |client| {
-                let pages = client.changes_as(namespace.as_deref().unwrap_or_default(), *state);
+                let pages = client.list_changes(namespace.as_deref().unwrap_or_default(), *state);
                 listing.print_pages(pages, None, row, Failure::from).await
             })?;
             listing.end()
@@ -263,31 +264,31 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Approve(decision @ Decision { id, options, .. }) => {
             let digest = decision.digest("Approve", || options.run(async |client| fetch(&client, id).await), None)?;
-            step(options, id, ChangeStep::Approve(digest))
+            step(options, id, ChangeAction::Approve { digest })
         }
         Command::Publish(arguments) => rollout::publish(arguments),
         Command::Follow { id, connection } => rollout::follow(connection, id),
         Command::Advance { stage, step: Step { id, options } } => rollout::advance(id, *stage, options),
         Command::Abort { reason, step: Step { id, options } } => rollout::abort(id, reason, options),
-        Command::Reject(Step { id, options }) => step(options, id, ChangeStep::Reject),
-        Command::Confirm(Step { id, options }) => step(options, id, ChangeStep::Confirm),
+        Command::Reject(Step { id, options }) => step(options, id, ChangeAction::Reject),
+        Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
         Command::Revert { override_reason, step: Step { id, options } } => step_as(
             options,
             id,
-            ChangeStep::Revert,
+            ChangeAction::Revert,
             &ReviewOptions { override_reason: override_reason.clone(), ..ReviewOptions::default() },
         ),
-        Command::Comment { id, text, options } => step(options, id, ChangeStep::Comment(text.clone())),
+        Command::Comment { id, text, options } => step(options, id, ChangeAction::Comment { text: text.clone() }),
     }
 }
 
-fn row(ChangeDetails { change: Extended { base: change, more }, .. }: ChangeDetails) -> Vec<output::Cell> {
-    let (state, entries) = (text::state(&change, &more), change.diff.len().to_string());
-    let approvals = format!("{}/{}", text::counted(&change, &more), change.approvals_needed);
+fn row(change: ChangeRequest) -> Vec<output::Cell> {
+    let (state, entries) = (text::state(&change), change.diff.len().to_string());
+    let approvals = format!("{}/{}", text::counted(&change), change.approvals_needed);
     [change.id, state, change.author, change.updated_at, approvals, entries, change.reason].map(plain).to_vec()
 }
 
-async fn fetch(client: &Client, id: &str) -> Result<ChangeDetails, Failure> {
+async fn fetch(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
     client.resource(id).await?.ok_or_else(|| not_found(id))
 }
 
@@ -307,7 +308,7 @@ pub(in crate::cli) async fn propose(
     txn: TxnRequest,
 ) -> Result<ChangeRequest, Failure> {
     check_size(&txn)?;
-    Ok(review.stages.client(client, None)?.propose(&draft(reason, txn)).await?)
+    Ok(review.stages.client(client, None)?.create_change(draft(reason, txn)).await.map(summary)?)
 }
 
 /// Creates a draft of one operation.
@@ -327,6 +328,23 @@ fn check_size(txn: &TxnRequest) -> Result<(), Failure> {
     }
     let what = format!("a change can set or delete at most {TXN_OPS_MAX} entries, and this one has {count}");
     Err(Failure::invalid(what).advise("Nothing was changed. Divide the entries among several changes"))
+}
+
+/// The members that a command prints of a draft that it has written. `confman change show` prints all.
+pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
+    for item in &mut change.diff {
+        item.inherited = None;
+        item.erased.clear();
+    }
+    ChangeRequest {
+        approvals_missing: Vec::new(),
+        rollout: None,
+        rollout_is_default: false,
+        progress: None,
+        last_progress: None,
+        edited: None,
+        ..change
+    }
 }
 
 pub(in crate::cli) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
@@ -382,7 +400,7 @@ fn new(arguments: &New) -> Result<(), Failure> {
     };
     let submit = |Edited { txn, .. }| {
         let draft = content.draft(reason, txn, None);
-        options.run(async |client| Ok(content.stages.client(&client, None)?.propose(&draft).await?))
+        options.run(async |client| Ok(content.stages.client(&client, None)?.create_change(draft).await.map(summary)?))
     };
     print_created(format, &compose(content, read, submit)?)
 }
@@ -390,15 +408,15 @@ fn new(arguments: &New) -> Result<(), Failure> {
 fn edit(arguments: &Edit) -> Result<(), Failure> {
     let Edit { id, reason, keep, content, options } = arguments;
     let format = options.format()?;
-    let Extended { base: old, more } = options.run(async |client| fetch(&client, id).await)?.change;
+    let old = options.run(async |client| fetch(&client, id).await)?;
     let read = || {
         options.run(async |client| {
             let mut sheet = Sheet::for_edit();
             for item in &old.diff {
                 // The response omits live values beyond a limit.
                 let live = match (item.stale, &item.live) {
-                    (false, _) => item.base.clone(),
-                    (true, Some(live)) => Some(live.clone()),
+                    (false, _) => item.base.clone().map(Into::into),
+                    (true, Some(live)) => Some(live.clone().into()),
                     (true, None) => client.masked().get(&item.namespace, &item.key).await?,
                 };
                 sheet.add_proposed(item, live);
@@ -415,16 +433,18 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old));
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
+        let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
+        let edit = EditRequest { keep, ..draft.into() };
         options.run(async |client| {
-            let client = content.stages.client(&client, more.rollout.as_ref())?;
-            client.edit_change(id, &draft, &keep, revision).await.map_err(Failure::of_resource)
+            let client = content.stages.client(&client, old.rollout.as_ref())?;
+            client.update_change(id, edit, revision).await.map_err(Failure::of_resource)
         })
     };
     let change = match keep {
         true => read().and_then(|sheet| sheet.edited(sheet.text()).map_err(Failure::invalid)).and_then(submit)?,
         false => compose(content, read, submit)?,
     };
-    output::print_result(format, &change, &text::result("edited", &change.change))
+    output::print_result(format, &change, &text::result("edited", &summary(change.clone())))
 }
 
 impl Decision {
@@ -432,7 +452,7 @@ impl Decision {
     fn digest(
         &self,
         verb: &str,
-        read: impl FnOnce() -> Result<ChangeDetails, Failure>,
+        read: impl FnOnce() -> Result<ChangeRequest, Failure>,
         forecast: Option<String>,
     ) -> Result<String, Failure> {
         let tell = || forecast.iter().for_each(|text| output::note(text));
@@ -446,35 +466,35 @@ impl Decision {
         }
         tell();
         output::confirm(&format!("{verb} this change?"))?;
-        Ok(change.change.base.digest)
+        Ok(change.digest)
     }
 }
 
 /// Makes a step, and prints its result.
-fn step(options: &WriteOptions, id: &str, step: ChangeStep) -> Result<(), Failure> {
+fn step(options: &WriteOptions, id: &str, step: ChangeAction) -> Result<(), Failure> {
     step_as(options, id, step, &ReviewOptions::default())
 }
 
-fn step_as(options: &WriteOptions, id: &str, step: ChangeStep, review: &ReviewOptions) -> Result<(), Failure> {
+fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &ReviewOptions) -> Result<(), Failure> {
     let format = options.format()?;
-    let details = options.run(async |client| {
-        review.writer(client).review_in_detail(id, step.clone()).await.map_err(Failure::of_resource)
+    let change = options.run(async |client| {
+        review.writer(client).act_on_change(id, step.clone()).await.map_err(Failure::of_resource)
     })?;
-    let change = &details.change;
-    if step == ChangeStep::Revert && change.state == ChangeState::Draft {
+    if step == ChangeAction::Revert && change.state == ChangeState::Draft {
         output::note(
             "nothing is reverted until this draft is approved and published. In an emergency, use --override REASON",
         );
     }
     let did = match step {
-        ChangeStep::Edit(_) => "edited",
-        ChangeStep::Approve(_) => "approved",
-        ChangeStep::Publish(_) => "published",
-        ChangeStep::Confirm => "confirmed",
-        ChangeStep::Revert if change.state == ChangeState::Draft => "created",
-        ChangeStep::Revert => "reverted",
-        ChangeStep::Reject => "rejected",
-        ChangeStep::Comment(_) => "commented on",
+        ChangeAction::Approve { .. } => "approved",
+        ChangeAction::Publish { .. } | ChangeAction::PublishWithoutRollout { .. } => "published",
+        ChangeAction::Advance { .. } => "advanced",
+        ChangeAction::Abort { .. } => "aborted",
+        ChangeAction::Confirm => "confirmed",
+        ChangeAction::Revert if change.state == ChangeState::Draft => "created",
+        ChangeAction::Revert => "reverted",
+        ChangeAction::Reject => "rejected",
+        ChangeAction::Comment { .. } => "commented on",
     };
-    output::print_result(format, &details, &text::result_with(did, change, &change.more))
+    output::print_result(format, &change, &text::result(did, &change))
 }

@@ -9,9 +9,8 @@ use serde_json::json;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
-use crate::wire::{Extended, Hook, HookExtras, HookFormat, HookResponse, SetHookRequest};
-
-type Whole = Extended<Hook, HookExtras>;
+use crate::wire::latest::{Hook, SetHookRequest};
+use crate::wire::{HookFormat, HookResponse};
 
 /// The default of `--timeout` for a test. The node waits for the receiver.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -125,26 +124,27 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let heading = &["NAME", "HOST", "NAMESPACE", "ACTIONS", "FORMAT", "STATE"];
             let mut listing = Listing::new(connection.format()?, heading);
             connection.run_linearizable(async |client| {
-                listing.print_pages(client.resources::<Whole>(), None, row, Failure::from).await
+                listing.print_pages(client.resources::<Hook>(), None, row, Failure::from).await
             })?;
             listing.end()
         }
         Command::Show(Named { name, connection }) => {
             let format = connection.format()?;
-            let hook = connection.run_linearizable(async |client| Ok(client.resource::<Whole>(name).await?))?;
+            let hook = connection.run_linearizable(async |client| Ok(client.resource::<Hook>(name).await?))?;
             let hook = hook.ok_or_else(|| not_found(name))?;
             output::print_result(format, &hook, &describe(&hook))
         }
         Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
-            let request = SetHookRequest { url, namespace, actions, format: *format, values: *values };
+            let mut request =
+                SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None };
             let format = connection.format()?;
             let hook = connection.run_linearizable(async |client| {
                 // Older nodes refuse the member.
                 let has_member =
-                    *effective || client.resource::<Whole>(name).await?.is_some_and(|old| old.more.effective.is_some());
-                let more = HookExtras { effective: has_member.then_some(*effective) };
-                Ok(client.replace_hook(name, &Extended::new(request, more)).await?)
+                    *effective || client.resource::<Hook>(name).await?.is_some_and(|old| old.effective.is_some());
+                request.effective = has_member.then_some(*effective);
+                Ok(client.put_hook(name, &request).await?)
             })?;
             let text = match &hook.secret {
                 Some(secret) => {
@@ -170,7 +170,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Skip { hook: Named { name, connection }, revision } => {
             let format = connection.format()?;
             let hook = connection.run(async |client| {
-                client.skip_message(name, revision.as_deref()).await.map_err(Failure::of_resource)
+                client.skip_hook_message(name, revision.as_deref()).await.map(summary).map_err(Failure::of_resource)
             })?;
             output::print_result(
                 format,
@@ -180,8 +180,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Rotate { hook: Named { name, connection }, keep_old } => {
             let format = connection.format()?;
-            let hook = connection
-                .run(async |client| client.rotate_hook(name, keep_old).await.map_err(Failure::of_resource))?;
+            let hook = connection.run(async |client| {
+                client.rotate_hook_secret(name, keep_old).await.map(summary).map_err(Failure::of_resource)
+            })?;
             output::note(&format!("save the secret now: it is not shown again. The old one signs too for {keep_old}"));
             output::print_result(format, &hook, &format!("secret {}\n", hook.secret.as_deref().unwrap_or_default()))
         }
@@ -193,6 +194,11 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             output::print_result(format, &json!({ "name": name, "revision": revision }), &text)
         }
     }
+}
+
+/// The members that `skip` and `rotate` print.
+fn summary(hook: Hook) -> Hook {
+    Hook { effective: None, ..hook }
 }
 
 fn not_found(name: &str) -> Failure {
@@ -224,13 +230,13 @@ fn outcome(response: &HookResponse) -> String {
     format!("{}{status}{error}", if response.delivered { "delivered" } else { "not delivered" })
 }
 
-fn row(hook: Whole) -> Vec<Cell> {
+fn row(hook: Hook) -> Vec<Cell> {
     let (namespace, actions) = (hook.namespace.as_deref().unwrap_or("*"), actions(&hook));
     let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, format_name(hook.format), state(&hook)];
     cells.map(plain).to_vec()
 }
 
-fn describe(hook: &Whole) -> String {
+fn describe(hook: &Hook) -> String {
     let mut fields = vec![
         ("hook", hook.name.clone()),
         ("state", state(hook).to_owned()),
@@ -239,7 +245,7 @@ fn describe(hook: &Whole) -> String {
         ("actions", actions(hook)),
         ("format", format_name(hook.format).to_owned()),
         ("values", if hook.values { "yes" } else { "no" }.to_owned()),
-        ("effective", if hook.more.effective.is_some() { "yes" } else { "no" }.to_owned()),
+        ("effective", if hook.effective.is_some() { "yes" } else { "no" }.to_owned()),
         ("position", hook.position.clone()),
         ("lag", hook.lag.map_or("unknown".to_owned(), |lag| lag.to_string())),
         ("updated", format!("{} by {}", hook.updated_at, hook.updated_by)),

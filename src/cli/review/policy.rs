@@ -8,7 +8,8 @@ use serde_json::json;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, count, plain};
-use crate::wire::{Extended, Policy, PolicyCheck, PolicyExtras, Violation, Warnings};
+use crate::wire::Violation;
+use crate::wire::latest::{Policy, PolicyCheck};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -66,8 +67,6 @@ enum Command {
     },
 }
 
-type Whole = Extended<Policy, PolicyExtras>;
-
 const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS"];
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -75,13 +74,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);
             connection.run_linearizable(async |client| {
-                listing.print_pages(client.resources::<Whole>(), None, row, Failure::from).await
+                listing.print_pages(client.resources::<Policy>(), None, row, Failure::from).await
             })?;
             listing.end()
         }
         Command::Show { prefix, connection } => {
             let format = connection.format()?;
-            let policy = connection.run_linearizable(async |client| Ok(client.resource::<Whole>(prefix).await?))?;
+            let policy = connection.run_linearizable(async |client| Ok(client.resource::<Policy>(prefix).await?))?;
             let policy = policy.ok_or_else(|| not_found(prefix))?;
             output::print_result(format, &policy, &describe(&policy))
         }
@@ -98,7 +97,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-fn warn(Warnings { warnings }: &Warnings) {
+fn warn(warnings: &[String]) {
     warnings.iter().for_each(|warning| output::note(&format!("warning: {warning}")));
 }
 
@@ -110,22 +109,21 @@ fn check(prefix: Option<&str>, connection: &ConnectionOptions) -> Result<(), Fai
     let format = connection.format()?;
     let found = connection.run_linearizable(async |client| {
         if let Some(prefix) = prefix {
-            return client.examine_policy(prefix).await?.ok_or_else(|| not_found(prefix));
+            return client.policy_violations(prefix).await?.ok_or_else(|| not_found(prefix));
         }
-        let mut all = Extended::new(PolicyCheck { violations: Vec::new(), has_more: false }, Warnings::default());
+        let mut all = PolicyCheck::default();
         for policy in client.resources::<Policy>().all().await? {
             // Somebody may have deleted the policy in the meantime.
-            if let Some(Extended { base, more }) = client.examine_policy(&policy.prefix).await? {
-                all.base.violations.extend(base.violations);
-                all.base.has_more |= base.has_more;
-                all.more
-                    .warnings
-                    .extend(more.warnings.iter().map(|warning| format!("policy {}: {warning}", policy.prefix)));
+            if let Some(check) = client.policy_violations(&policy.prefix).await? {
+                all.violations.extend(check.violations);
+                all.has_more |= check.has_more;
+                all.warnings
+                    .extend(check.warnings.iter().map(|warning| format!("policy {}: {warning}", policy.prefix)));
             }
         }
         Ok(all)
     })?;
-    warn(&found.more);
+    warn(&found.warnings);
     let lines: Vec<String> = found.violations.iter().map(|it| violation_line(it) + "\n").collect();
     // A closed pipe must not turn the exit code into 0.
     let mut report = output::ProgressLines::new();
@@ -148,7 +146,7 @@ pub(in crate::cli) fn violation_line(violation: &Violation) -> String {
     format!("{namespace}/{key}{at}{pointer}: {message} (policy {policy})").replace('\n', "\\n")
 }
 
-fn row(Extended { base: policy, .. }: Whole) -> Vec<Cell> {
+fn row(policy: Policy) -> Vec<Cell> {
     let patterns = Vec::from_iter(policy.schemas.into_keys()).join(", ");
     let own = if policy.self_approval { "yes" } else { "no" }.to_owned();
     [policy.prefix, policy.approvals.to_string(), own, policy.updated_at, policy.updated_by, patterns]
@@ -156,14 +154,14 @@ fn row(Extended { base: policy, .. }: Whole) -> Vec<Cell> {
         .to_vec()
 }
 
-fn describe(Extended { base: policy, more }: &Whole) -> String {
-    let Policy { prefix, approvals, self_approval, schemas, updated_at, updated_by, revision } = policy;
+fn describe(policy: &Policy) -> String {
+    let Policy { prefix, approvals, self_approval, schemas, updated_at, updated_by, revision, .. } = policy;
     let own = if *self_approval { "yes" } else { "no" };
     let mut text = format!("policy         {prefix}\napprovals      {approvals}\nself-approval  {own}\n");
-    text.extend(more.check_formats.map(|_| "check-formats  yes\n"));
-    text.extend(more.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
+    text.extend(policy.check_formats.map(|_| "check-formats  yes\n"));
+    text.extend(policy.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
     text.extend(
-        more.rollout.iter().flatten().map(|plan| format!("rollout        {}\n", super::stages::describe(plan))),
+        policy.rollout.iter().flatten().map(|plan| format!("rollout        {}\n", super::stages::describe(plan))),
     );
     text += &format!("updated        {updated_at} by {updated_by}\nrevision       {revision}\n");
     text.extend(schemas.iter().map(|(pattern, schema)| format!("\nschema {pattern}\n{schema:#}\n")));

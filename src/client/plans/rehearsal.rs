@@ -9,7 +9,8 @@ use crate::client::call::Call;
 use crate::client::operations::json;
 use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write, is_within};
-use crate::wire::{ChangeRequest, DraftRequest, Me, Role, Settings, Slug, TxnOp, TxnRequest};
+use crate::wire::latest::{ChangeRequest, DraftRequest};
+use crate::wire::{Me, Role, Settings, Slug, TxnOp, TxnRequest};
 
 const OLD_CLUSTER: &str = "policies and quotas: the cluster has no dry runs";
 

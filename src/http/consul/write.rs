@@ -21,7 +21,8 @@ use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::http::rest::config;
 use crate::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
-use crate::wire::{NewValue, Slug, ValueType};
+use crate::wire::latest::NewValue;
+use crate::wire::{Slug, ValueType};
 
 struct Writer {
     state: HttpState,
@@ -155,10 +156,9 @@ impl Writer {
         labels.remove(FLAGS);
         labels.extend((flags != 0).then(|| (FLAGS.to_owned(), flags.to_string())));
         let new = NewValue {
-            value,
-            value_type: old.map_or(ValueType::String, |old| old.content.value_type.into()),
             labels: (!labels.is_empty() || self.state.main().level() >= Level::LABELS).then_some(labels),
             secret: old.is_some_and(|old| old.content.is_sealed).then_some(true),
+            ..NewValue::new(value, old.map_or(ValueType::String, |old| old.content.value_type.into()))
         };
         let cost = new.value_type.check_cost(&new.value);
         self.state.host().compute(cost, move || config::content(new, ValueType::check_new)).await

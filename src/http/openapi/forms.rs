@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::model::UNPRINTABLE;
-use crate::wire::Entry;
+use crate::wire::latest::Entry;
 
 /// The `format` of a version token. There is no pattern, because tokens are opaque to clients and may look different
 /// in a later release.

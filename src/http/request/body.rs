@@ -4,8 +4,7 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, header};
 use bytes::Bytes;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use serde::de::{DeserializeOwned, MapAccess, Visitor};
-use serde_json::value::RawValue;
+use serde::de::DeserializeOwned;
 
 use crate::base::limits::BODY_BYTES_MAX;
 use crate::base::text;
@@ -123,48 +122,4 @@ fn incomplete() -> Problem {
 
 fn too_large() -> Problem {
     Problem::new(Slug::PayloadTooLarge, format!("a body is at most {BODY_BYTES_MAX} bytes"))
-}
-
-/// Like [`json`], of a released type that has got the members `names`.
-pub(crate) async fn extended<B, M>(
-    host: &Host,
-    headers: &HeaderMap,
-    body: Body,
-    (names, example): (&[&str], &'static str),
-) -> Result<(B, M), Problem>
-where
-    B: DeserializeOwned + Send + 'static,
-    M: DeserializeOwned + Send + 'static,
-{
-    /// All members in their order, also those that occur twice.
-    struct Members(Vec<(String, Box<RawValue>)>);
-
-    impl<'de> Visitor<'de> for Members {
-        type Value = Members;
-
-        fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-            f.write_str("a JSON object")
-        }
-
-        fn visit_map<A: MapAccess<'de>>(mut self, mut members: A) -> Result<Members, A::Error> {
-            while let Some(member) = members.next_entry()? {
-                self.0.push(member);
-            }
-            Ok(self)
-        }
-    }
-
-    impl<'de> serde::Deserialize<'de> for Members {
-        fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Members, D::Error> {
-            from.deserialize_map(Members(Vec::new()))
-        }
-    }
-
-    let Members(all) = json(host, headers, body, example).await?;
-    let [base, more] = [false, true].map(|is_new| {
-        let own = all.iter().filter(|(name, _)| names.contains(&name.as_str()) == is_new);
-        let own = own.map(|(name, value)| format!("{}:{value}", serde_json::Value::from(name.as_str())));
-        Body::from(format!("{{{}}}", Vec::from_iter(own).join(",")))
-    });
-    Ok((json(host, headers, base, example).await?, json(host, headers, more, example).await?))
 }

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::change_details::details;
@@ -28,17 +27,17 @@ use crate::model::{
     ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Op, Outcome, Qualifier, Review,
     Role, Step, Txn, TxnOp,
 };
+use crate::wire::latest::DraftRequest;
 use crate::wire::{
-    self, ChangeDetails, CommentRequest, DigestRequest, DraftExtras, DraftRequest, EditRequest, EntryName,
-    PublishRequest, ResourceList, Slug, TxnRequest,
+    self, CommentRequest, DigestRequest, EditRequest, EntryName, PublishRequest, ResourceList, Slug, TxnRequest,
 };
 
 const CHANGES: &str = "/api/v1/changes";
 const CHANGE: &str = "/api/v1/changes/{id}";
 pub(super) const ID: Parameter =
     in_path("id", || json!({ "type": "string", "pattern": "^[0-9a-f]{16,24}$", "examples": ["19b7d5c1a2e4f09c"] }));
-const STEPPED: Answer = answer(200, "The change after the step.", &[json::<wire::ChangeRequest>()]);
-const CREATED: Answer = answer(201, "A new draft.", &[json::<wire::ChangeRequest>()]);
+const STEPPED: Answer = answer(200, "The change after the step.", &[json::<wire::latest::ChangeRequest>()]);
+const CREATED: Answer = answer(201, "A new draft.", &[json::<wire::latest::ChangeRequest>()]);
 const PROBLEMS: &[Slug] = &[
     Slug::NotFound,
     Slug::InvalidValue,
@@ -76,7 +75,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             LIMIT,
             CURSOR,
         ],
-        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::ChangeRequest>>()])],
+        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::latest::ChangeRequest>>()])],
         problems: &[Slug::InvalidCursor],
         spans_groups: true,
         ..reads(CHANGES, Access::Somewhere(Role::Reader), |s, c| Box::pin(list(s, c)))
@@ -96,7 +95,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Get a change",
         description: "A stale change also shows the current entries.",
         parameters: &[ID],
-        answers: &[answer(200, "The change.", &[json::<wire::ChangeRequest>()]).with(&[shape::ETAG])],
+        answers: &[answer(200, "The change.", &[json::<wire::latest::ChangeRequest>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         spans_groups: true,
         ..reads(CHANGE, Access::Somewhere(Role::Reader), |s, c| Box::pin(resources::get::<ChangeRequest>(s, c)))
@@ -158,7 +157,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 impl Served for ChangeRequest {
-    type Wire = ChangeDetails;
+    type Wire = wire::latest::ChangeRequest;
 
     fn name(call: &Call) -> Result<String, Problem> {
         let id = call.param("id");
@@ -166,7 +165,7 @@ impl Served for ChangeRequest {
         if is_valid { Ok(id.to_owned()) } else { Err(resources::absent::<ChangeRequest>(None)) }
     }
 
-    fn show(_: &HttpState, _: &Keys, grants: &Grants, found: Found) -> Option<ChangeDetails> {
+    fn show(_: &HttpState, _: &Keys, grants: &Grants, found: Found) -> Option<wire::latest::ChangeRequest> {
         if let Found::Change(_, change) = found { Some(details(*change, grants)) } else { None }
     }
 }
@@ -186,7 +185,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 const EXAMPLE: &str = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
 
 async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<(Draft, Secrecy), Problem> {
-    let DraftRequest { reason, ops, compare, publish_at, confirm_within } = asked;
+    let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout: _ } = asked;
     let time = |text: String| {
         WallTime::parse(&text).ok_or_else(|| Problem::invalid("publishAt is a time like 2030-01-02T03:04:05Z"))
     };
@@ -204,32 +203,29 @@ pub(super) fn duration(member: &str, text: Option<String>) -> Result<Option<Dura
     text.map(parse).transpose()
 }
 
-/// The body of a draft, and what it says about stages.
-async fn with_plan<B: DeserializeOwned + Send + 'static>(
-    state: &HttpState,
-    call: &mut Call,
-) -> Result<(B, Option<Qualifier>), Problem> {
-    let body = std::mem::take(&mut call.body);
-    let (asked, DraftExtras { rollout }) =
-        body::extended(state.host(), &call.headers, body, (&["rollout"], EXAMPLE)).await?;
-    let qualifier = rollout.map(|plan| plan.map(rollouts::with_stages).transpose().map(Qualifier::Plan));
-    Ok((asked, qualifier.transpose()?))
+/// Converts the member `rollout` of a draft.
+fn plan(rollout: Option<Option<wire::Rollout>>) -> Result<Option<Qualifier>, Problem> {
+    rollout.map(|plan| plan.map(rollouts::with_stages).transpose().map(Qualifier::Plan)).transpose()
 }
 
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let (asked, plan) = with_plan(&state, &mut call).await?;
+    let body = std::mem::take(&mut call.body);
+    let mut asked: DraftRequest = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
+    let plan = plan(asked.rollout.take())?;
     let (draft, secrecy) = draft(&state, &call.query, asked).await?;
     send(&state, call, Op::from(Review::create(draft)).qualified(plan), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let (EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within }, plan) =
-        with_plan(&state, &mut call).await?;
+    let body = std::mem::take(&mut call.body);
+    let EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within, rollout } =
+        body::json(state.host(), &call.headers, body, EXAMPLE).await?;
+    let plan = plan(rollout)?;
     let sent = ops.len();
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key }| wire::TxnOp::Delete { namespace, key }));
-    let (mut draft, secrecy) =
-        draft(&state, &call.query, DraftRequest { reason, ops, compare, publish_at, confirm_within }).await?;
+    let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout: None };
+    let (mut draft, secrecy) = draft(&state, &call.query, asked).await?;
     if draft.txn.ops().len() > sent {
         resources::require(&state, Level::TEAMS).await?;
         call.wanted.linearizable = true;

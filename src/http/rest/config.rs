@@ -19,7 +19,8 @@ use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
-use crate::wire::{self, CheckValue, Entry, NewValue, SetRequest, Slug};
+use crate::wire::latest::{Entry, NewValue};
+use crate::wire::{self, CheckValue, Slug};
 
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";
@@ -225,7 +226,7 @@ pub(crate) fn content(new: NewValue, check: CheckValue) -> Result<Content, Probl
         let detail = format!("invalid {name}: {error}. Correct the value, or set it with the type string");
         Problem::new(Slug::InvalidValue, detail).member("line", error.line).member("column", error.column)
     })?;
-    Content::try_from(SetRequest::from(new)).map_err(|error| Problem::invalid(error.to_string()))
+    new.into_content().map_err(|error| Problem::invalid(error.to_string()))
 }
 
 fn absent(version: Option<LogId>) -> Problem {

@@ -24,9 +24,8 @@ use crate::model::{
     Action, ApiKeyName, Attempt, EventFilter, ExtraOp, Grants, Hook, HookAnnex, HookFormat, HookSecret, HookUrl,
     Namespace, Outcome, Record, ResourceOp, Role, SigningSecret, key_matches,
 };
-use crate::wire::{
-    self, Extended, HookExtras, HookResponse, ResourceList, RotateHookRequest, SetHookRequest, SkipMessageRequest, Slug,
-};
+use crate::wire::latest::SetHookRequest;
+use crate::wire::{self, HookResponse, ResourceList, RotateHookRequest, SkipMessageRequest, Slug};
 
 const HOOK: &str = "/api/v1/hooks/{name}";
 const MANAGES: Access = Access::Somewhere(Role::Admin);
@@ -43,7 +42,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "List the hooks",
         description: "Those on whose namespaces the key has the role admin, by name.",
         parameters: &[LIMIT, CURSOR],
-        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::Hook>>()])],
+        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::latest::Hook>>()])],
         problems: &[Slug::InvalidCursor],
         // The URL of a hook may be a credential.
         discloses: true,
@@ -53,7 +52,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "getHook",
         summary: "Get a hook",
         description: "With its position, its lag and the last responses of its receiver.",
-        answers: &[answer(200, "The hook.", &[json::<wire::Hook>()]).with(&[shape::ETAG])],
+        answers: &[answer(200, "The hook.", &[json::<wire::latest::Hook>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         discloses: true,
         ..reads(HOOK, MANAGES, |s, c| Box::pin(get(s, c)))
@@ -65,8 +64,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       that is set again keeps its secret and its position, and resumes if it was paused.",
         body: &[json::<SetHookRequest>()],
         answers: &[
-            answer(200, "The hook was replaced.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
-            answer(201, "The hook, with its secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
+            answer(200, "The hook was replaced.", &[json::<wire::latest::Hook>()]).with(&[shape::VERSION]),
+            answer(201, "The hook, with its secret.", &[json::<wire::latest::Hook>()]).with(&[shape::VERSION]),
         ],
         problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         discloses: true,
@@ -95,7 +94,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Skip a message that fails",
         description: "The hook continues with the next revision. 412 if the message has not failed, or no longer waits.",
         body: &[json::<SkipMessageRequest>()],
-        answers: &[answer(200, "The hook at its new position.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
+        answers: &[
+            answer(200, "The hook at its new position.", &[json::<wire::latest::Hook>()]).with(&[shape::VERSION])
+        ],
         problems: &[Slug::NotFound, Slug::PreconditionFailed, Slug::UpgradeInProgress],
         discloses: true,
         ..administers("POST", "/api/v1/hooks/{name}/skip", MANAGES, |s, c| Box::pin(skip(s, c)))
@@ -105,24 +106,24 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Give a hook a new signing secret",
         description: "For some time, each message has two signatures, so the receiver can change its secret at any moment.",
         body: &[json::<RotateHookRequest>()],
-        answers: &[answer(200, "The hook, with its new secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
+        answers: &[
+            answer(200, "The hook, with its new secret.", &[json::<wire::latest::Hook>()]).with(&[shape::VERSION])
+        ],
         problems: &[Slug::NotFound, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         discloses: true,
         ..administers("POST", "/api/v1/hooks/{name}/rotate", MANAGES, |s, c| Box::pin(rotate(s, c)))
     },
 ];
 
-type Shown = Extended<wire::Hook, HookExtras>;
-
 impl Served for Hook {
-    type Wire = Shown;
+    type Wire = wire::latest::Hook;
 
     fn name(call: &Call) -> Result<String, Problem> {
         let rule = "the name of a hook is a letter or digit, followed by up to 63 of A-Z a-z 0-9 . _ @ -";
         ApiKeyName::parse(call.param("name")).map(|name| name.to_string()).map_err(|_| Problem::invalid(rule))
     }
 
-    fn show(state: &HttpState, keys: &Keys, _: &Grants, found: Found) -> Option<Shown> {
+    fn show(state: &HttpState, keys: &Keys, _: &Grants, found: Found) -> Option<wire::latest::Hook> {
         if let Found::Record(record) = found { Some(of_wire(state, keys, record)) } else { None }
     }
 }
@@ -130,7 +131,7 @@ impl Served for Hook {
 async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, record) = resources::record::<Hook>(&state, &mut call).await?;
     let (hook, revision, mut shown) = (record.body(), record.revision, shown(&state, record, None).await);
-    shown.base.lag = state.services().hooks.lag_in_all_groups(&hook, shown.more.effective.is_some()).await.ok();
+    shown.lag = state.services().hooks.lag_in_all_groups(&hook, shown.effective.is_some()).await.ok();
     Ok(resources::tagged(shape::json(StatusCode::OK, version, &shown), revision))
 }
 
@@ -138,8 +139,8 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (body, example) =
         (std::mem::take(&mut call.body), r#"{"url":"https://ci.example.org/confman","namespace":"a"}"#);
     let (name, hop) = (Hook::name(&call)?, call.query.hop()?);
-    let (SetHookRequest { url, namespace, actions, format, values }, HookExtras { effective }) =
-        body::extended(state.host(), &call.headers, body, (&["effective"], example)).await?;
+    let SetHookRequest { url, namespace, actions, format, values, effective } =
+        body::json(state.host(), &call.headers, body, example).await?;
     let namespace = namespace.as_deref().map(Namespace::parse).transpose();
     let namespace = namespace.map_err(|error| Problem::invalid(error.to_string()))?;
     call.caller().require(Role::Admin, namespace.as_ref())?;
@@ -266,18 +267,18 @@ fn response(attempt: Attempt) -> HookResponse {
     }
 }
 
-async fn shown(state: &HttpState, record: Record, secret: Option<HookSecret>) -> Shown {
+async fn shown(state: &HttpState, record: Record, secret: Option<HookSecret>) -> wire::latest::Hook {
     let mut shown = of_wire(state, &state.main().vault().current_keys().await.unwrap_or(Keys::Unused), record);
-    shown.base.secret = secret.as_ref().map(hooks::secret_text);
+    shown.secret = secret.as_ref().map(hooks::secret_text);
     shown
 }
 
-fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> Shown {
+fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::latest::Hook {
     let ((hook, annex), registry) = (record.annexed::<HookAnnex>(), state.groups().registry());
     // A client that sends this back is refused, because of the spaces.
     let url = keys.hook_url(&record).map_or_else(|why| format!("{} (unreadable: {why})", hook.url.0), |url| url.0);
     let positions = hook.positions.iter().map(|(group, position)| registry.to_token(*group, *position));
-    let base = wire::Hook {
+    wire::latest::Hook {
         paused: Hook::is_paused(&record, state.services().hooks.restored()),
         name: record.id.name,
         position: VersionVector::from_iter(positions).to_string(),
@@ -292,6 +293,6 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> Shown {
         updated_at: record.updated_at.to_string(),
         updated_by: record.updated_by,
         revision: record.revision.to_string(),
-    };
-    Extended { base, more: HookExtras { effective: annex.is_effective } }
+        effective: annex.is_effective,
+    }
 }

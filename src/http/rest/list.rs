@@ -27,7 +27,8 @@ use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
 use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
-use crate::wire::{Entry, EntryView, Slug};
+use crate::wire::latest::Entry;
+use crate::wire::{EntryView, Slug};
 
 pub(super) const PREFIX: Parameter = in_query("prefix", forms::text, "Only entries whose keys begin with this.");
 pub(super) const REQUIRED: Parameter =
@@ -267,7 +268,7 @@ fn value_type(query: &Query) -> Result<Option<ValueType>, Problem> {
 
 /// Parses the `fields` parameter: members of an entry, separated by commas.
 fn members(text: &str) -> Result<Vec<&'static str>, Problem> {
-    let all = || Entry::MEMBERS.into_iter().chain(Entry::FURTHER_MEMBERS);
+    let all = || Entry::MEMBERS.iter().chain(Entry::FURTHER_MEMBERS).copied();
     let known = |name: &str| all().find(|member| *member == name);
     match text.split(',').find(|name| known(name).is_none()) {
         None => Ok(text.split(',').filter_map(known).collect()),

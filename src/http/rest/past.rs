@@ -18,9 +18,8 @@ use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
 use crate::http::response::problem::{self, Problem};
 use crate::http::response::shape;
 use crate::model::{ExtraOp, KeyState, Op, Outcome, Role};
-use crate::wire::{
-    Entry, Erasure, Extended, HistoryExtras, HistoryItem, HistoryList, ResourceList, RollbackRequest, Slug,
-};
+use crate::wire::latest::{Entry, HistoryItem, HistoryList};
+use crate::wire::{Erasure, RollbackRequest, Slug};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -111,16 +110,15 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
     let reader = call.reader(&state);
     let (limit, disclosure) = (page.limit, reader.disclosure().await?);
     let item = move |state: KeyState| {
-        // It also has `secret`. Older clients take any other revision without a value for a delete.
         if matches!(&state, KeyState::Live(entry) if entry.content.is_erased()) {
-            return Ok(Extended::new(HistoryItem::from(state), HistoryExtras { erased: Some(true) }));
+            return Ok(HistoryItem::from(state));
         }
         let plain = if let KeyState::Live(entry) = &state { Hidden::withheld(disclosure.plain(entry))? } else { None };
         let item = HistoryItem::from(state);
-        Ok(Extended::new(HistoryItem { value: plain.flatten().or(item.value), ..item }, HistoryExtras::default()))
+        Ok(HistoryItem { value: plain.flatten().or(item.value), ..item })
     };
     let page_of = move |answer: HistoryAnswer| {
-        Ok::<_, ReadError>(shape::to_json(&ResourceList {
+        Ok::<_, ReadError>(shape::to_json(&HistoryList {
             items: answer.states.into_iter().map(&item).collect::<Result<_, ReadError>>()?,
             revision: answer.applied.map(|applied| applied.to_string()),
             pagination: shape::pagination(limit, answer.next_cursor),

@@ -22,7 +22,8 @@ use crate::http::response::{denial, shape};
 use crate::http::{HttpState, spring};
 use crate::model::{Grants, Key, Namespace, Policy, PolicyAnnex, Record, ResourceOp, Role, SchemaSet};
 use crate::schema::Schemas;
-use crate::wire::{self, Extended, PolicyCheck, PolicyExtras, ResourceList, SetPolicyRequest, Slug, Warnings};
+use crate::wire::latest::{PolicyCheck, SetPolicyRequest};
+use crate::wire::{self, ResourceList, Slug};
 
 const POLICY: &str = "/api/v1/policies/{namespace}";
 limits! {
@@ -36,7 +37,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "List the policies",
         description: "Those of all namespaces that the key may read, in byte order.",
         parameters: &[LIMIT, CURSOR],
-        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::Policy>>()])],
+        answers: &[answer(200, "A page.", &[json::<ResourceList<wire::latest::Policy>>()])],
         problems: &[Slug::InvalidCursor],
         spans_groups: true,
         ..reads("/api/v1/policies", Access::Somewhere(Role::Reader), |s, c| Box::pin(resources::list::<Policy>(s, c)))
@@ -45,7 +46,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "getPolicy",
         summary: "Get the policy of a namespace",
         description: "Policies of namespaces above it also apply, and are not shown here.",
-        answers: &[answer(200, "The policy.", &[json::<wire::Policy>()]).with(&[shape::ETAG])],
+        answers: &[answer(200, "The policy.", &[json::<wire::latest::Policy>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         spans_groups: true,
         ..reads(POLICY, Access::Namespace(Role::Reader), |s, c| Box::pin(resources::get::<Policy>(s, c)))
@@ -58,8 +59,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[in_query("force", forms::flag, "Also set schemas that refuse current values.")],
         body: &[json::<SetPolicyRequest>()],
         answers: &[
-            answer(200, "The policy was replaced.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
-            answer(201, "The policy was created.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
+            answer(200, "The policy was replaced.", &[json::<wire::latest::Policy>()])
+                .with(&[shape::VERSION, shape::WARNING]),
+            answer(201, "The policy was created.", &[json::<wire::latest::Policy>()])
+                .with(&[shape::VERSION, shape::WARNING]),
         ],
         problems: &[Slug::SchemaViolation, Slug::InheritanceConflict, Slug::UpgradeInProgress, Slug::DifferentGroups],
         has_etag: true,
@@ -89,7 +92,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 impl Served for Policy {
-    type Wire = Extended<wire::Policy, PolicyExtras>;
+    type Wire = wire::latest::Policy;
 
     fn name(call: &Call) -> Result<String, Problem> {
         Ok(call.namespace()?.to_string())
@@ -100,11 +103,11 @@ impl Served for Policy {
     }
 }
 
-fn of_wire(record: Record) -> Extended<wire::Policy, PolicyExtras> {
+fn of_wire(record: Record) -> wire::latest::Policy {
     let (Policy { approvals, self_approval, schemas }, PolicyAnnex { checks_formats, required, rollout }) =
         record.annexed();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
-    let base = wire::Policy {
+    wire::latest::Policy {
         prefix: record.id.name,
         approvals: approvals.into(),
         self_approval,
@@ -112,24 +115,20 @@ fn of_wire(record: Record) -> Extended<wire::Policy, PolicyExtras> {
         updated_at: record.updated_at.to_string(),
         updated_by: record.updated_by,
         revision: record.revision.to_string(),
-    };
-    let required = required.map(|keys| keys.iter().map(Key::to_string).collect());
-    Extended {
-        base,
-        more: PolicyExtras {
-            check_formats: checks_formats,
-            required,
-            rollout: rollout.map(rollouts::shown_plan).map(Some),
-        },
+        check_formats: checks_formats,
+        required: required.map(|keys| keys.iter().map(Key::to_string).collect()),
+        rollout: rollout.map(rollouts::shown_plan).map(Some),
+        warnings: Vec::new(),
     }
 }
 
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
-    let (asked, more) =
-        body::extended(state.host(), &call.headers, body, (&["checkFormats", "required", "rollout"], example)).await?;
-    let (annex, hop, is_old) = (annex(more)?, call.query.hop()?, state.main().level() < Level::TEAMS);
+    let asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
+    let annex = annex(&asked)?;
+    let hop = call.query.hop()?;
+    let is_old = state.main().level() < Level::TEAMS;
     let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
     let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
     resources::require(
@@ -146,9 +145,10 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         }
     };
     let (status, record) = resources::was_set::<Policy>(applied)?;
-    let (revision, more) = (record.revision, warnings(&state, &reader, &prefix, &record).await);
-    call.context.warn(more.warnings.clone());
-    let shown = Extended { base: of_wire(record), more };
+    let revision = record.revision;
+    let warnings = warnings(&state, &reader, &prefix, &record).await;
+    call.context.warn(warnings.clone());
+    let shown = wire::latest::Policy { warnings, ..of_wire(record) };
     Ok(resources::tagged(resources::respond(&state, status, Some(revision), shown).await, revision))
 }
 
@@ -169,27 +169,27 @@ async fn check_added(
     Ok(())
 }
 
-async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, record: &Record) -> Warnings {
+async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, record: &Record) -> Vec<String> {
     let SchemaSet { texts, checks_formats } = SchemaSet::of(record);
     let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
     warnings.extend(spring::weaker_sources(state, reader, prefix, record.body::<Policy>().approvals).await);
-    Warnings { warnings }
+    warnings
 }
 
-fn annex(PolicyExtras { check_formats, required, rollout }: PolicyExtras) -> Result<PolicyAnnex, Problem> {
+fn annex(SetPolicyRequest { check_formats, required, rollout, .. }: &SetPolicyRequest) -> Result<PolicyAnnex, Problem> {
     if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
         return Err(Problem::invalid(format!("a policy has at most {} required keys", REQUIRED_MAX.get())));
     }
     let parse =
         |key: &String| Key::parse(key).map_err(|why| Problem::invalid(format!("invalid key in required: {why}")));
     Ok(PolicyAnnex {
-        checks_formats: check_formats,
-        rollout: rollout.map(|plan| rollouts::plan(plan.unwrap_or_default())).transpose()?,
-        required: required.map(|all| all.iter().map(parse).collect()).transpose()?,
+        checks_formats: *check_formats,
+        rollout: rollout.clone().map(|plan| rollouts::plan(plan.unwrap_or_default())).transpose()?,
+        required: required.as_ref().map(|all| all.iter().map(parse).collect()).transpose()?,
     })
 }
 
-fn policy(SetPolicyRequest { approvals, self_approval, schemas }: SetPolicyRequest) -> Result<Policy, Problem> {
+fn policy(SetPolicyRequest { approvals, self_approval, schemas, .. }: SetPolicyRequest) -> Result<Policy, Problem> {
     let max = APPROVALS_MAX.get();
     let approvals = u32::try_from(approvals).ok().filter(|approvals| *approvals <= max);
     let approvals = approvals.ok_or_else(|| Problem::invalid(format!("approvals is a number from 0 to {max}")))?;
@@ -208,6 +208,7 @@ async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let prefix = call.namespace()?;
     let reader = call.reader(&state);
     let (found, has_more) = reader.violations_of_policy(&prefix, &record).await?;
-    let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more };
-    Ok(shape::json(StatusCode::OK, version, &Extended::new(check, warnings(&state, &reader, &prefix, &record).await)))
+    let warnings = warnings(&state, &reader, &prefix, &record).await;
+    let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more, warnings };
+    Ok(shape::json(StatusCode::OK, version, &check))
 }

@@ -170,6 +170,7 @@ async fn execute(
         proposal.withdraw(client).await?;
     } else {
         let (did, change) = proposal.submit(client, plan.transaction(&route.draft)).await?;
+        let change = change::summary(change);
         out.result(&change::result_line(did, &change), "change", json!(change));
     }
     if proposal.review.propose.is_some() && !plan.settings.is_empty() {

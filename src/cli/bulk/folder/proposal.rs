@@ -4,8 +4,9 @@ use crate::cli::bulk::plan::notes::Files;
 use crate::cli::bulk::plan::write::refusal;
 use crate::cli::review::change::ReviewOptions;
 use crate::cli::{Failure, output};
-use crate::client::{ChangeStep, Client};
-use crate::wire::{ChangeDetails, ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+use crate::client::{ChangeAction, Client};
+use crate::wire::latest::{ChangeDiff, ChangeRequest, DraftRequest};
+use crate::wire::{ChangeState, TxnOp, TxnRequest};
 
 pub(super) struct Proposal<'a> {
     pub name: Option<&'a str>,
@@ -32,8 +33,8 @@ impl Proposal<'_> {
     /// The changes of this name that are not published yet, newest first. One with a namespace that has no file here
     /// belongs to another folder.
     async fn open(&self, client: &Client) -> Result<Vec<ChangeRequest>, Failure> {
-        let mut found = client.changes("", Some(ChangeState::Scheduled)).all().await?;
-        found.extend(client.changes("", Some(ChangeState::Draft)).all().await?);
+        let mut found = client.list_changes("", Some(ChangeState::Scheduled)).all().await?;
+        found.extend(client.list_changes("", Some(ChangeState::Draft)).all().await?);
         found.retain(|change| change.reason.starts_with(&self.title()));
         let has_file = |item: &ChangeDiff| self.files.contains_key(&item.namespace);
         let (own, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|change| change.diff.iter().all(has_file));
@@ -61,10 +62,10 @@ impl Proposal<'_> {
         );
         let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
         let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
-            return Ok(("created", client.propose(&draft).await.map_err(refusal)?));
+            return Ok(("created", client.create_change(draft).await.map_err(refusal)?));
         };
         let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
-        Ok(("edited", client.review(&old.id, ChangeStep::Edit(draft)).await.map_err(refusal)?))
+        Ok(("edited", client.update_change(&old.id, draft.into(), None).await.map_err(refusal)?))
     }
 
     /// Whether a change has all that the options say about stages.
@@ -72,7 +73,7 @@ impl Proposal<'_> {
         if !self.review.stages.is_given() {
             return Ok(true);
         }
-        let old = client.resource::<ChangeDetails>(id).await?.and_then(|it| it.change.more.rollout).unwrap_or_default();
+        let old = client.resource::<ChangeRequest>(id).await?.and_then(|it| it.rollout).unwrap_or_default();
         Ok(self.review.stages.over(old.clone()) == old)
     }
 
@@ -82,7 +83,7 @@ impl Proposal<'_> {
             return Ok(());
         }
         for ChangeRequest { id, .. } in self.open(client).await? {
-            match client.review(&id, ChangeStep::Reject).await {
+            match client.act_on_change(&id, ChangeAction::Reject).await {
                 Ok(_) => output::note(&format!("rejected change {id}, which the files do not need any more")),
                 Err(error) => {
                     output::note(&format!("the files do not need change {id} any more, but it is open: {error}"))

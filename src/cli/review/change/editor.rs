@@ -15,7 +15,8 @@ use serde::Serialize;
 use crate::cli::connection::variable;
 use crate::cli::{Failure, input, output};
 use crate::real::TemporaryFolder;
-use crate::wire::{ChangeDiff, Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
+use crate::wire::latest::ChangeDiff;
+use crate::wire::{Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
 
 const FORMAT: &str = r#"# Each line is one entry: namespace, key, type, the value as a JSON string, and optional labels.
 #   payments db.url string "postgres://db-1/payments" {"env":"prod"}
@@ -85,6 +86,7 @@ impl Sheet {
     /// Adds an operation of a change. `live` is the current entry.
     pub fn add_proposed(&mut self, item: &ChangeDiff, live: Option<Entry>) {
         let ChangeDiff { namespace, key, base, proposed, stale, .. } = item;
+        let base = base.clone().map(Entry::from);
         if *stale {
             self.text += "# The next entry has changed since this change was written.\n";
             self.comment("base", base.as_ref());
@@ -347,12 +349,10 @@ mod tests {
         let item = ChangeDiff {
             namespace: "n".to_owned(),
             key: "k".to_owned(),
-            base: Some(entry("k", "old", "1:1")),
+            base: Some(entry("k", "old", "1:1").into()),
             proposed: Some(crate::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
-            reaches: Vec::new(),
-            reaches_others: None,
             stale: true,
-            live: None,
+            ..ChangeDiff::default()
         };
         let mut sheet = Sheet::for_edit();
         sheet.add_proposed(&item, Some(entry("k", "theirs", "1:2")));

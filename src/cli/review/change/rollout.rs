@@ -8,8 +8,9 @@ use crate::cli::applications::instances::rejection;
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::output::{self, count, one_line};
 use crate::cli::review::stages;
-use crate::client::{ChangeStep, Client, Error};
-use crate::wire::{ChangeDetails, ChangeState, Instance, InstanceStatus, ReportingInstances};
+use crate::client::{ChangeAction, Client, Error};
+use crate::wire::latest::ChangeRequest;
+use crate::wire::{ChangeState, Instance, InstanceStatus, ReportingInstances};
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// The number of canaries that are named as the cause of an abort.
@@ -33,24 +34,21 @@ pub(super) fn publish(Publish { follow: follows, no_rollout, decision }: &Publis
     let (Decision { id, options, .. }, format) = (decision, decision.options.format()?);
     let (old, forecast) = options.run(async |client| {
         let old = fetch(&client, id).await;
-        let draft = old.as_ref().ok().map(|it| &it.change).filter(|it| it.state == ChangeState::Draft && !no_rollout);
-        let Some(plan) = draft.and_then(|it| it.more.rollout.as_ref()) else { return Ok((old, None)) };
+        let draft = old.as_ref().ok().filter(|it| it.state == ChangeState::Draft && !no_rollout);
+        let Some(plan) = draft.and_then(|it| it.rollout.as_ref()) else { return Ok((old, None)) };
         let forecast = forecast(&stages::describe(plan), client.canaries(id).await?.reporting.unwrap_or_default());
         Ok((old, Some(forecast)))
     })?;
     // Older nodes refuse the member.
-    let skips = *no_rollout
-        && !old.as_ref().is_ok_and(|old| old.change.state == ChangeState::Draft && old.change.more.rollout.is_none());
+    let skips = *no_rollout && !old.as_ref().is_ok_and(|old| old.state == ChangeState::Draft && old.rollout.is_none());
     let digest = decision.digest("Publish", || old, forecast)?;
-    let details = options.run(async |client| {
-        let published = match skips {
-            true => client.publish_without_rollout(id, &digest).await,
-            false => client.review_in_detail(id, ChangeStep::Publish(digest)).await,
-        };
-        published.map_err(Failure::of_resource)
+    let change = options.run(async |client| {
+        let action =
+            if skips { ChangeAction::PublishWithoutRollout { digest } } else { ChangeAction::Publish { digest } };
+        client.act_on_change(id, action).await.map_err(Failure::of_resource)
     })?;
-    if !follows || details.change.state != ChangeState::Scheduled {
-        return print(format, &details, "rolling out");
+    if !follows || change.state != ChangeState::Scheduled {
+        return print(format, &change, "rolling out");
     }
     follow(options.connection(), id)
 }
@@ -66,38 +64,37 @@ fn forecast(stages: &str, ReportingInstances { names, processes, principals }: R
 }
 
 /// Prints what has become of a change that is on its way. Fails if it was aborted.
-fn print(format: Format, details: &ChangeDetails, if_rolling: &str) -> Result<(), Failure> {
-    let change = &details.change;
+fn print(format: Format, change: &ChangeRequest, if_rolling: &str) -> Result<(), Failure> {
     let did = match change.state {
-        ChangeState::Scheduled if change.more.progress.is_some() => if_rolling,
+        ChangeState::Scheduled if change.progress.is_some() => if_rolling,
         ChangeState::Scheduled => "scheduled",
         ChangeState::Published | ChangeState::Unconfirmed => "published",
         state => {
             if format == Format::Json {
                 // A closed pipe must not turn the exit code into 0.
-                output::ProgressLines::new().print(&format!("{}\n", serde_json::json!(details)));
+                output::ProgressLines::new().print(&format!("{}\n", serde_json::json!(change)));
             }
             let article = if state == ChangeState::Draft { "a " } else { "" };
             let why = change.notice.as_ref().map(|notice| format!(": {}", one_line(notice))).unwrap_or_default();
             return Err(Failure::failed(format!("change {} is {article}{}{why}", change.id, state.as_str())));
         }
     };
-    output::print_result(format, details, &text::result_with(did, change, &change.more))
+    output::print_result(format, change, &text::result(did, change))
 }
 
 pub(super) fn follow(connection: &ConnectionOptions, id: &str) -> Result<(), Failure> {
     let format = connection.format()?;
     let ended = connection.run_linearizable(async |client| {
-        let (mut details, mut told) = (fetch(&client, id).await?, String::new());
+        let (mut change, mut told) = (fetch(&client, id).await?, String::new());
         let mut tell = |line: String| {
             if line != told {
                 output::remark(&line);
                 told = line;
             }
         };
-        while details.change.state == ChangeState::Scheduled {
-            tell(progress(&client, &details).await);
-            details = loop {
+        while change.state == ChangeState::Scheduled {
+            tell(progress(&client, &change).await);
+            change = loop {
                 tokio::time::sleep(PAUSE).await;
                 match client.resource(id).await {
                     Err(Error::Unavailable { .. }) => tell("the cluster is unavailable: still following".to_owned()),
@@ -105,26 +102,26 @@ pub(super) fn follow(connection: &ConnectionOptions, id: &str) -> Result<(), Fai
                 }
             };
         }
-        culprits(&client, &details).await.iter().for_each(|line| output::remark(line));
-        Ok(details)
+        culprits(&client, &change).await.iter().for_each(|line| output::remark(line));
+        Ok(change)
     })?;
     print(format, &ended, "")
 }
 
-async fn progress(client: &Client, ChangeDetails { change, .. }: &ChangeDetails) -> String {
-    let Some(stage) = text::progress(&change.more) else {
+async fn progress(client: &Client, change: &ChangeRequest) -> String {
+    let Some(stage) = text::progress(change) else {
         return format!("scheduled for {}", change.publish_at.as_deref().unwrap_or_default());
     };
     let canaries = client.canaries(&change.id).await.map(|list| list.items).unwrap_or_default();
-    let rollout = change.more.progress.as_ref().map(|progress| &progress.rollout);
+    let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
     let running = canaries.iter().filter(|it| it.processes > 0 && it.rollout.as_ref() == rollout).count();
     let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
     if canaries.is_empty() { stage } else { format!("{stage}: {running} running it, {healthy} healthy") }
 }
 
 /// A line for each of the first canaries that have failed an aborted rollout, as far as the nodes still know them.
-pub(super) async fn culprits(client: &Client, ChangeDetails { change, .. }: &ChangeDetails) -> Vec<String> {
-    if change.state != ChangeState::Draft || change.more.last_progress.is_none() {
+pub(super) async fn culprits(client: &Client, change: &ChangeRequest) -> Vec<String> {
+    if change.state != ChangeState::Draft || change.last_progress.is_none() {
         return Vec::new();
     }
     let mut failed = client.canaries(&change.id).await.map(|list| list.items).unwrap_or_default();
@@ -141,21 +138,23 @@ pub(super) async fn culprits(client: &Client, ChangeDetails { change, .. }: &Cha
 
 pub(super) fn advance(id: &str, stage: Option<u64>, options: &WriteOptions) -> Result<(), Failure> {
     let format = options.format()?;
-    let details = options.run(async |client| {
-        let more = fetch(&client, id).await?.change.more;
+    let change = options.run(async |client| {
+        let change = fetch(&client, id).await?;
         let not_rolling = || Failure::refused(format!("change {id} is not rolling out"));
-        let progress = more.progress.or(more.last_progress).ok_or_else(not_rolling)?;
-        client.advance(id, &progress.rollout, stage.unwrap_or(progress.stage)).await.map_err(Failure::of_resource)
+        let progress = change.progress.or(change.last_progress).ok_or_else(not_rolling)?;
+        let action = ChangeAction::Advance { rollout: progress.rollout, stage: stage.unwrap_or(progress.stage) };
+        client.act_on_change(id, action).await.map_err(Failure::of_resource)
     })?;
-    print(format, &details, "advanced")
+    print(format, &change, "advanced")
 }
 
 pub(super) fn abort(id: &str, reason: &str, options: &WriteOptions) -> Result<(), Failure> {
     let format = options.format()?;
-    let details = options.run(async |client| client.abort(id, reason).await.map_err(Failure::of_resource))?;
+    let action = ChangeAction::Abort { reason: reason.to_owned() };
+    let change = options.run(async |client| client.act_on_change(id, action).await.map_err(Failure::of_resource))?;
     output::print_result(
         format,
-        &details,
+        &change,
         &format!("aborted change {id}: it is a draft again, and nothing was written\n"),
     )
 }

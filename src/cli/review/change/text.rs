@@ -3,19 +3,17 @@
 use crate::cli::output::count;
 use crate::cli::review::stages;
 use crate::cli::terminal::diff;
-use crate::wire::{
-    ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, ChangeState, DiffExtras, Entry, Extended, InheritedValue,
-    Labels, ValueType,
-};
+use crate::wire::latest::{ChangeDiff, ChangeRequest, Entry};
+use crate::wire::{ChangeState, InheritedValue, Labels, ValueType};
 
-pub(super) fn state(change: &ChangeRequest, more: &ChangeExtras) -> String {
-    let state = if more.progress.is_some() { "rolling" } else { change.state.as_str() };
+pub(super) fn state(change: &ChangeRequest) -> String {
+    let state = if change.progress.is_some() { "rolling" } else { change.state.as_str() };
     format!("{state}{}", if change.stale { " (stale)" } else { "" })
 }
 
 /// The stage of a rolling change.
-pub(super) fn progress(more: &ChangeExtras) -> Option<String> {
-    let (progress, stages) = (more.progress.as_ref()?, more.rollout.as_ref()?.stages.len());
+pub(super) fn progress(change: &ChangeRequest) -> Option<String> {
+    let (progress, stages) = (change.progress.as_ref()?, change.rollout.as_ref()?.stages.len());
     let canaries = count(progress.canaries as usize, "canary", "canaries");
     let canaries = if progress.baking_since.is_some() { &canaries } else { "picking canaries" };
     let end =
@@ -23,38 +21,34 @@ pub(super) fn progress(more: &ChangeExtras) -> Option<String> {
     Some(format!("stage {} of {stages}, {end}, {canaries}", progress.stage))
 }
 
-/// The line that reports a step.
-pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
-    result_with(did, change, &ChangeExtras::default())
-}
-
 /// The approvals that count for the namespace that lacks the most.
-pub(super) fn counted(change: &ChangeRequest, more: &ChangeExtras) -> u64 {
-    let most = more.approvals_missing.iter().map(|missing| missing.count).max();
+pub(super) fn counted(change: &ChangeRequest) -> u64 {
+    let most = change.approvals_missing.iter().map(|missing| missing.count).max();
     let (given, needed) = (change.approvals.len() as u64, u64::from(change.approvals_needed));
     most.map_or(if needed == 0 { given } else { given.min(needed) }, |most| needed.saturating_sub(most))
 }
 
 /// Names the namespaces that lack approvals, if the change has several.
-fn waits_for(change: &ChangeRequest, more: &ChangeExtras) -> Option<String> {
-    let each = Vec::from_iter(more.approvals_missing.iter().map(|it| format!("{} for {}", it.count, it.namespace)));
+fn waits_for(change: &ChangeRequest) -> Option<String> {
+    let each = Vec::from_iter(change.approvals_missing.iter().map(|it| format!("{} for {}", it.count, it.namespace)));
     let has_several = change.diff.iter().any(|item| item.namespace != change.diff[0].namespace);
     (has_several && !each.is_empty()).then(|| format!(" (missing: {})", each.join(", ")))
 }
 
-pub(super) fn result_with(did: &str, change: &ChangeRequest, more: &ChangeExtras) -> String {
+/// The line that reports a step.
+pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
     let mut facts = Vec::new();
     let mut add = |words: &str, value: &Option<String>| facts.extend(value.iter().map(|it| format!("{words} {it}")));
     match change.state {
         ChangeState::Draft => {
             add("reverts change", &change.reverts);
             facts.push(count(change.diff.len(), "entry", "entries"));
-            let missing = waits_for(change, more).unwrap_or_default();
-            facts.push(format!("{} of {} approvals{missing}", counted(change, more), change.approvals_needed));
+            let missing = waits_for(change).unwrap_or_default();
+            facts.push(format!("{} of {} approvals{missing}", counted(change), change.approvals_needed));
             facts.push(format!("digest {}", change.digest));
         }
-        ChangeState::Scheduled if more.progress.is_some() => facts.extend(progress(more)),
-        ChangeState::Scheduled if more.rollout.is_some() => add("its rollout begins at", &change.publish_at),
+        ChangeState::Scheduled if change.progress.is_some() => facts.extend(progress(change)),
+        ChangeState::Scheduled if change.rollout.is_some() => add("its rollout begins at", &change.publish_at),
         ChangeState::Scheduled => add("it is published at", &change.publish_at),
         ChangeState::Unconfirmed => {
             add("revision", &change.published_revision);
@@ -68,15 +62,12 @@ pub(super) fn result_with(did: &str, change: &ChangeRequest, more: &ChangeExtras
 }
 
 /// Everything that a reviewer needs.
-pub(super) fn describe(
-    ChangeDetails { change: Extended { base: change, more }, diff }: &ChangeDetails,
-    culprits: &[String],
-) -> String {
-    let source = if more.rollout_is_default { " (from a policy)" } else { "" };
-    let missing = waits_for(change, more).unwrap_or_default();
-    let approvals = format!("{} of {}{missing}", counted(change, more), change.approvals_needed);
+pub(super) fn describe(change: &ChangeRequest, culprits: &[String]) -> String {
+    let source = if change.rollout_is_default { " (from a policy)" } else { "" };
+    let missing = waits_for(change).unwrap_or_default();
+    let approvals = format!("{} of {}{missing}", counted(change), change.approvals_needed);
     let mut text = field("change", &change.id);
-    text += &field("state", &state(change, more));
+    text += &field("state", &state(change));
     text += &field("reason", &change.reason);
     text += &field("author", &change.author);
     text += &field("digest", &change.digest);
@@ -88,8 +79,8 @@ pub(super) fn describe(
     text += &field("updated", &change.updated_at);
     for (name, value) in [
         ("publish at", &change.publish_at),
-        ("rollout", &more.rollout.as_ref().map(|plan| stages::describe(plan) + source)),
-        ("progress", &progress(more)),
+        ("rollout", &change.rollout.as_ref().map(|plan| stages::describe(plan) + source)),
+        ("progress", &progress(change)),
         ("confirm within", &change.confirm_within),
         ("confirm by", &change.confirm_by),
         ("published", &change.published_at),
@@ -107,11 +98,11 @@ pub(super) fn describe(
     for it in &change.comments {
         text += &field("comment", &format!("{} at {}: {}", it.author, it.timestamp, it.text));
     }
-    if let Some(edited) = &more.edited {
+    if let Some(edited) = &change.edited {
         let names = String::from_iter(edited.entries.iter().map(|it| format!("\n{}/{}", it.namespace, it.key)));
         text += &field("edited", &format!("by {} at {}{names}", edited.by, edited.timestamp));
     }
-    text.extend(change.diff.iter().zip(diff).map(difference));
+    text.extend(change.diff.iter().map(difference));
     text
 }
 
@@ -120,7 +111,8 @@ fn field(name: &str, value: &str) -> String {
     format!("{name:<16}{}\n", value.replace('\n', &format!("\n{:16}", "")))
 }
 
-fn difference((item, DiffExtras { inherited, erased }): (&ChangeDiff, &DiffExtras)) -> String {
+fn difference(item: &ChangeDiff) -> String {
+    let ChangeDiff { inherited, erased, .. } = item;
     let action = match (&item.base, &item.proposed) {
         (_, None) => "delete",
         (None, Some(_)) if inherited.is_some() => "override",
@@ -130,7 +122,7 @@ fn difference((item, DiffExtras { inherited, erased }): (&ChangeDiff, &DiffExtra
     let stale = if item.stale { " (stale)" } else { "" };
     let mut text = format!("\n{action} {}/{}{stale}\n", item.namespace, item.key);
     let proposed = item.proposed.as_ref().and_then(|new| new.value.as_deref());
-    let base = item.base.as_ref().filter(|base| !base.masked).map(|base| base.value.as_str());
+    let base = item.base.as_ref().and_then(|base| base.value.as_deref());
     let (replaced, uncovered) =
         if item.proposed.is_some() { (inherited.as_ref(), None) } else { (None, inherited.as_ref()) };
     let base = base.or(replaced.and_then(|it| it.content.value.as_deref()));
@@ -152,7 +144,7 @@ fn difference((item, DiffExtras { inherited, erased }): (&ChangeDiff, &DiffExtra
             &format!("{name} at revision {}", entry.revision),
             entry.value_type,
             entry.labels.as_ref(),
-            entry.masked && !is_erased(name),
+            entry.value.is_none() && !is_erased(name),
         )
     };
     let changed = excerpt(proposed, '+');
@@ -160,7 +152,7 @@ fn difference((item, DiffExtras { inherited, erased }): (&ChangeDiff, &DiffExtra
     text.extend(replaced.map(|it| of_ancestor("inherited", it) + &whole(base.filter(|_| changed.is_none()), '-')));
     match &item.live {
         Some(live) => {
-            let value = Some(live.value.as_str()).filter(|_| !live.masked);
+            let value = live.value.as_deref();
             text += &(stored("live", live) + &excerpt(value, '!').unwrap_or_else(|| whole(value, '!')));
         }
         None if item.stale => text += "  live: deleted, or too large to show\n",

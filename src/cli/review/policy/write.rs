@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{HEADING, Whole, not_found, row, warn};
+use super::{HEADING, not_found, row, warn};
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::if_supported;
 use crate::cli::review::stages::RolloutOptions;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Screen};
-use crate::wire::{Extended, PolicyExtras, Rollout, SetPolicyRequest};
+use crate::wire::Rollout;
+use crate::wire::latest::{Policy, SetPolicyRequest};
 
 #[derive(clap::Args)]
 pub(super) struct Set {
@@ -65,31 +66,30 @@ pub(super) struct Update {
 /// All that a policy asks.
 #[derive(Default, PartialEq)]
 struct Rules {
-    base: SetPolicyRequest,
+    approvals: u64,
+    self_approval: bool,
+    schemas: BTreeMap<String, Value>,
     checks_formats: bool,
     required: BTreeSet<String>,
     rollout: Rollout,
 }
 
 impl Rules {
-    fn of(Extended { base, more }: &Whole) -> Rules {
-        let base = SetPolicyRequest {
-            approvals: base.approvals,
-            self_approval: base.self_approval,
-            schemas: base.schemas.clone(),
-        };
+    fn of(policy: &Policy) -> Rules {
         Rules {
-            base,
-            checks_formats: more.check_formats == Some(true),
-            required: more.required.iter().flatten().cloned().collect(),
-            rollout: more.rollout.clone().flatten().unwrap_or_default(),
+            approvals: policy.approvals,
+            self_approval: policy.self_approval,
+            schemas: policy.schemas.clone(),
+            checks_formats: policy.check_formats == Some(true),
+            required: policy.required.iter().flatten().cloned().collect(),
+            rollout: policy.rollout.clone().flatten().unwrap_or_default(),
         }
     }
 
     fn add(&mut self, named: &Set, schemas: BTreeMap<String, Value>) {
-        self.base.approvals = named.approvals.unwrap_or(self.base.approvals);
-        self.base.self_approval |= named.self_approval;
-        self.base.schemas.extend(schemas);
+        self.approvals = named.approvals.unwrap_or(self.approvals);
+        self.self_approval |= named.self_approval;
+        self.schemas.extend(schemas);
         self.checks_formats |= named.check_formats;
         self.required.extend(named.required.iter().cloned());
         self.rollout = named.stages.over(std::mem::take(&mut self.rollout));
@@ -97,11 +97,11 @@ impl Rules {
 
     /// What is lost if these replace the old ones.
     fn weakened(&self, old: &Rules) -> Vec<String> {
-        let (before, after, mut lost) = (old.base.approvals, self.base.approvals, Vec::new());
+        let (before, after, mut lost) = (old.approvals, self.approvals, Vec::new());
         lost.extend((after < before).then(|| format!("lowers the approvals from {before} to {after}")));
-        let counts_own = before > 0 && self.base.self_approval && !old.base.self_approval;
+        let counts_own = before > 0 && self.self_approval && !old.self_approval;
         lost.extend(counts_own.then(|| "lets authors approve their own changes".to_owned()));
-        let removed = old.base.schemas.keys().filter(|pattern| !self.base.schemas.contains_key(*pattern));
+        let removed = old.schemas.keys().filter(|pattern| !self.schemas.contains_key(*pattern));
         lost.extend(removed.map(|pattern| format!("removes the schema of {pattern}")));
         lost.extend((old.checks_formats && !self.checks_formats).then(|| "no longer checks formats".to_owned()));
         lost.extend(old.required.difference(&self.required).map(|key| format!("no longer requires {key}")));
@@ -126,9 +126,9 @@ pub(super) fn update(
 ) -> Result<(), Failure> {
     let (schemas, old) = (read_schemas(&added.schemas)?, current(added)?.ok_or_else(|| not_found(&added.prefix))?);
     let mut rules = Rules::of(&old);
-    rules.base.self_approval &= !no_self_approval;
+    rules.self_approval &= !no_self_approval;
     rules.checks_formats &= !no_check_formats;
-    if let Some(pattern) = remove_schema.iter().find(|pattern| rules.base.schemas.remove(*pattern).is_none()) {
+    if let Some(pattern) = remove_schema.iter().find(|pattern| rules.schemas.remove(*pattern).is_none()) {
         return Err(Failure::not_found(format!("nothing was changed: the policy has no schema for {pattern}")));
     }
     if let Some(key) = remove_required.iter().find(|key| !rules.required.remove(*key)) {
@@ -141,13 +141,13 @@ pub(super) fn update(
     write(added, Some(&old), rules, "")
 }
 
-fn current(Set { prefix, connection, .. }: &Set) -> Result<Option<Whole>, Failure> {
+fn current(Set { prefix, connection, .. }: &Set) -> Result<Option<Policy>, Failure> {
     connection.run_linearizable(async |client| Ok(client.resource(prefix).await?))
 }
 
 fn write(
     Set { prefix, force, yes, connection, .. }: &Set,
-    old: Option<&Whole>,
+    old: Option<&Policy>,
     new: Rules,
     advice: &str,
 ) -> Result<(), Failure> {
@@ -163,17 +163,23 @@ fn write(
     let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
     let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
     let rollout = (new.rollout != before.rollout).then_some(Some(new.rollout));
-    let request = Extended::new(new.base, PolicyExtras { check_formats, required, rollout });
+    let request = SetPolicyRequest {
+        approvals: new.approvals,
+        self_approval: new.self_approval,
+        schemas: new.schemas,
+        check_formats,
+        required,
+        rollout,
+    };
     let policy = connection.run(async |client| {
         let revision = old.map(|old| old.revision.as_str());
-        let policy =
-            if_supported(revision, |revision| client.replace_policy(prefix, &request, revision, *force)).await?;
+        let policy = if_supported(revision, |revision| client.put_policy(prefix, &request, revision, *force)).await?;
         // The body has all of them.
         client.take_warnings();
         Ok(policy)
     })?;
-    warn(&policy.more);
-    output::print_painted_result(format, &policy, &Screen::stdout().table(HEADING, &[row(policy.base.clone())]))
+    warn(&policy.warnings);
+    output::print_painted_result(format, &policy, &Screen::stdout().table(HEADING, &[row(policy.clone())]))
 }
 
 fn read_schemas(options: &[String]) -> Result<BTreeMap<String, Value>, Failure> {

@@ -12,7 +12,8 @@ use crate::cli::Failure;
 use crate::client::{Client, ClientConfig, Consistency};
 use crate::host::ClientHost;
 use crate::real::{self, TlsOptions};
-use crate::wire::{CreateApiKeyRequest, DraftRequest, NamespaceSettings, SetPolicyRequest, TxnRequest};
+use crate::wire::latest::{DraftRequest, SetPolicyRequest};
+use crate::wire::{CreateApiKeyRequest, NamespaceSettings, TxnRequest};
 
 const COMPANY: &str = include_str!("company.json");
 
@@ -107,8 +108,8 @@ async fn write(
         author.txn(txn).await?;
     }
     for (prefix, policy) in &company.policies {
-        admin.set_policy(prefix, policy, false).await?;
+        admin.put_policy(prefix, policy, None, false).await?;
     }
-    author.propose(&company.change).await?;
+    author.create_change(company.change.clone()).await?;
     Ok(())
 }

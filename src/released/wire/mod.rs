@@ -1,4 +1,9 @@
-//! New members of released types, which cannot get new fields.
+//! Closed JSON types, and the types that carry their later members. [`crate::wire::latest`] has the same JSON.
+
+pub(crate) mod change;
+pub(crate) mod history;
+pub(crate) mod hook;
+pub(crate) mod policy;
 
 use std::ops::Deref;
 
@@ -30,7 +35,7 @@ impl<B, M> Deref for Extended<B, M> {
 
 /// Adds the members of `M` to the schema of a released type. They are all optional.
 #[cfg(feature = "node")]
-pub(super) fn add_members<M: schemars::JsonSchema>(schema: &mut schemars::Schema) {
+fn add_members<M: schemars::JsonSchema>(schema: &mut schemars::Schema) {
     let settings = schemars::generate::SchemaSettings::draft2020_12().with(|it| it.inline_subschemas = true);
     let more = M::json_schema(&mut settings.into_generator()).remove("properties");
     if let (Some(serde_json::Value::Object(members)), Some(serde_json::Value::Object(more))) =
