@@ -3,6 +3,7 @@
 mod shape;
 
 use std::marker::PhantomData;
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -126,6 +127,10 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
 
 /// The last good value of a namespace. Cheap to clone.
 pub struct Live<T>(Handle, watch::Receiver<Arc<T>>);
+
+// A panic cannot leave a view half changed, because its value is replaced as a whole.
+impl<T> UnwindSafe for Live<T> {}
+impl<T> RefUnwindSafe for Live<T> {}
 
 /// What a view shares with its updates.
 struct Shared {
@@ -276,4 +281,17 @@ fn fit<T: DeserializeOwned>(reporter: &Reporter, update: &Update, shape: Shape) 
         reporter.rejects(&update.mark, key, if why.starts_with("missing field") { &why } else { "invalid value" });
         LiveError::Misfit(key.map_or_else(|| why.clone(), |key| format!("{key}: {why}")))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `catch_unwind` needs the last two.
+    #[test]
+    fn a_view_has_all_stable_auto_traits() {
+        fn check<T: Send + Sync + Unpin + UnwindSafe + RefUnwindSafe>() {}
+        check::<Live<String>>();
+        check::<Live<Box<dyn Send + Sync>>>();
+    }
 }
