@@ -1,49 +1,27 @@
 //! Confman: a distributed configuration service.
 //!
-//! A node consists of a few message-passing actors on top of traits for all I/O. The modules, from the bottom up
-//! (imports only point downward, which `tests/tidy.rs` enforces):
+//! - To talk to a cluster, use [`client`]. [`wire`] has its requests and responses, and [`real`] its network.
+//! - To embed a node, use [`node`]. It needs a [`config`] and a [`host`], like that of [`real`].
+//! - [`base`] has the IDs, times and limits of both.
 //!
-//! | module | contents |
-//! |---|---|
-//! | [`base`] | ids, limits, time |
-//! | [`model`] | the pure state machine: commands, transition, audit chain |
-//! | [`host`] | everything outside the process, as traits |
-//! | [`metrics`] | what a node measures, as text for Prometheus |
-//! | [`peer`] | frames, handshake and multiplexed links between nodes |
-//! | [`log`] | the write-ahead log and snapshot files |
-//! | [`keys`] | the layout of keys in the store |
-//! | [`watch`] | watches: clients wait for changes |
-//! | [`apply`] | the Apply actor: applies committed entries to the store |
-//! | [`audit`] | the Audit actor: queries and background verification |
-//! | [`raft`] | openraft, its storage and network adapters, the Raft actor |
-//! | [`api`] | the API actor: admission, routing to the leader |
-//! | `syntax` | YAML and JSON as text and as a tree |
-//! | [`wire`] | public JSON shapes |
-//! | `formats` | reads and writes files of entries |
-//! | [`schema`] | checks values against JSON Schemas, within a budget |
-//! | `plan` | from what is and what is wanted to steps, warnings and transactions |
-//! | [`secrets`] | the encryption of secrets |
-//! | [`hooks`] | the messages of webhooks |
-//! | [`oidc`] | tokens of an identity provider |
-//! | [`http`] | the axum router |
-//! | [`config`] | parses the configuration of a node |
-//! | [`node`] | starts a node, and connects its actors |
-//! | [`inspect`] | reads a data directory, a log, a snapshot or a backup without a node |
-//! | [`real`] | the host on tokio, std files, fjall and TCP |
-//! | [`client`] | the Rust client, over a trait for its network |
-//! | [`cli`] | the subcommands |
+//! Hidden items are the inside of a node, or old forms that earlier releases have exported. `ARCHITECTURE.md` lists the
+//! layers, and its section "How a type grows" says what a release promises.
 //!
 //! A program that only needs the client enables the feature `client` alone, and builds a fraction of the dependencies.
-//! The feature `node` alone includes neither [`real`] nor [`cli`]: a program that embeds a node provides its own host.
+//! The feature `node` alone includes neither [`real`] nor the commands: a program that embeds a node provides its own host.
 
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod api;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod apply;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod audit;
 pub mod base;
 #[cfg(feature = "program")]
+#[doc(hidden)]
 pub mod cli;
 pub mod client;
 #[cfg(feature = "node")]
@@ -51,37 +29,50 @@ pub mod config;
 #[cfg(feature = "node")]
 mod formats;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod hooks;
 pub mod host;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod http;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod inspect;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod keys;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod log;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod metrics;
+#[doc(hidden)]
 pub mod model;
 #[cfg(feature = "node")]
 pub mod node;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod oidc;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod peer;
 #[doc(hidden)]
 pub mod plan;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod raft;
 #[cfg(feature = "client")]
 pub mod real;
 mod released;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod schema;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod secrets;
 mod syntax;
 #[cfg(feature = "node")]
+#[doc(hidden)]
 pub mod watch;
 pub mod wire;

@@ -1,4 +1,4 @@
-//! What a node offers besides its REST API.
+//! The part of the configuration that can grow.
 
 use std::time::Duration;
 
@@ -6,6 +6,8 @@ use super::IssuerConfig;
 use super::section::Section;
 
 /// The settings of `[protocols]` and `[rollouts]`, of the identity providers, and of the sign-in.
+///
+/// Each new setting of a node becomes a field here. A program passes them to `Startup::with_interfaces`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Interfaces {

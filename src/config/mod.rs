@@ -53,6 +53,9 @@ pub use sources::{Effective, Origin, Sources};
 pub use tls::TlsConfig;
 pub use units::{format_duration, is_base_url, is_peer_address, parse_bytes, parse_duration};
 
+#[doc(inline)]
+pub use crate::model::{Grant, Namespace, Role as GrantRole};
+
 /// The configuration of a node, complete and valid.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {

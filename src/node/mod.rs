@@ -31,12 +31,15 @@ mod deliveries;
 mod duties;
 mod groups;
 mod guard;
+#[doc(hidden)]
 pub mod identity;
 mod replica;
+#[doc(hidden)]
 pub mod restore;
 #[cfg(test)]
 mod restore_tests;
 mod retention;
+#[doc(hidden)]
 pub mod salvage;
 mod served;
 mod service;
@@ -62,19 +65,18 @@ use tracing::Instrument;
 use self::replica::{Replica, Surroundings};
 use self::served::Stopped;
 use crate::api::Services;
-use crate::apply::{ApplyError, ApplyHandle};
+use crate::apply::ApplyHandle;
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, StorageId};
 use crate::config::{ApiKey, IssuerConfig, NodeConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
-use crate::log::LogError;
 use crate::oidc::IdentityProvider;
 use crate::peer::{self, PeerHandle};
 use crate::raft::{Member, RaftHandle};
-use crate::secrets::MasterKeys;
 
+#[doc(hidden)]
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
 pub(crate) use served::Served;
@@ -83,6 +85,17 @@ pub use startup::Startup;
 /// The type of the released field [`Node::api`]. The node itself does not read that field.
 #[doc(hidden)]
 pub use crate::released::api::ApiHandle;
+
+// The types of hidden modules that a program needs to embed a node.
+#[doc(inline)]
+pub use crate::{
+    apply::ApplyError,
+    http::Entrance,
+    log::LogError,
+    metrics::{Metrics, Report},
+    node::restore::RestoreError,
+    secrets::{InvalidKeyFile, MasterKey, MasterKeys},
+};
 
 limits! {
     /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
@@ -98,10 +111,15 @@ limits! {
 #[derive(Clone)]
 pub struct Node {
     pub storage: StorageId,
+    #[doc(hidden)]
     pub api: ApiHandle,
+    #[doc(hidden)]
     pub raft: RaftHandle,
+    #[doc(hidden)]
     pub apply: ApplyHandle,
+    #[doc(hidden)]
     pub audit: AuditHandle,
+    #[doc(hidden)]
     pub peers: PeerHandle,
     /// The REST API.
     pub router: axum::Router,
@@ -122,7 +140,7 @@ pub enum StartError {
     #[error(transparent)]
     State(#[from] ApplyError),
     #[error(transparent)]
-    Restore(#[from] restore::RestoreError),
+    Restore(#[from] RestoreError),
     #[error("{0}")]
     Raft(String),
     #[error("the files of a group: {0}")]
@@ -276,6 +294,7 @@ impl Node {
     }
 
     /// The Apply actor of a group, if this node has a replica of it.
+    #[doc(hidden)]
     pub fn apply_of(&self, group: GroupId) -> Option<ApplyHandle> {
         match group {
             GroupId::MAIN => Some(self.apply.clone()),

@@ -12,6 +12,9 @@ use crate::metrics::Metrics;
 use crate::secrets::MasterKeys;
 
 /// A node that is starting. It accepts requests from the beginning, and responds with its progress.
+///
+/// It also carries all that a node gets besides its [`Host`] and its [`NodeConfig`]. Each new trait of the host gets a
+/// `with_` method here, and new settings arrive in [`Interfaces`].
 #[derive(Clone)]
 pub struct Startup {
     stage: Arc<Mutex<Stage>>,
@@ -109,6 +112,7 @@ impl Startup {
         Startup { issuers, ..self }
     }
 
+    /// Without this call, these settings have their defaults.
     pub fn with_interfaces(self, interfaces: Interfaces) -> Startup {
         Startup { interfaces, ..self }
     }

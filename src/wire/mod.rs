@@ -78,7 +78,9 @@ pub use quota::{Quota, QuotaList, SetQuotaRequest};
 pub use rollout::{AbortRequest, AdvanceRequest, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;
-pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, check_names};
+#[doc(hidden)]
+pub use txn::check_names;
+pub use txn::{Compare, FailedCompare, TxnAnswer, TxnOutcome, TxnRequest, TxnResult};
 pub use value::{CheckValue, ValueType};
 pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
 
