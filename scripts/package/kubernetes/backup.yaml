@@ -43,7 +43,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: confman:0.4.0
+              image: confman:0.5.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -80,7 +80,7 @@ spec:
                 matchLabels: {app: confman}
       containers:
         - name: confman
-          image: confman:0.4.0
+          image: confman:0.5.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
