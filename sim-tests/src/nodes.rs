@@ -13,10 +13,12 @@ use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row,
 use confman::http::Entrance;
 use confman::keys::{Space, StateView, changes, namespace_changes, resources};
 use confman::metrics::Metrics;
-use confman::model::{ChangeRequest, ClosedChange, Resource};
+use confman::model::Resource;
+use confman::model::latest::{ChangeRequest, ClosedChange};
 use confman::node::{Node, Startup};
 use confman::peer::{Frame, FrameKind, FrameRole};
-use confman::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote};
+use confman::raft::latest::Types;
+use confman::raft::{Member, RaftRole, RaftStatus, Standing, Vote};
 use confman::secrets::{MasterKey, MasterKeys};
 use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
@@ -217,7 +219,7 @@ fn added(view: &StateView, group: GroupId, first: LogIndex, last: LogIndex) -> O
     for (_, row) in scan(resources::range(group, ClosedChange::KIND.byte))? {
         let closed = resources::decode(&row).ok()?;
         if (first..=last).contains(&closed.revision.index) {
-            let whole = resources::key(group, ChangeRequest::KIND.byte, &closed.body::<ClosedChange>().0);
+            let whole = resources::key(group, ChangeRequest::KIND.byte, &closed.body::<ClosedChange>().id);
             added.push((
                 closed.revision.index.0,
                 resources::decode(&view.raw().get(&whole).ok()??).ok()?.body.len() as u64,

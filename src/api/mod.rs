@@ -17,15 +17,14 @@ pub(crate) mod testing;
 pub(crate) use groups::audit_search::EventFilter;
 pub use groups::disclosure::Audience;
 pub(crate) use groups::locator::Locator;
-pub use groups::read::{EntryPage, EntryQuery};
+pub use groups::read::EntryQuery;
 pub(crate) use groups::references::{BrokenReference, Resolved};
+pub use groups::resources::ResourceQuery;
 pub(crate) use groups::resources::Resources;
-pub use groups::resources::{Found, ResourcePage, ResourceQuery};
 pub use groups::state::{Readied, SentState};
-pub use groups::tree::Tree;
 pub use groups::wanted::Wanted;
 pub use replica::actor::Identity;
-pub use replica::backend::{Consensus, OpenedBackup, Peers, State};
+pub use replica::backend::{OpenedBackup, Peers, State};
 pub use replica::backup::Backup;
 pub use replica::cluster::group_view::GroupView;
 pub(crate) use replica::cluster::health::TimerTrouble;
@@ -34,8 +33,8 @@ pub use replica::cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use replica::read::fresh::Freshness;
-pub use replica::read::list::{ListAnswer, ListRequest, UnreadEntries};
-pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
+pub use replica::read::list::{ListRequest, UnreadEntries};
+pub use replica::read::past::Moment;
 pub use replica::read::{AuditAnswer, PageRequest, ReadAnswer};
 pub use replica::vault::{Keys, Vault};
 pub(crate) use replica::write::trace::Tracer;
@@ -50,11 +49,11 @@ pub(crate) use service::hooks::Hooks;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::secrets::KeyStatus;
 pub(crate) use service::services::Services;
-pub use service::submit::{Submission, SubmitError};
+pub use service::submit::Submission;
 pub(crate) use service::warnings::{Written, plain_over_secret};
 
 pub use crate::audit::{AuditRecord, Verification};
-pub use crate::keys::{Detail, Difference, Match, Scope, Selection, TREE_BYTES_MAX};
+pub use crate::keys::{Detail, Match, Scope, Selection, TREE_BYTES_MAX};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
@@ -64,17 +63,32 @@ pub use crate::released::api::{
     ApiHandle, Backend, Disclosure, Feed, GroupWatcher, Groups, Hidden, NamespacesAnswer, OpenBackup, OpenBackupAt,
     OpenState, Pending, ReadError,
 };
-pub use crate::watch::{Filter, Watcher};
+pub use crate::watch::Filter;
+
+pub use crate::released::api::{
+    Consensus, DiffAnswer, EntryPage, Found, HistoryAnswer, ListAnswer, ResourcePage, SubmitError, Tree,
+};
+pub use crate::released::keys::Difference;
+pub use crate::released::watch::Watcher;
 
 /// The current forms of the released types with the same names.
 #[doc(hidden)]
 pub mod latest {
     pub use super::groups::disclosure::{Disclosure, Hidden};
+    pub use super::groups::read::EntryPage;
+    pub use super::groups::resources::{Found, ResourcePage};
     pub use super::groups::state::OpenState;
+    pub use super::groups::tree::Tree;
     pub use super::groups::watcher::GroupWatcher;
     pub use super::replica::actor::ApiHandle;
+    pub use super::replica::backend::Consensus;
     pub use super::replica::backend::{Backend, OpenBackup};
     pub use super::replica::backup::OpenBackupAt;
     pub use super::replica::read::ReadError;
+    pub use super::replica::read::list::ListAnswer;
+    pub use super::replica::read::past::{DiffAnswer, HistoryAnswer};
     pub use super::service::feed::Feed;
+    pub use super::service::submit::SubmitError;
+    pub use crate::keys::latest::Difference;
+    pub use crate::watch::latest::Watcher;
 }

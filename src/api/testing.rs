@@ -21,7 +21,7 @@ use crate::audit::AuditHandle;
 use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
 use crate::config::{FollowerWrites, RequestConfig};
 use crate::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
-use crate::model::{Applied, Command};
+use crate::model::latest::{Applied, Command};
 use crate::peer::{FrameKind, PeerError, PeerTarget};
 use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,

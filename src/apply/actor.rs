@@ -5,19 +5,21 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cuts::Cuts;
+use super::fork::{self, Feeder};
 use super::install::{self, RowSource};
+use super::latest::{ApplyEntry, Fork};
 use super::machine::{Committed, Failed, Loaded, Machine};
 use super::open::{self, OpenStore, StoreSet, Unusable};
 use super::pointer::Pointer;
 use super::published::{self, Published, SnapshotView, lock};
 use super::waiters::Waiters;
-use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, Fork, Stopped, scrub};
+use super::{ApplyError, ApplySettings, ApplyStatus, ForkBase, Stopped, scrub};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, WallTime};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::meta::Summary;
 use crate::keys::{CurrentRows, StateView, Views};
-use crate::model::Applied;
+use crate::model::latest::Applied;
 
 limits! {
     /// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
@@ -122,7 +124,7 @@ impl ApplyHandle {
     ///
     /// # Panics
     /// If the first entry does not directly follow the last applied one, the actor panics, which stops the node.
-    pub async fn apply(&self, batch: Vec<ApplyEntry>) -> Result<Vec<Applied>, ApplyError> {
+    pub(crate) async fn apply_batch(&self, batch: Vec<ApplyEntry>) -> Result<Vec<Applied>, ApplyError> {
         self.ask(|reply| Msg::Apply { batch, reply }).await?
     }
 
@@ -210,8 +212,15 @@ impl ApplyHandle {
 
     /// Begins to derive the group of a split from this one, and ends an earlier fork. `None` if that is not possible
     /// now.
-    pub async fn fork(&self, group: GroupId) -> Option<Fork> {
-        self.ask(|reply| Msg::Fork { group, reply }).await.ok()?
+    /// `wrap` makes an item of the feed from each batch.
+    pub(crate) async fn start_fork<T: Send + 'static>(
+        &self,
+        group: GroupId,
+        wrap: fn(Vec<ApplyEntry>) -> T,
+    ) -> Option<Fork<T>> {
+        let (feeder, feed) = fork::feed(wrap);
+        let base = self.ask(|reply| Msg::Fork { group, feeder, reply }).await.ok()??;
+        Some(Fork { base, feed })
     }
 
     /// Closes the store and ends the actor. Returns when the store is no longer in use.
@@ -276,7 +285,8 @@ enum Msg {
     },
     Fork {
         group: GroupId,
-        reply: oneshot::Sender<Option<Fork>>,
+        feeder: Feeder,
+        reply: oneshot::Sender<Option<ForkBase>>,
     },
     Cut {
         time: WallTime,
@@ -344,10 +354,10 @@ impl Actor {
                 }
                 Msg::Loaded { of, rows } => self.loaded(of, rows).await,
                 Msg::Scrub { reply } => drop(reply.send(self.scrub().await)),
-                Msg::Fork { group, reply }
+                Msg::Fork { group, feeder, reply }
                     if self.machine.is_some() && self.failed.is_none() && self.alarm.is_none() =>
                 {
-                    drop(reply.send(self.work(move |machine| machine.fork(group)).await));
+                    drop(reply.send(self.work(move |machine| machine.fork(group, feeder)).await));
                 }
                 Msg::Fork { reply, .. } => drop(reply.send(None)),
                 Msg::Stop { reply } => {

@@ -2,7 +2,7 @@
 
 use tokio::sync::oneshot;
 
-use super::{ApplyEntry, ApplyPayload};
+use super::latest::{ApplyEntry, ApplyPayload};
 use crate::base::WallTime;
 
 /// The waiting readers, each with its time.

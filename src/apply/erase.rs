@@ -8,10 +8,8 @@ use super::overlay::Overlay;
 use crate::base::{LogId, sha256};
 use crate::host::{KeyRange, StoreError};
 use crate::keys::{RowError, Space, Steps, audit, changes, config, dedup, history, resources};
-use crate::model::{
-    ChangeAnnex, ChangeRequest, ChangeState, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource,
-    StoredOutcome, View, encode_annexed,
-};
+use crate::model::latest::{ChangeRequest, Content, Entry, KeyState, StoredOutcome, View};
+use crate::model::{ChangeState, Erasure, Key, Namespace, Record, Resource, encode_resource};
 
 /// Decides which copies of a value go.
 struct Eraser<'a> {
@@ -53,30 +51,33 @@ impl Overlay<'_> {
         let current = self.key(namespace, key)?.map(|state| state.revision());
         let mut eraser = Eraser { name: (namespace, key), current, erased: BTreeSet::new() };
         for row_key in self.keys_in(history::range(self.group, namespace, key), |_| Ok(true))? {
-            let mut state = self.decoded(&row_key, |row| history::decode(namespace.clone(), key.clone(), row))?;
+            let mut state = self.decoded(&row_key, |row| history::decode_state(namespace.clone(), key.clone(), row))?;
             if let KeyState::Live(entry) = &mut state {
                 eraser.entry(entry);
-                self.write(row_key, Some(config::encode(&state)))?;
+                self.write(row_key, Some(config::encode_state(&state)))?;
             }
         }
         for row_key in self.changes_of(namespace, key)? {
             let record = self.decoded(&row_key, resources::decode)?;
-            let (mut change, mut annex): (_, ChangeAnnex) = record.annexed();
-            let replaced = annex.edits.iter_mut().flat_map(|edits| &mut edits.replaced);
+            let mut change: ChangeRequest = record.body();
+            let replaced = change.last_edits.iter_mut().flat_map(|edits| &mut edits.replaced);
             replaced.filter(|(name, _)| (&name.0, &name.1) == eraser.name).for_each(|(_, was)| was.hide());
             let is_pending = change.state.is_pending();
             eraser.change(&mut change, is_pending);
-            self.write(row_key, Some(resources::encode(&Record { body: encode_annexed(&change, &annex), ..record })))?;
+            self.write(row_key, Some(resources::encode(&Record { body: encode_resource(&change), ..record })))?;
         }
         self.erase_receipts(&mut eraser)
     }
 
     fn erase_receipts(&mut self, eraser: &mut Eraser<'_>) -> Result<(), StoreError> {
         let has_values = |row: &[u8]| {
-            Ok(matches!(dedup::decode(row)?.result, StoredOutcome::RolledBack { .. } | StoredOutcome::Reviewed { .. }))
+            Ok(matches!(
+                dedup::decode_receipt(row)?.result,
+                StoredOutcome::RolledBack { .. } | StoredOutcome::Reviewed { .. }
+            ))
         };
         for row_key in self.keys_in(Space::Dedup.range(self.group), has_values)? {
-            let before = self.decoded(&row_key, dedup::decode)?;
+            let before = self.decoded(&row_key, dedup::decode_receipt)?;
             let mut receipt = before.clone();
             match &mut receipt.result {
                 StoredOutcome::RolledBack { content, .. } if self.may_have_written(before.revision, eraser.name)? => {
@@ -88,12 +89,13 @@ impl Overlay<'_> {
                         .iter_mut()
                         .filter_map(|moved| moved.live.as_mut())
                         .for_each(|entry| eraser.entry(entry));
+                    shown.inherited.iter_mut().flatten().for_each(|entry| eraser.entry(entry));
                     eraser.change(&mut shown.change, false);
                 }
                 _ => {}
             }
             if receipt != before {
-                self.write(row_key, Some(dedup::encode(&receipt)))?;
+                self.write(row_key, Some(dedup::encode_receipt(&receipt)))?;
             }
         }
         Ok(())

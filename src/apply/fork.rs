@@ -10,7 +10,8 @@ use bytes::Bytes;
 use tokio::sync::mpsc;
 
 use super::checked::CheckedView;
-use super::{ApplyEntry, row_hash};
+use super::latest::ApplyEntry;
+use super::row_hash;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
@@ -25,11 +26,19 @@ limits! {
 }
 
 /// The state of group 0 during a split, and what follows it.
-pub struct Fork {
+pub struct Fork<T> {
     pub base: ForkBase,
     /// The entries of the new group after the base, up to the switch. Closes early if the receiver is too slow, if the
     /// store is replaced, or if the split is cancelled.
-    pub feed: mpsc::Receiver<Vec<ApplyEntry>>,
+    pub feed: mpsc::Receiver<T>,
+}
+
+/// Passes a batch to [`Fork::feed`]. Returns false if that is full or closed.
+pub(super) type Feeder = Box<dyn Fn(Vec<ApplyEntry>) -> bool + Send + Sync>;
+
+pub(super) fn feed<T: Send + 'static>(wrap: fn(Vec<ApplyEntry>) -> T) -> (Feeder, mpsc::Receiver<T>) {
+    let (sender, receiver) = mpsc::channel(FEED_BATCHES_MAX.get());
+    (Box::new(move |batch| sender.try_send(wrap(batch)).is_ok()), receiver)
 }
 
 /// What the first snapshot of a new group is made from.
@@ -47,15 +56,10 @@ pub struct ForkBase {
     checked: CheckedView,
 }
 
-impl Fork {
-    /// `None` if the rows of this group cannot be copied from the state. The sender is `None` after the switch.
-    pub(super) fn new(
-        group: GroupId,
-        state: &StateView,
-        membership: (LogId, Bytes),
-    ) -> Option<(Fork, Option<mpsc::Sender<Vec<ApplyEntry>>>)> {
+impl ForkBase {
+    /// `None` if the rows of this group cannot be copied from the state.
+    pub(super) fn new(group: GroupId, state: &StateView, membership: (LogId, Bytes)) -> Option<ForkBase> {
         let split = state.registry().split.clone().filter(|split| split.group == group)?;
-        let (sender, feed) = mpsc::channel(FEED_BATCHES_MAX.get());
         let Summary {
             applied, log_time, steady_time, cursor_key, receipts_from, floor, trimmed, level, restored, ..
         } = *state.summary();
@@ -71,8 +75,8 @@ impl Fork {
             restored,
             ..Summary::default()
         };
-        let (summary, membership, sender) = match &split.phase {
-            Phase::Preparing => (summary, membership, Some(sender)),
+        let (summary, membership) = match &split.phase {
+            Phase::Preparing => (summary, membership),
             Phase::Switched(birth) => {
                 let at_birth = Summary {
                     applied: Some(birth.anchor.id.revision),
@@ -84,18 +88,15 @@ impl Fork {
                     registry: Arc::new(state.registry().of_new_group(group)),
                     ..summary
                 };
-                (at_birth, birth.membership.clone(), None)
+                (at_birth, birth.membership.clone())
             }
             Phase::Sweeping { .. } => return None,
         };
         let (last, store, damage) = (summary.applied?, state.store_name().to_owned(), Arc::new(OnceLock::new()));
         let (rows, checked) = (state.stored(), CheckedView::new(GroupId::MAIN, state, damage.clone()));
-        let base = ForkBase { last, membership, store, damage, split, summary, rows, checked };
-        Some((Fork { base, feed }, sender))
+        Some(ForkBase { last, membership, store, damage, split, summary, rows, checked })
     }
-}
 
-impl ForkBase {
     /// The rows of the new group with this membership, to be scanned once and forward, and their size in bytes.
     ///
     /// This first reads all rows of group 0, and fails if they do not match its state hash. A damaged row would

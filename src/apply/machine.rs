@@ -4,18 +4,20 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::sync::mpsc;
 
+use super::fork::Feeder;
+use super::latest::{ApplyEntry, ApplyPayload};
 use super::open::{OpenStore, Unusable};
 use super::overlay::{Finished, Overlay};
 use super::scrub::Pass;
-use super::{ApplyEntry, ApplyPayload, ApplySettings, Fork};
+use super::{ApplySettings, ForkBase};
 use crate::base::limits::{COMPUTE_HERE_BYTES, limits};
 use crate::base::{GroupId, LogId};
 use crate::host::{Batch, Direction, StoreError};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{ApiKeys, CurrentRows, MissedChanges, StateView, everything};
-use crate::model::{Applied, CHAIN_START, Op, Phase};
+use crate::model::latest::{Applied, Op};
+use crate::model::{CHAIN_START, Phase};
 
 limits! {
     /// A batch with this many writes takes about half a millisecond. A larger one is worth a switch of threads.
@@ -31,8 +33,8 @@ pub(super) struct Machine {
     api_keys: ApiKeys,
     settings: ApplySettings,
     pass: Pass,
-    /// See [`Fork::feed`].
-    feed: Option<(GroupId, mpsc::Sender<Vec<ApplyEntry>>)>,
+    /// The new group of a split, and the way to its log.
+    feed: Option<(GroupId, Feeder)>,
 }
 
 /// The current rows in memory, which answer most reads. Without them, reads use the store.
@@ -172,11 +174,12 @@ impl Machine {
     }
 
     /// See [`ApplyHandle::fork`](super::ApplyHandle::fork).
-    pub fn fork(&mut self, group: GroupId) -> Option<Fork> {
+    pub fn fork(&mut self, group: GroupId, feed: Feeder) -> Option<ForkBase> {
         let state = self.state();
-        let (fork, feed) = Fork::new(group, &state, state.membership().ok()??)?;
-        self.feed = feed.map(|feed| (group, feed));
-        Some(fork)
+        let base = ForkBase::new(group, &state, state.membership().ok()??)?;
+        let is_preparing = state.registry().phase(group) == Some(&Phase::Preparing);
+        self.feed = is_preparing.then_some((group, feed));
+        Some(base)
     }
 
     fn send_inherited(&mut self, mut entries: Vec<ApplyEntry>) {
@@ -185,7 +188,7 @@ impl Machine {
         let is_preparing = registry.phase(group) == Some(&Phase::Preparing);
         // The batch may also contain a part of the next split.
         entries.retain(|entry| is_preparing || Some(entry.id) <= registry.birth(group));
-        if feed.try_send(entries).is_ok() && is_preparing {
+        if feed(entries) && is_preparing {
             self.feed = Some((group, feed));
         }
     }

@@ -36,13 +36,22 @@ mod tests;
 pub use actor::ApplyHandle;
 pub use disk_space::DiskSpace;
 pub use error::{ApplyError, Stopped};
-pub use fork::{Fork, ForkBase};
+pub use fork::ForkBase;
 pub use hash::row_hash;
 pub use install::RowSource;
 pub use open::remove_stores;
 #[cfg(test)]
 pub(crate) use overlay::apply_one;
-pub use overlay::model_view;
 pub use pointer::current_store;
 pub use published::SnapshotView;
-pub use types::{ApplyEntry, ApplyPayload, ApplySettings, ApplyStatus, SnapshotMetaParts};
+pub use types::{ApplySettings, ApplyStatus, SnapshotMetaParts};
+
+pub use crate::released::apply::{ApplyEntry, ApplyPayload, Fork, model_view};
+
+/// The current twins of the released items. They may change in any version.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::fork::Fork;
+    pub use super::overlay::model_view;
+    pub use super::types::{ApplyEntry, ApplyPayload};
+}

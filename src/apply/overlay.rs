@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::hash::row_hash;
-use super::{ApplyEntry, ApplyPayload};
+use super::latest::{ApplyEntry, ApplyPayload};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
@@ -15,10 +15,10 @@ use crate::keys::{
     StateView, Superseded, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, terms,
 };
+use crate::model::latest::{Applied, Change, Effects, KeyState, Receipt, View};
 use crate::model::{
-    self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, ChangeState, Counted, CursorKey, Effects, Erasure,
-    IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record,
-    Registry, Resource, Usage, View,
+    self, ApiKeyName, ApiKeyState, ChainHash, ChangeState, Counted, CursorKey, Erasure, IdempotencyKey, Key, Namespace,
+    NamespaceRecord, Phase, QuotaState, ReceiptPlace, Record, Registry, Resource, Usage,
 };
 
 limits! {
@@ -103,8 +103,8 @@ impl<'a> Overlay<'a> {
         // If an entry was applied twice or skipped, this node would have a state that no other node has.
         assert!(at.index == expected, "apply expected index {expected}, but got {at}");
         let effects = match &entry.payload {
-            ApplyPayload::Command(command) => model::apply(self, at, command)?,
-            ApplyPayload::Blank | ApplyPayload::Membership(_) => model::apply_unchanged(self, at),
+            ApplyPayload::Command(command) => model::latest::apply(self, at, command)?,
+            ApplyPayload::Blank | ApplyPayload::Membership(_) => model::latest::apply_unchanged(self, at),
         };
         let preparing = self.summary.registry.split.as_ref().filter(|split| split.phase == Phase::Preparing);
         if let (Some(inherited), Some(split)) = (&mut self.inherited, preparing) {
@@ -220,7 +220,7 @@ impl<'a> Overlay<'a> {
         let change = changes::encode(namespace, key, superseded);
         self.write_new(changes::key(self.group, state.revision().index, n), change);
         self.write(lists::key(self.group, Some(namespace)), Some(lists::encode(state.revision())))?;
-        self.write(row_key, Some(config::encode(state)))
+        self.write(row_key, Some(config::encode_state(state)))
     }
 
     /// Like [`Self::replace`], for a namespace. If only its number of entries changes, no row moves.
@@ -253,7 +253,7 @@ impl<'a> Overlay<'a> {
 
     /// Stores a receipt, and a row that orders receipts by time.
     fn store_receipt(&mut self, principal: String, key: IdempotencyKey, receipt: &Receipt) -> Result<(), StoreError> {
-        self.write(dedup::key(self.group, &principal, &key), Some(dedup::encode(receipt)))?;
+        self.write(dedup::key(self.group, &principal, &key), Some(dedup::encode_receipt(receipt)))?;
         let place = ReceiptPlace { since: receipt.since, revision: receipt.revision, principal, key };
         self.write_new(dedup::place_key(self.group, place.since, place.revision.index), dedup::encode_place(&place));
         Ok(())
@@ -361,7 +361,7 @@ impl View for Overlay<'_> {
         let Some(row) = self.read(config::key(self.group, namespace, key))? else {
             return Ok(None);
         };
-        let state = config::decode(namespace.clone(), key.clone(), &row);
+        let state = config::decode_state(namespace.clone(), key.clone(), &row);
         state.map(Some).map_err(|e| e.in_store(self.store_name))
     }
 
@@ -387,7 +387,8 @@ impl View for Overlay<'_> {
                 return Ok(None);
             }
         }
-        let state = history::decode(namespace.clone(), key.clone(), &row).map_err(|e| e.in_store(self.store_name))?;
+        let state =
+            history::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| e.in_store(self.store_name))?;
         Ok(Some(state).filter(is_kept))
     }
 
@@ -463,7 +464,7 @@ impl View for Overlay<'_> {
 
     fn receipt(&self, principal: &str, key: &IdempotencyKey) -> Result<Option<Receipt>, StoreError> {
         let row = self.read(dedup::key(self.group, principal, key))?;
-        row.map(|row| dedup::decode(&row).map_err(|e| e.in_store(self.store_name))).transpose()
+        row.map(|row| dedup::decode_receipt(&row).map_err(|e| e.in_store(self.store_name))).transpose()
     }
 
     fn receipts_from(&self) -> Option<SteadyTime> {

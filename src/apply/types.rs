@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use crate::base::{Level, LogId, WallTime};
-use crate::model::Command;
+use crate::model::latest::Command;
 
 /// A committed log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]

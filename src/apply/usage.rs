@@ -15,7 +15,7 @@ limits! {
 }
 
 impl Overlay<'_> {
-    /// See [`View::usage`](crate::model::View::usage).
+    /// See [`View::usage`](crate::model::latest::View::usage).
     pub(super) fn count(&self, prefix: &Namespace) -> Result<Usage, StoreError> {
         let mut used = Usage::default();
         let mut count = |row: &[u8]| {
@@ -47,7 +47,7 @@ impl Overlay<'_> {
         Ok(used)
     }
 
-    /// See [`View::usage_since`](crate::model::View::usage_since).
+    /// See [`View::usage_since`](crate::model::latest::View::usage_since).
     pub(super) fn count_since(&self, prefix: &Namespace, counted: Counted) -> Result<Option<Usage>, StoreError> {
         if self.summary.floor.is_some_and(|floor| floor.index > counted.upto) {
             return Ok(None);

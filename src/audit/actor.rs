@@ -9,7 +9,8 @@ use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
 use crate::base::{GroupId, LogId, json_bytes};
 use crate::host::{Direction, Host, StoreError, Work};
 use crate::keys::{StateView, Views};
-use crate::model::{Action, ApiKeyName, AuditEvent, Digest, Entry, EventId, Grants, KeyState, Namespace, Role};
+use crate::model::latest::{Entry, KeyState};
+use crate::model::{Action, ApiKeyName, AuditEvent, Digest, EventId, Grants, Namespace, Role};
 
 limits! {
     /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry
@@ -216,7 +217,7 @@ pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, S
     }
     let value_at = |revision: Option<LogId>| -> Result<Option<String>, StoreError> {
         let Some(revision) = revision else { return Ok(None) };
-        let state = view.key_state_at(namespace, key, revision.index)?;
+        let state = view.read_key_state_at(namespace, key, revision.index)?;
         // If this state was trimmed, an older one may be found, which does not belong to this event.
         let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
         Ok(state.and_then(|Entry { content, .. }| match content.is_sealed {

@@ -85,7 +85,8 @@ fn follows(last: Option<EventId>, next: EventId) -> bool {
 pub(super) mod tests {
     use super::*;
     use crate::base::{LogId, RequestId, WallTime};
-    use crate::model::{Action, Content, Digest, Key, Namespace, ValueType};
+    use crate::model::latest::Content;
+    use crate::model::{Action, Digest, Key, Namespace, ValueType};
 
     /// A valid chain, with two events in every third revision.
     pub fn chain(length: u64) -> Vec<AuditEvent> {
@@ -105,7 +106,7 @@ pub(super) mod tests {
                 namespace: Some(Namespace::parse("n").unwrap()),
                 key: Some(Key::parse("k").unwrap()),
                 old_digest: None,
-                new_digest: Some(Digest::of_content(&Content::new("v", ValueType::String))),
+                new_digest: Some(Content::new("v", ValueType::String).digest()),
                 old_revision: None,
                 previous_hash: head,
                 hash: CHAIN_START,

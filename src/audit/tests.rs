@@ -4,11 +4,13 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::*;
-use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
+use crate::apply::latest::{ApplyEntry, ApplyPayload};
+use crate::apply::{ApplyHandle, ApplySettings};
 use crate::base::{GroupId, LogId, RequestId, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::keys::{audit, history};
-use crate::model::{AuditEvent, Command, Content, Grants, Key, Namespace, Op, Role, ValueType};
+use crate::model::latest::{Command, Content, Op};
+use crate::model::{AuditEvent, Grants, Key, Namespace, Role, ValueType};
 
 const GROUP: GroupId = GroupId(0);
 
@@ -39,7 +41,7 @@ async fn apply_script(apply: &ApplyHandle, first: u64, script: &str) {
         let command = Command { stamp: WallTime(1), actor: "ann".into(), request_id, write: op.into() };
         ApplyEntry { id: LogId::new(1, first + at as u64), payload: ApplyPayload::Command(command.into()) }
     };
-    apply.apply(script.split(' ').enumerate().map(entry).collect()).await.unwrap();
+    apply.apply_batch(script.split(' ').enumerate().map(entry).collect()).await.unwrap();
 }
 
 /// Allows reading all events.

@@ -17,8 +17,10 @@ use crate::api::{AuditRecord, OpenHook};
 use crate::base::limits::limits;
 use crate::base::{LogId, WallTime, sha256};
 use crate::host::{Host, Receivers};
-use crate::model::{Attempt, Hook, HookFormat, HookSecret};
+use crate::model::{Attempt, HookFormat, HookSecret};
 use crate::wire::AuditEvent;
+
+pub use crate::released::hooks::send;
 
 limits! {
     /// From resolving the name to the headers of the response.
@@ -36,18 +38,6 @@ pub const OFF: &str = "hooks are off: the setting hooks.allow names no receiver"
 /// A secret as its receiver needs it.
 pub fn secret_text(secret: &HookSecret) -> String {
     format!("whsec_{}", STANDARD.encode(secret.0))
-}
-
-/// Sends the events of a revision once. Without events, it is a test. Also returns the pause that the receiver asks for.
-pub async fn send(
-    host: &Host,
-    receivers: Option<&dyn Receivers>,
-    hook: &Hook,
-    revision: LogId,
-    records: Vec<AuditRecord>,
-) -> (Attempt, Option<Duration>) {
-    let hook = OpenHook { hook: hook.clone(), old_secret: None };
-    send_message(host, receivers, Ok(hook), Message { revision, records, ..Message::default() }).await
 }
 
 /// The events of a revision, or some of them.
@@ -68,7 +58,8 @@ impl Message {
     }
 }
 
-/// Like [`send`]. `hook` may say why its credentials cannot be read.
+/// Sends a message once, and also returns the pause that the receiver asks for. A message without events is a test.
+/// `hook` may say why its credentials cannot be read.
 pub(crate) async fn send_message(
     host: &Host,
     receivers: Option<&dyn Receivers>,

@@ -18,7 +18,7 @@ use crate::api::latest::Hidden;
 use crate::api::{Caller, Reader, Refusal};
 use crate::config::Interfaces;
 use crate::host::{AnyVisitor, BoxFuture};
-use crate::model::Entry;
+use crate::model::latest::Entry;
 use crate::wire::Slug;
 
 pub(super) struct Protocol {

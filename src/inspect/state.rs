@@ -13,7 +13,8 @@ use crate::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, space_of, terms,
 };
-use crate::model::{KeyState, Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage};
+use crate::model::latest::KeyState;
+use crate::model::{Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage};
 use crate::raft;
 
 /// Checks the rows of a store or a snapshot, in key order. Finds rows that are unreadable, out of order or
@@ -124,7 +125,7 @@ impl StateCheck {
             Space::Meta => self.read_meta(key, value).map_err(text),
             Space::Config => {
                 let (namespace, name) = config::decode_key(group, key).map_err(text)?;
-                match config::decode(namespace.clone(), name, value).map_err(text)? {
+                match config::decode_state(namespace.clone(), name, value).map_err(text)? {
                     KeyState::Live(entry) => {
                         for parent in namespace.with_parents() {
                             self.used.entry(parent).or_default().count(entry.content.value.len());
@@ -139,7 +140,7 @@ impl StateCheck {
             Space::History => {
                 self.found.history += 1;
                 let (namespace, name, index) = history::decode_key(group, key).map_err(text)?;
-                let state = history::decode(namespace, name, value).map_err(text)?;
+                let state = history::decode_state(namespace, name, value).map_err(text)?;
                 let revision = state.revision();
                 check_index(index, revision)
             }
@@ -171,7 +172,7 @@ impl StateCheck {
             Space::Dedup => {
                 self.found.receipts += 1;
                 let (principal, name) = dedup::decode_key(group, key).map_err(text)?;
-                let receipt = dedup::decode(value).map_err(text)?;
+                let receipt = dedup::decode_receipt(value).map_err(text)?;
                 let place = ReceiptPlace { since: receipt.since, revision: receipt.revision, principal, key: name };
                 let place_key = dedup::place_key(group, place.since, place.revision.index);
                 self.receipt_places =

@@ -11,7 +11,10 @@ use super::record::{self, RowError};
 use super::space::Space;
 use crate::base::{GroupId, LogId, WallTime};
 use crate::host::KeyRange;
-use crate::model::{Entry, Key, KeyState, Kind, Namespace, Tombstone};
+use crate::model::latest::{Entry, KeyState, Kind};
+use crate::model::{Key, Namespace, Tombstone};
+
+pub use crate::released::keys::config::{decode, encode};
 
 const FORMAT: u8 = 1;
 
@@ -60,7 +63,8 @@ pub fn ranges_with_below(group: GroupId, prefix: &Namespace) -> [KeyRange; 2] {
 }
 
 /// The row's value.
-pub fn encode(state: &KeyState) -> Bytes {
+#[doc(hidden)]
+pub fn encode_state(state: &KeyState) -> Bytes {
     let record = match state {
         KeyState::Live(entry) => Record::Live(LiveRecord {
             revision: entry.revision,
@@ -101,7 +105,8 @@ pub fn decode_key_in(group: GroupId, namespace: &Namespace, row_key: &[u8]) -> R
 }
 
 /// Decodes the state of a key with these names.
-pub fn decode(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
+#[doc(hidden)]
+pub fn decode_state(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     decode_in(Space::Config, namespace, key, value)
 }
 
@@ -119,7 +124,7 @@ pub fn value_bytes(row: &[u8]) -> Result<Option<usize>, RowError> {
     })
 }
 
-/// Like [`decode`], for a value in any space.
+/// Like [`decode_state`], for a value in any space.
 pub(super) fn decode_in(space: Space, namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     Ok(match record::decode(space, FORMAT, value)? {
         Record::Live(live) => KeyState::Live(Entry {
@@ -191,7 +196,7 @@ pub(super) mod tests {
             prop_assert_eq!(decode_key_in(GroupId(group), &namespace, &row_key), Ok(name.clone()));
             let other = Namespace::parse(&format!("{namespace}x")).unwrap();
             prop_assert!(decode_key_in(GroupId(group), &other, &row_key).is_err());
-            prop_assert_eq!(decode(namespace, name, &encode(&state)), Ok(state));
+            prop_assert_eq!(decode_state(namespace, name, &encode_state(&state)), Ok(state));
         }
 
         #[test]

@@ -9,7 +9,10 @@ use super::record::{self, RowError};
 use super::space::Space;
 use crate::base::{GroupId, LogId, LogIndex, SteadyTime, Term};
 use crate::host::KeyRange;
-use crate::model::{IdempotencyKey, Receipt, ReceiptPlace};
+use crate::model::latest::Receipt;
+use crate::model::{IdempotencyKey, ReceiptPlace};
+
+pub use crate::released::keys::dedup::{decode, encode};
 
 const FORMAT: u8 = 2;
 
@@ -19,7 +22,8 @@ pub fn key(group: GroupId, principal: &str, key: &IdempotencyKey) -> Bytes {
 }
 
 /// The row's value.
-pub fn encode(receipt: &Receipt) -> Bytes {
+#[doc(hidden)]
+pub fn encode_receipt(receipt: &Receipt) -> Bytes {
     record::encode(FORMAT, receipt)
 }
 
@@ -34,7 +38,8 @@ pub fn decode_key(group: GroupId, row_key: &[u8]) -> Result<(String, Idempotency
 }
 
 /// The receipt.
-pub fn decode(value: &[u8]) -> Result<Receipt, RowError> {
+#[doc(hidden)]
+pub fn decode_receipt(value: &[u8]) -> Result<Receipt, RowError> {
     record::decode(Space::Dedup, FORMAT, value)
 }
 
@@ -73,7 +78,8 @@ mod tests {
     use crate::base::WallTime;
     use crate::keys::config::tests::log_id;
     use crate::model::content_tests::content;
-    use crate::model::{FailedCompare, Fingerprint, OpResult, StoredOutcome};
+    use crate::model::latest::StoredOutcome;
+    use crate::model::{FailedCompare, Fingerprint, OpResult};
 
     fn idempotency_key() -> impl Strategy<Value = IdempotencyKey> {
         "[!-~]{1,255}".prop_map(|text| IdempotencyKey::parse(&text).unwrap())
@@ -122,7 +128,7 @@ mod tests {
             prop_assert_eq!(decode_key(GroupId(1), &row_key), Ok(fields));
             let (at, since) = (WallTime(at), SteadyTime(since));
             let receipt = Receipt { fingerprint: Fingerprint(fingerprint), revision, at, since, result };
-            prop_assert_eq!(decode(&encode(&receipt)), Ok(receipt));
+            prop_assert_eq!(decode_receipt(&encode_receipt(&receipt)), Ok(receipt));
             let place = ReceiptPlace { since, revision, principal, key: idempotency_key };
             let place_key = place_key(GroupId(1), since, revision.index);
             prop_assert_eq!(decode_place(GroupId(1), &place_key, &encode_place(&place)), Ok(place));

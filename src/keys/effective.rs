@@ -2,12 +2,14 @@
 
 use std::collections::VecDeque;
 
+use super::latest::{Changed, ChangedPage, DiffPage, Difference, KeyChange};
 use super::view::{ListPage, Selection, StateView, entry_bytes};
-use super::{Changed, ChangedPage, DiffPage, Difference, KeyChange, Steps, config, namespace_changes, namespaces};
+use super::{Steps, config, namespace_changes, namespaces};
 use crate::base::limits::ROWS_PASSED;
 use crate::base::{LogId, LogIndex, WallTime};
 use crate::host::{Direction, Row, StoreError};
-use crate::model::{self, Entry, Key, KeyState, Namespace, Tombstone};
+use crate::model::latest::{Entry, KeyState};
+use crate::model::{self, Key, Namespace, Tombstone};
 
 const NOW: LogIndex = LogIndex(u64::MAX);
 
@@ -111,8 +113,9 @@ impl StateView {
     }
 
     /// The entry that wins. It has the namespace that stores it.
-    pub fn effective_entry(&self, lineage: &Lineage, key: &Key) -> Result<Option<Entry>, StoreError> {
-        let found = |namespace| Ok(self.key_state_at(namespace, key, lineage.at)?.and_then(KeyState::live));
+    #[doc(hidden)]
+    pub fn read_effective_entry(&self, lineage: &Lineage, key: &Key) -> Result<Option<Entry>, StoreError> {
+        let found = |namespace| Ok(self.read_key_state_at(namespace, key, lineage.at)?.and_then(KeyState::live));
         lineage.namespaces.iter().find_map(|namespace| found(namespace).transpose()).transpose()
     }
 
@@ -127,8 +130,9 @@ impl StateView {
         Ok(last)
     }
 
-    /// Like [`StateView::list`], of the entries that win. The filter applies to those.
-    pub fn effective_list(
+    /// Like [`StateView::read_list`], of the entries that win. The filter applies to those.
+    #[doc(hidden)]
+    pub fn read_effective_list(
         &self,
         lineage: &Lineage,
         of: Selection<'_>,
@@ -137,13 +141,13 @@ impl StateView {
         bytes_max: usize,
     ) -> Result<ListPage, StoreError> {
         if lineage.namespaces.len() == 1 {
-            return self.list(of, after, limit, bytes_max, Some(lineage.at));
+            return self.read_list(of, after, limit, bytes_max, Some(lineage.at));
         }
         let mut merge = Merge::new(self, &lineage.namespaces, of.prefix, after);
         let (mut entries, mut bytes) = (Vec::<Entry>::new(), 0);
         while merge.advance(limit + 1 - entries.len())? {
             let found = merge.entry(0..lineage.namespaces.len(), lineage.at)?;
-            if let Some(entry) = found.filter(|entry| of.content.matches(&entry.content)) {
+            if let Some(entry) = found.filter(|entry| of.content.selects(&entry.content)) {
                 let length = entry_bytes(&entry) + heir_bytes(of.namespace);
                 if let Some(last) = entries.last().filter(|_| entries.len() == limit || bytes + length > bytes_max) {
                     return Ok(ListPage { next: Some(last.key.clone()), entries, bytes, next_bytes: Some(length) });
@@ -158,13 +162,14 @@ impl StateView {
         Ok(ListPage { entries, next: None, bytes, next_bytes: None })
     }
 
-    /// Like [`StateView::diff`], of the entries that win. `differ` compares two of them.
-    pub fn effective_diff(
+    /// Like [`StateView::read_diff`], of the entries that win. `differ` compares two of them.
+    #[doc(hidden)]
+    pub fn read_effective_diff(
         &self,
         (from, to): (&Lineage, &Lineage),
         (prefix, after): (&str, Option<&Key>),
         (limit, bytes_max): (usize, usize),
-        differ: fn(&Entry, &Entry) -> bool,
+        differ: impl Fn(&Entry, &Entry) -> bool + Copy,
     ) -> Result<DiffPage, StoreError> {
         let mut all = from.namespaces.clone();
         all.extend(to.namespaces.iter().filter(|it| !from.namespaces.contains(it)).cloned());
@@ -188,15 +193,16 @@ impl StateView {
         Ok(DiffPage { differences, next: None })
     }
 
-    /// Like [`StateView::changed_since`], with a [marker](KeyChange::is_of_parents) for each change of the parents of a
+    /// Like [`StateView::read_changed_since`], with a [marker](KeyChange::is_of_parents) for each change of the parents of a
     /// wanted namespace.
-    pub fn changed_with_parents(
+    #[doc(hidden)]
+    pub fn read_changed_with_parents(
         &self,
         after: LogIndex,
         wanted: &dyn Fn(&Namespace, &Key) -> bool,
         bytes_max: usize,
     ) -> Result<ChangedPage, StoreError> {
-        let mut page = self.changed_since(after, wanted, bytes_max)?;
+        let mut page = self.read_changed_since(after, wanted, bytes_max)?;
         let mut steps = Steps::new(namespace_changes::range(self.group, after.next(), page.upto.index));
         while !steps.is_done() {
             for (row_key, _) in steps.next(self.raw(), usize::MAX)? {

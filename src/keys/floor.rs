@@ -2,7 +2,8 @@ use super::{RowError, Space, StateView, changes, namespace_changes, resources, s
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Direction, KeyRange, Row, StoreError};
-use crate::model::{ClosedBytes, ClosedChange, Resource};
+use crate::model::Resource;
+use crate::model::latest::ClosedChange;
 
 limits! {
     /// The number of changes of each kind that one call reads. This takes some milliseconds.
@@ -26,7 +27,7 @@ pub(crate) fn history_bytes(group: GroupId, key: &[u8], value: &[u8]) -> u64 {
 fn closed_change(row: &[u8]) -> Result<(LogIndex, u64), RowError> {
     let record = resources::decode(row)?;
     let is_closed = record.id.kind == ClosedChange::KIND.byte;
-    Ok((record.revision.index, if is_closed { record.annexed::<ClosedBytes>().1.0 } else { 0 }))
+    Ok((record.revision.index, if is_closed { record.body::<ClosedChange>().bytes } else { 0 }))
 }
 
 impl StateView {

@@ -6,7 +6,8 @@ use std::slice::from_ref;
 use super::{StateView, Steps, namespace_history, namespaces};
 use crate::base::LogIndex;
 use crate::host::StoreError;
-use crate::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, lineage};
+use crate::model::latest::KeyState;
+use crate::model::{AuditEvent, Namespace, NamespaceRecord, lineage};
 
 impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
@@ -64,7 +65,7 @@ impl StateView {
                 return Ok(true);
             }
             if let Some(key) = &event.key
-                && let Some(KeyState::Live(_)) = self.key_state_at(&namespace, key, at)?
+                && let Some(KeyState::Live(_)) = self.read_key_state_at(&namespace, key, at)?
             {
                 break;
             }

@@ -8,7 +8,10 @@ use super::record::RowError;
 use super::space::Space;
 use crate::base::{GroupId, LogIndex};
 use crate::host::KeyRange;
-use crate::model::{Key, KeyState, Namespace};
+use crate::model::latest::KeyState;
+use crate::model::{Key, Namespace};
+
+pub use crate::released::keys::history::decode;
 
 /// The row's key. Its value is the superseded row of [`config`], unchanged.
 pub fn key(group: GroupId, namespace: &Namespace, key: &Key, index: LogIndex) -> Bytes {
@@ -35,7 +38,8 @@ pub fn decode_key(group: GroupId, row_key: &[u8]) -> Result<(Namespace, Key, Log
 }
 
 /// Decodes the superseded state.
-pub fn decode(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
+#[doc(hidden)]
+pub fn decode_state(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     config::decode_in(Space::History, namespace, key, value)
 }
 
@@ -55,7 +59,7 @@ mod tests {
             prop_assert_eq!(decode_key(GroupId(1), &row_key), Ok(fields));
             let range = range(GroupId(1), &namespace, &name);
             prop_assert!(range.start <= row_key && row_key < range.end);
-            prop_assert_eq!(decode(namespace, name, &config::encode(&state)), Ok(state));
+            prop_assert_eq!(decode_state(namespace, name, &config::encode_state(&state)), Ok(state));
         }
 
         #[test]

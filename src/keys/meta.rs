@@ -49,7 +49,7 @@ pub struct Summary {
     /// Written after the level, and only once a split has begun.
     #[serde(skip)]
     pub registry: Arc<Registry>,
-    /// See [`View::restored`](crate::model::View::restored). Written last, and only from [`Level::REVIEWS`] on.
+    /// See [`View::restored`](crate::model::latest::View::restored). Written last, and only from [`Level::REVIEWS`] on.
     #[serde(skip)]
     pub restored: Option<LogIndex>,
 }

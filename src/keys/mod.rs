@@ -69,12 +69,21 @@ pub use current::{CurrentRows, MissedChanges};
 pub use effective::Lineage;
 pub(crate) use effective::heir_bytes;
 pub(crate) use floor::history_bytes;
-pub use past::{DiffPage, Difference, HistoryPage};
 pub use record::RowError;
 pub use scan::Steps;
 pub use search::{Match, MatchPage};
-pub use since::{Changed, ChangedPage, KeyChange};
 pub use space::{Space, everything, space_of};
 pub use superseded::Superseded;
-pub use tree::{Branch, Detail, Scope, TREE_BYTES_MAX};
-pub use view::{ListPage, NamespacePage, Selection, StateView, Views, namespace_bytes};
+pub use tree::{Detail, Scope, TREE_BYTES_MAX};
+pub use view::{NamespacePage, Selection, StateView, Views, namespace_bytes};
+
+pub use crate::released::keys::{Branch, Changed, ChangedPage, DiffPage, Difference, HistoryPage, KeyChange, ListPage};
+
+/// The current twins of the released items. They may change in any version.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::past::{DiffPage, Difference, HistoryPage};
+    pub use super::since::{Changed, ChangedPage, KeyChange};
+    pub use super::tree::Branch;
+    pub use super::view::ListPage;
+}

@@ -5,7 +5,8 @@ use super::{RowError, Steps, audit, config, history};
 use crate::base::limits::{ENTRY_JSON_BYTES, ROWS_PASSED};
 use crate::base::{LogId, LogIndex, WallTime, json_bytes};
 use crate::host::{Direction, KeyRange, StoreError};
-use crate::model::{Entry, Key, KeyState, Namespace};
+use crate::model::latest::{Entry, KeyState};
+use crate::model::{Key, Namespace};
 
 /// A page of the history of a key, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -28,7 +29,7 @@ impl Difference {
     pub fn between(
         before: Option<Entry>,
         after: Option<Entry>,
-        differ: fn(&Entry, &Entry) -> bool,
+        differ: impl Fn(&Entry, &Entry) -> bool,
     ) -> Option<Difference> {
         let key = match (&before, &after) {
             (Some(before), Some(after)) if !differ(before, after) => return None,
@@ -64,7 +65,8 @@ impl StateView {
     /// The states of a key before `before`, including the current one, newest first: at most `limit`, and fewer if they
     /// would exceed `bytes_max` of JSON, but at least one if there is one. The history ends with the state at the
     /// floor, however far trimming has progressed.
-    pub fn history(
+    #[doc(hidden)]
+    pub fn read_history(
         &self,
         namespace: &Namespace,
         key: &Key,
@@ -80,7 +82,7 @@ impl StateView {
             range.end = history::key(self.group, namespace, key, before);
         }
         let mut steps = Steps::backward(range);
-        let current = self.key_state(namespace, key)?;
+        let current = self.read_key_state(namespace, key)?;
         let mut found: Vec<KeyState> =
             current.into_iter().filter(|state| before.is_none_or(|before| state.revision().index < before)).collect();
         let (mut states, mut bytes) = (Vec::new(), 0);
@@ -103,14 +105,15 @@ impl StateView {
             if rows.is_empty() {
                 return Ok(HistoryPage { states, more: false });
             }
-            let decode = |(_, row): &(_, bytes::Bytes)| history::decode(namespace.clone(), key.clone(), row);
+            let decode = |(_, row): &(_, bytes::Bytes)| history::decode_state(namespace.clone(), key.clone(), row);
             found = rows.iter().map(decode).collect::<Result<_, RowError>>().map_err(|e| self.unreadable(e))?;
         }
     }
 
     /// The keys of a namespace after `after` whose type or value differs between two revisions: at most `limit`, and
     /// fewer if they would exceed `bytes_max` of JSON, or if there are too many other keys between them.
-    pub fn diff(
+    #[doc(hidden)]
+    pub fn read_diff(
         &self,
         namespace: &Namespace,
         (from, to): (LogIndex, LogIndex),
@@ -156,7 +159,7 @@ impl StateView {
         to: LogIndex,
     ) -> Result<Option<Difference>, StoreError> {
         let (namespace, key) = config::decode_key(self.group, row_key).map_err(|e| self.unreadable(e))?;
-        let state = config::decode(namespace, key, row).map_err(|e| self.unreadable(e))?;
+        let state = config::decode_state(namespace, key, row).map_err(|e| self.unreadable(e))?;
         if state.revision().index <= from.min(to) {
             return Ok(None);
         }

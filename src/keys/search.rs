@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::{Space, StateView, Steps, config};
 use crate::base::limits::limits;
 use crate::host::{KeyRange, StoreError};
-use crate::model::{Entry, Grants, Key, Namespace};
+use crate::model::latest::Entry;
+use crate::model::{Grants, Key, Namespace};
 
 limits! {
     /// A page ends after so many rows, or bytes of rows.
@@ -53,8 +54,8 @@ impl StateView {
             let mut steps = Steps::new(range);
             while !steps.is_done() {
                 for (row_key, row) in steps.next(self.raw(), usize::MAX)? {
-                    let state =
-                        config::decode_key(self.group, &row_key).and_then(|(of, key)| config::decode(of, key, &row));
+                    let state = config::decode_key(self.group, &row_key)
+                        .and_then(|(of, key)| config::decode_state(of, key, &row));
                     let entry = state.map_err(|e| self.unreadable(e))?.live();
                     if let Some(found) =
                         entry.and_then(|entry| find(&pattern, entry)).filter(|it| self.owns(&it.namespace))

@@ -7,7 +7,8 @@ use crate::base::limits::CHANGES_PASSED;
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex};
 use crate::host::StoreError;
-use crate::model::{Entry, Key, KeyState, Namespace};
+use crate::model::latest::{Entry, KeyState};
+use crate::model::{Key, Namespace};
 
 limits! {
     /// The maximum length of all entries that one revision replaced, as JSON.
@@ -27,7 +28,7 @@ pub struct KeyChange {
 impl KeyChange {
     pub(super) const OF_PARENTS: u32 = u32::MAX;
 
-    /// Whether it only marks that the parents of its namespace have changed. See [`StateView::changed_with_parents`].
+    /// Whether it only marks that the parents of its namespace have changed. See [`StateView::read_changed_with_parents`].
     pub fn is_of_parents(&self) -> bool {
         self.n == KeyChange::OF_PARENTS
     }
@@ -72,7 +73,8 @@ impl StateView {
     /// The changes after `after` of the keys that are `wanted`. The page ends early if the changes would exceed
     /// `bytes_max` of JSON (but contains at least one revision, if there is one), or if there are too many other rows
     /// between them. `after` must not be below the history floor.
-    pub fn changed_since(
+    #[doc(hidden)]
+    pub fn read_changed_since(
         &self,
         after: LogIndex,
         wanted: &dyn Fn(&Namespace, &Key) -> bool,
@@ -118,11 +120,11 @@ impl StateView {
         let share = REPLACED_BYTES_MAX.get() / keys.len().max(1);
         let (mut changes, mut revision, mut bytes) = (Vec::new(), None, 0);
         for (n, (namespace, key)) in keys.iter().filter(|(_, (namespace, key))| wanted(namespace, key)) {
-            let after = self.key_state_at(namespace, key, at)?.filter(|state| state.revision().index == at);
+            let after = self.read_key_state_at(namespace, key, at)?.filter(|state| state.revision().index == at);
             let missing = || format!("revision {at} changed {namespace} {key}, but the resulting state is missing");
             let after = after.ok_or_else(|| StoreError::new(self.store_name(), missing()))?;
             let before = match at.0.checked_sub(1) {
-                Some(before) => self.key_state_at(namespace, key, LogIndex(before))?.and_then(KeyState::live),
+                Some(before) => self.read_key_state_at(namespace, key, LogIndex(before))?.and_then(KeyState::live),
                 None => None,
             };
             let before = before.filter(|entry| entry_bytes(entry) <= share);

@@ -70,7 +70,7 @@ pub fn after_namespace(space: Space, namespace: &Namespace) -> Option<Bytes> {
 pub fn inherited(split: &Split, upto: LogIndex, row: Row) -> Result<Option<Row>, RowError> {
     let (key, value) = &row;
     let is_inherited = match space_of(MAIN, key) {
-        Some(Space::Dedup) => dedup::decode(value)?.revision.index <= upto,
+        Some(Space::Dedup) => dedup::decode_receipt(value)?.revision.index <= upto,
         Some(Space::DedupByTime) => dedup::decode_place(MAIN, key, value)?.revision.index <= upto,
         Some(Space::Terms) => terms::decode_key(MAIN, key)? <= upto,
         Some(space) if MOVED.contains(&space) => {

@@ -10,7 +10,8 @@ use super::{Lineage, Steps, config, namespace_history, namespaces};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Direction, StoreError};
-use crate::model::{ContentFilter, Entry, Grants, Key, Namespace, NamespaceRecord, Role};
+use crate::model::latest::Entry;
+use crate::model::{ContentFilter, Grants, Key, Namespace, NamespaceRecord, Role};
 
 limits! {
     /// The maximum size of the entries of a tree in one group. They are in memory at once.
@@ -76,7 +77,8 @@ impl Branch {
 
 impl StateView {
     /// Reads the current state.
-    pub fn branch(&self, scope: &Scope, detail: Detail) -> Result<Branch, StoreError> {
+    #[doc(hidden)]
+    pub fn read_branch(&self, scope: &Scope, detail: Detail) -> Result<Branch, StoreError> {
         let mut branch = Branch::default();
         match scope {
             Scope::Entry(namespace, key) if self.owns(namespace) => self.add_entry(&mut branch, namespace, key)?,
@@ -108,7 +110,7 @@ impl StateView {
 
     fn add_entry(&self, branch: &mut Branch, namespace: &Namespace, key: &Key) -> Result<(), StoreError> {
         for source in &self.current_lineage(branch, namespace)?.namespaces {
-            let state = self.key_state(source, key)?;
+            let state = self.read_key_state(source, key)?;
             branch.note(state.as_ref().map(|state| state.revision()));
             if let Some(entry) = state.and_then(|state| state.live()) {
                 branch.entries.push((namespace.clone(), entry));
@@ -129,7 +131,7 @@ impl StateView {
             while !prefix.is_empty() && !steps.is_done() {
                 for (row_key, row) in steps.next(self.raw(), usize::MAX)? {
                     let key = config::decode_key_in(self.group, source, &row_key);
-                    let state = key.and_then(|key| config::decode(source.clone(), key, &row));
+                    let state = key.and_then(|key| config::decode_state(source.clone(), key, &row));
                     branch.note(Some(state.map_err(|e| self.unreadable(e))?.revision()));
                 }
             }
@@ -138,7 +140,8 @@ impl StateView {
         let of = Selection { namespace: heir, prefix, content: &ContentFilter::default(), is_effective: true };
         let mut after = None;
         while detail != Detail::Nothing && branch.bytes <= TREE_BYTES_MAX.get() {
-            let page = self.effective_list(&lineage, of, after.as_ref(), PAGE_ITEMS_MAX, PAGE_ITEMS_BYTES.get())?;
+            let page =
+                self.read_effective_list(&lineage, of, after.as_ref(), PAGE_ITEMS_MAX, PAGE_ITEMS_BYTES.get())?;
             for mut entry in page.entries {
                 if detail == Detail::Names {
                     entry.content.value = String::new();

@@ -14,9 +14,10 @@ use super::{
 use crate::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES, ROWS_PASSED};
 use crate::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
 use crate::host::{Direction, Row, StoreError, StoreView};
+use crate::model::latest::{Content, Entry, KeyState};
 use crate::model::{
-    AuditEvent, ChainHash, Content, ContentFilter, Entry, Erasure, EventId, Grants, Key, KeyState, Labels, Namespace,
-    NamespaceRecord, NamespaceState, QuotaState, Registry, Resource, Role,
+    AuditEvent, ChainHash, ContentFilter, Erasure, EventId, Grants, Key, Labels, Namespace, NamespaceRecord,
+    NamespaceState, QuotaState, Registry, Resource, Role,
 };
 
 /// The state at one revision. All reads of a view are consistent, whatever is applied in the meantime. Cheap to clone.
@@ -50,7 +51,7 @@ pub struct Selection<'a> {
     pub prefix: &'a str,
     /// The type and the labels of the entries.
     pub content: &'a ContentFilter,
-    /// Whether it includes what the namespace inherits: see [`StateView::effective_list`].
+    /// Whether it includes what the namespace inherits: see [`StateView::read_effective_list`].
     pub is_effective: bool,
 }
 
@@ -191,20 +192,29 @@ impl StateView {
     }
 
     /// A key's current entry.
-    pub fn entry(&self, namespace: &Namespace, key: &Key) -> Result<Option<Entry>, StoreError> {
-        Ok(self.key_state(namespace, key)?.and_then(KeyState::live))
+    #[doc(hidden)]
+    pub fn read_entry(&self, namespace: &Namespace, key: &Key) -> Result<Option<Entry>, StoreError> {
+        Ok(self.read_key_state(namespace, key)?.and_then(KeyState::live))
     }
 
     /// A key's current entry or tombstone.
-    pub fn key_state(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, StoreError> {
+    #[doc(hidden)]
+    pub fn read_key_state(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, StoreError> {
         let row = self.view.get(&config::key(self.group, namespace, key))?;
-        row.map(|row| config::decode(namespace.clone(), key.clone(), &row).map_err(|e| self.unreadable(e))).transpose()
+        row.map(|row| config::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| self.unreadable(e)))
+            .transpose()
     }
 
     /// A key's state at the revision with this index, if history still has it. If the entry is a secret now, its plain
     /// values count as sealed too.
-    pub fn key_state_at(&self, namespace: &Namespace, key: &Key, at: LogIndex) -> Result<Option<KeyState>, StoreError> {
-        match self.key_state(namespace, key)? {
+    #[doc(hidden)]
+    pub fn read_key_state_at(
+        &self,
+        namespace: &Namespace,
+        key: &Key,
+        at: LogIndex,
+    ) -> Result<Option<KeyState>, StoreError> {
+        match self.read_key_state(namespace, key)? {
             Some(state) if state.revision().index > at => self.superseded_at(&state, at),
             state => Ok(state),
         }
@@ -219,7 +229,8 @@ impl StateView {
     /// The entries with keys greater than `after`, either the current ones or those at the revision with the index
     /// `at`: at most `limit`, and fewer if they would exceed `bytes_max` of JSON (but at least one, if there is one),
     /// or if there are too many other rows between them.
-    pub fn list(
+    #[doc(hidden)]
+    pub fn read_list(
         &self,
         of: Selection<'_>,
         after: Option<&Key>,
@@ -242,7 +253,7 @@ impl StateView {
                 // A key that was never set has no row, and a deleted key has a tombstone. So there is a current row for
                 // every key that ever existed.
                 let listed = past.listed(of.namespace, row_key, row, at)?;
-                let Some(entry) = listed.filter(|entry| of.content.matches(&entry.content)) else {
+                let Some(entry) = listed.filter(|entry| of.content.selects(&entry.content)) else {
                     passed += 1;
                     continue;
                 };
@@ -272,7 +283,7 @@ impl StateView {
         at: LogIndex,
     ) -> Result<Option<Entry>, StoreError> {
         let key = config::decode_key_in(self.group, namespace, row_key).map_err(|e| self.unreadable(e))?;
-        let state = config::decode(namespace.clone(), key, row).map_err(|e| self.unreadable(e))?;
+        let state = config::decode_state(namespace.clone(), key, row).map_err(|e| self.unreadable(e))?;
         if state.revision().index <= at {
             return Ok(state.live());
         }
@@ -291,7 +302,7 @@ impl StateView {
             range.end = history::key(self.group, namespace, key, LogIndex(next));
         }
         let row = self.view.scan(&range, 1, Direction::Backward)?.pop();
-        let decode = |(_, row): Row| history::decode(namespace.clone(), key.clone(), &row);
+        let decode = |(_, row): Row| history::decode_state(namespace.clone(), key.clone(), &row);
         let mut state = row.map(|row| decode(row).map_err(|e| self.unreadable(e))).transpose()?;
         if let Some(KeyState::Live(old)) = state.as_mut().filter(|_| is_secret && self.level() >= Level::TEAMS) {
             old.content.veil();

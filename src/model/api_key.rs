@@ -11,7 +11,7 @@ use crate::base::{LogId, WallTime};
 /// The SHA-256 of a secret.
 pub type SecretHash = [u8; 32];
 
-/// The maximum number of secrets of a key: the current one, and those that [`Op::RotateApiKey`](super::Op) kept.
+/// The maximum number of secrets of a key: the current one, and those that [`Op::RotateApiKey`](super::latest::Op) kept.
 const SECRETS_MAX: usize = 32;
 
 /// The name of an API key: a letter or digit, followed by up to 63 of `A-Z a-z 0-9 . _ @ -`. Decoding fails for any

@@ -16,13 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use self::quotas::Quotas;
+use super::latest::{Change, Command, Content, Effects, Entry, KeyState, Op, Outcome, Receipt, Txn, TxnOp};
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, ChangeState, Command, Content, Counted, CursorKey,
-    Digest, Effects, Entry, EventId, ExtraOp, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace,
-    NamespaceRecord, Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings,
-    Tombstone, Txn, TxnOp, Usage,
+    Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, ChangeState, Counted, CursorKey, Digest, EventId,
+    FailedCompare, Grants, IdempotencyKey, Key, Namespace, NamespaceRecord, Notes, OpResult, QuotaState, ReceiptPlace,
+    Record, Registry, Role, Settings, Tombstone, Usage,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
@@ -290,25 +290,20 @@ impl<V: View> Transition<'_, V> {
             Op::DeleteQuota { prefix } => self.delete_quota(prefix),
             Op::Group(op) => self.change_registry(op),
             Op::Inherit { changes, anchor } => Ok(self.inherit(changes, anchor.as_deref())),
-            Op::Resource(op) if let Some(extra) = ExtraOp::of(op) => self.execute_extra(extra),
             Op::Resource(op) => self.change_resource(op),
-            Op::Review(review) => self.review(review, None),
+            Op::Review(review) => self.review(review),
+            Op::Rollout { home, id, step } => self.roll(home, id, step.clone()),
+            Op::VoidApprovals { id, keys, .. } => self.void_approvals(id, keys, None).map(|()| Outcome::None),
+            Op::GiveUpTimer { id, .. } => self.give_up_timer(id),
+            Op::Erase { namespace, key } => self.erase(namespace, key, true),
+            Op::EraseCopies { namespace, key } => self.erase(namespace, key, false),
             Op::Delivered(progress) => self.advance_hooks(std::slice::from_ref(progress)),
-        }
-    }
-
-    fn execute_extra(&mut self, op: ExtraOp) -> Result<Outcome, V::Error> {
-        match op {
-            ExtraOp::Erase(namespace, key) => self.erase(&namespace, &key, true),
-            ExtraOp::EraseCopies(namespace, key) => self.erase(&namespace, &key, false),
-            ExtraOp::Qualified(review, qualifier) => self.review(&review, Some(qualifier)),
-            ExtraOp::Rollout { home, id, step } => self.roll(&home, &id, step),
-            ExtraOp::VoidApprovals { id, keys, .. } => self.void_approvals(&id, &keys, None).map(|()| Outcome::None),
-            ExtraOp::GiveUpTimer { id, .. } => self.give_up_timer(&id),
-            ExtraOp::Delivered(progress) => self.advance_hooks(&progress),
-            ExtraOp::SkipMessage { hook, revision } => self.skip_message(&hook, revision),
-            ExtraOp::RotateHook { hook, secret, keep_old } => self.rotate_hook(&hook, secret, keep_old),
-            ExtraOp::SealHook { hook, revision, url, secrets } => self.seal_hook(&hook, revision, url, secrets),
+            Op::DeliveredMany(progress) => self.advance_hooks(progress),
+            Op::SkipMessage { hook, revision } => self.skip_message(hook, *revision),
+            Op::RotateHook { hook, secret, keep_old } => self.rotate_hook(hook, secret.clone(), *keep_old),
+            Op::SealHook { hook, revision, url, secrets } => {
+                self.seal_hook(hook, *revision, url.clone(), secrets.clone())
+            }
         }
     }
 
@@ -402,8 +397,8 @@ impl<V: View> Transition<'_, V> {
             action: Action::ConfigSet,
             namespace: Some(namespace),
             key: Some(key),
-            old_digest: before.as_ref().map(|entry| Digest::of_content(&entry.content)),
-            new_digest: Some(Digest::of_content(&entry.content)),
+            old_digest: before.as_ref().map(|entry| entry.content.digest()),
+            new_digest: Some(entry.content.digest()),
             old_revision: before.as_ref().map(|entry| entry.revision),
         });
         self.change_key(KeyState::Live(entry.clone()), replaces);
@@ -428,7 +423,7 @@ impl<V: View> Transition<'_, V> {
             action: Action::ConfigDelete,
             namespace: Some(namespace),
             key: Some(key),
-            old_digest: Some(Digest::of_content(&before.content)),
+            old_digest: Some(before.content.digest()),
             new_digest: None,
             old_revision: Some(before.revision),
         });
@@ -452,7 +447,7 @@ impl<V: View> Transition<'_, V> {
             return Ok(Outcome::PreconditionFailed { current });
         }
         match (old, before) {
-            (KeyState::Live(old), _) if old.content.is_erased() => Ok(Outcome::Compacted { oldest: self.at }),
+            (KeyState::Live(old), _) if old.content.is_erased() => Ok(Outcome::Erased { refused_at: self.at }),
             (KeyState::Live(old), before) => {
                 // A rollback also removes labels that were added later.
                 let content = Content { labels: Some(old.content.labels.unwrap_or_default()), ..old.content };

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Annex, ApiKeyName, ApiKeyState, ChangeRequest, Namespace, OpenChange, Policies, View};
+use super::latest::{ChangeRequest, Policies, View};
+use super::{ApiKeyName, ApiKeyState, Namespace};
 use crate::base::{Level, LogId, WallTime};
 
 /// By principal. An approval from before format level 4 has no terms, and counts everywhere.
@@ -28,19 +29,11 @@ pub struct ApprovingKey {
     pub seen: LogId,
 }
 
-/// The keys of the approvals of a change request that may still be published.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ApprovingKeys(pub Vec<ApprovingKey>);
-
 /// A namespace with too few approvals.
 pub(super) struct Shortfall {
     pub namespace: Namespace,
     pub has: u32,
     pub needs: u32,
-}
-
-impl Annex for ApprovingKeys {
-    type Of = OpenChange;
 }
 
 impl ApprovingKey {

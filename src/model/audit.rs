@@ -10,7 +10,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyState, Content, Key, Limits, Namespace, NamespaceState, ResourceKind, Take};
+use super::latest::Content;
+use super::{ApiKeyState, Key, Limits, Namespace, NamespaceState, ResourceKind, Take};
 use crate::base::{JsonObject, JsonValue, LogId, RequestId, WallTime, sha256, write_joined, write_quoted};
 
 /// The hash of one event. It covers all events before it.
@@ -154,10 +155,11 @@ pub struct EventId {
 #[serde(transparent)]
 pub struct Digest(pub [u8; 32]);
 
-impl Digest {
-    /// The digest of the content of an entry. With labels, it covers `labelled` and the type, a zero byte, the labels
+impl Content {
+    /// Its digest in the audit log. With labels, it covers `labelled` and the type, a zero byte, the labels
     /// as canonical JSON, a zero byte, and the value.
-    pub fn of_content(Content { value, value_type, labels, .. }: &Content) -> Digest {
+    pub fn digest(&self) -> Digest {
+        let Content { value, value_type, labels, .. } = self;
         match labels {
             None => Digest::of(value_type.as_str(), value.as_bytes()),
             Some(labels) => {
@@ -167,7 +169,9 @@ impl Digest {
             }
         }
     }
+}
 
+impl Digest {
     /// The digest of the settings of a namespace: canonical JSON of description and owner.
     pub fn of_namespace(description: &str, owner: &str) -> Digest {
         #[derive(Serialize)]
@@ -360,7 +364,7 @@ mod tests {
             namespace: Some(Namespace::parse("teams/payments").unwrap()),
             key: Some(Key::parse("db.url").unwrap()),
             old_digest: None,
-            new_digest: Some(Digest::of_content(&Content::new("abc", ValueType::String))),
+            new_digest: Some(Content::new("abc", ValueType::String).digest()),
             old_revision: None,
             previous_hash: CHAIN_START,
             hash: CHAIN_START,
@@ -393,7 +397,7 @@ mod tests {
     #[test]
     fn the_hash_covers_every_public_member() {
         let hash = event().chained_hash();
-        let digest = Some(Digest::of_content(&Content::new("abc", ValueType::Json)));
+        let digest = Some(Content::new("abc", ValueType::Json).digest());
         let changed = [
             AuditEvent { id: EventId { n: 2, ..event().id }, ..event() },
             AuditEvent { timestamp: WallTime(1), ..event() },
@@ -413,10 +417,7 @@ mod tests {
 
     #[test]
     fn a_digest_depends_on_the_type() {
-        assert_ne!(
-            Digest::of_content(&Content::new("1", ValueType::String)),
-            Digest::of_content(&Content::new("1", ValueType::Number))
-        );
+        assert_ne!(Content::new("1", ValueType::String).digest(), Content::new("1", ValueType::Number).digest());
         assert_ne!(Digest::of_namespace("a", "b"), Digest::of_namespace("b", "a"));
     }
 

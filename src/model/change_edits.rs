@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Draft, Key, Labels, Namespace, TxnOp, ValueType};
+use super::latest::{Draft, TxnOp};
+use super::{Key, Labels, Namespace, ValueType};
 use crate::base::WallTime;
 
 /// The maximum size of the earlier values of one change request together.

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::codec::annexes;
+use super::latest::{Content, Entry, Op, Policies, Txn, TxnOp};
 use super::rollout::Rollout;
 use super::{
-    Annex, ApprovalTerms, Compare, Content, Digest, Edits, Entry, Namespace, NewValues, Op, Policies, Record, Resource,
-    ResourceKind, Role, RolloutPlan, Scope, Txn, TxnOp, View,
+    ApprovalTerms, ApprovingKey, Compare, Digest, Edits, Namespace, Record, Resource, ResourceKind, Role, RolloutPlan,
+    Scope,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -46,14 +48,14 @@ pub struct ChangeRequest {
     pub reverts: Option<String>,
     /// Why a timer has not done its work.
     pub notice: Option<String>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ChangeAnnex {
-    pub terms: ApprovalTerms,
-    pub rollout: Rollout,
-    /// Only while it may be published.
-    pub edits: Option<Edits>,
+    /// The namespaces for which each approval counts.
+    #[serde(skip)]
+    pub(crate) terms: ApprovalTerms,
+    #[serde(skip)]
+    pub(crate) rollout: Rollout,
+    /// What its edits have replaced. It is kept only while the change request is pending.
+    #[serde(skip)]
+    pub(crate) last_edits: Option<Edits>,
 }
 
 /// Stored: the order is fixed.
@@ -90,6 +92,22 @@ pub struct Review {
     /// Empty for [`Step::Create`].
     pub id: String,
     pub step: Step,
+    /// The encoding of [`Op`] includes this field.
+    #[serde(skip)]
+    pub qualifier: Option<Qualifier>,
+}
+
+/// More about a [`Step`], from format level 4 on. Stored: the order is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Qualifier {
+    /// The key of an approval in another group than group 0, which alone knows the API keys.
+    Key(ApprovingKey),
+    /// The plan of a draft. An edit without this qualifier keeps the plan.
+    Plan(Option<RolloutPlan>),
+    /// The step publishes without stages.
+    NoRollout,
+    /// The node that publishes has found no instance that could be a canary.
+    NoInstances,
 }
 
 /// Stored: the order is fixed.
@@ -112,35 +130,24 @@ pub enum Step {
 pub struct OpenChange {
     pub author: String,
     pub timer: Option<Timer>,
+    /// The keys of its approvals, while it is pending.
+    #[serde(skip)]
+    pub approving_keys: Vec<ApprovingKey>,
 }
 
-/// The id of a closed change request. The name of its row begins with the index of its last step, so these rows are
+/// A small row for each closed change request. Its name begins with the index of its last step, so these rows are
 /// the queue of what is removed with the history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClosedChange(pub String);
-
-/// The size of a closed change request, which counts as history.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ClosedBytes(pub u64);
+pub struct ClosedChange {
+    pub id: String,
+    /// The size of the change request, which counts as history. It is 0 if it was closed below format level 4.
+    #[serde(skip)]
+    pub bytes: u64,
+}
 
 /// A row for each change request whose last step was a failed timer. It raises an alarm.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FailedChange;
-
-impl Annex for ChangeAnnex {
-    type Of = ChangeRequest;
-}
-
-impl ChangeAnnex {
-    /// Of a new or edited draft.
-    pub(super) fn with(plan: Option<RolloutPlan>) -> ChangeAnnex {
-        ChangeAnnex { rollout: Rollout { plan, ..Rollout::default() }, ..ChangeAnnex::default() }
-    }
-}
-
-impl Annex for ClosedBytes {
-    type Of = ClosedChange;
-}
 
 impl Resource for FailedChange {
     const KIND: ResourceKind =
@@ -177,15 +184,21 @@ impl Resource for ChangeRequest {
             "change.progress",
         ],
     };
+
+    annexes!(TEAMS: [terms, rollout, last_edits]);
 }
 
 impl Resource for OpenChange {
     const KIND: ResourceKind =
         ResourceKind { byte: 3, noun: "open change", scope: Scope::Together, actions: &[], ..ChangeRequest::KIND };
+
+    annexes!(TEAMS: [approving_keys]);
 }
 
 impl Resource for ClosedChange {
     const KIND: ResourceKind = ResourceKind { byte: 4, noun: "closed change", actions: &[], ..ChangeRequest::KIND };
+
+    annexes!(TEAMS: [bytes]);
 }
 
 impl ChangeState {
@@ -229,25 +242,23 @@ impl Draft {
 }
 
 impl Review {
+    pub fn new(home: Namespace, id: String, step: Step) -> Review {
+        Review { home, id, step, qualifier: None }
+    }
+
     pub fn create(draft: Draft) -> Review {
-        Review { home: draft.txn.ops()[0].name().0.clone(), id: String::new(), step: Step::Create(draft) }
+        let (home, _) = draft.txn.ops()[0].name();
+        Review::new(home.clone(), String::new(), Step::Create(draft))
     }
 
     pub(super) fn draft(&self) -> Option<&Draft> {
         if let Step::Create(draft) | Step::Edit(draft) = &self.step { Some(draft) } else { None }
     }
 
-    pub(super) fn new_values<V: View>(&self, view: &V) -> Result<NewValues, V::Error> {
-        if let Some(draft) = self.draft() {
-            return Ok(NewValues::set_by(draft.txn.ops().to_vec(), None));
-        }
-        let writes = matches!(self.step, Step::Publish(_) | Step::Revert | Step::Fire(_));
-        let record = if writes { view.resource(ChangeRequest::KIND.byte, &self.id)? } else { None };
-        Ok(record.map_or_else(NewValues::default, |record| {
-            let change = ChangeRequest::of(&record, view.restored());
-            let ops = if change.state.is_pending() { change.draft.txn.ops().to_vec() } else { change.undoing() };
-            NewValues::set_by(ops, Some(record.revision))
-        }))
+    /// See [`Op::level`].
+    pub(super) fn level(&self) -> Level {
+        let of_step = if self.qualifier.is_some() { Level::TEAMS } else { Level::REVIEWS };
+        self.draft().map_or(of_step, |draft| draft.txn.level().max(of_step))
     }
 }
 
@@ -281,12 +292,8 @@ impl ChangeRequest {
         Digest::of("change", &bytes.expect("plain data into memory always encodes"))
     }
 
-    /// The number of approvals that count under these policies.
-    pub fn approvals_under(&self, policies: &Policies) -> u32 {
-        self.approvers_under(policies).count() as u32
-    }
-
-    pub(super) fn approvers_under(&self, policies: &Policies) -> impl Iterator<Item = &String> {
+    /// The principals whose approvals count under these policies.
+    pub(crate) fn approvers_under(&self, policies: &Policies) -> impl Iterator<Item = &String> {
         let counts = |principal: &&String| policies.allow_self_approval() || !self.writers.contains(*principal);
         self.approvals.iter().map(|(principal, _)| principal).filter(counts)
     }

@@ -5,36 +5,38 @@ use std::slice::from_ref;
 
 use serde::{Deserialize, Serialize};
 
+use super::approvals::Shortfall;
+use super::codec::encoded_bytes;
+use super::latest::{ChangeRequest, Entry, KeyState, Policies, TxnOp, View, lineage_in};
 use super::rollout::RolloutSummary;
-use super::{
-    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, Comment, Compare, Edits, Entry, Key, KeyState, Namespace, Policies,
-    Reach, Record, TxnOp, View, lineage_in,
-};
+use super::{CHANGE_BYTES_MAX, Compare, Edits, Key, Namespace, Reach, Record};
 use crate::base::{Level, LogId, WallTime};
 
 /// A change request, compared with the current entries and policies.
-///
-/// This type cannot grow. So from format level 4 on, two lists of a pending one continue after the last operation:
-/// `change.base` with the inherited entry for each operation, and `reach` with each namespace that lacks approvals, and
-/// their number. A last comment without an author has its rollout and its edits, as JSON.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeView {
     pub id: String,
     pub revision: LogId,
     pub updated_at: WallTime,
+    /// The change request, without its `terms` and its `rollout`. The fields below have what a reviewer sees of those.
     pub change: ChangeRequest,
     pub approvals_needed: u32,
+    /// The namespaces that lack approvals, while the change request is pending.
+    pub(crate) missing_approvals: Vec<MissingApprovals>,
     /// The entries that prevent its publishing.
     pub moved: Vec<Moved>,
-    /// For each operation, while the change request is open.
+    /// The descendants that each operation reaches, while the change request is open.
     pub reach: Vec<Reach>,
+    /// The inherited entry that each operation replaces or uncovers, while the change request is pending.
+    pub(crate) inherited: Vec<Option<Entry>>,
+    pub(crate) rollout: Option<RolloutSummary>,
 }
 
-/// The last comment of a [`ChangeView`].
-#[derive(Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Appendix {
-    pub rollout: Option<RolloutSummary>,
-    pub edits: Option<Edits>,
+/// The number of approvals that a namespace still needs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct MissingApprovals {
+    pub namespace: Namespace,
+    pub count: u64,
 }
 
 /// An entry that has changed since a change request has recorded it.
@@ -66,50 +68,43 @@ impl ChangeView {
 
     /// `applying` is the command that writes the record. The view is of the state before it.
     pub(super) fn during<V: View>(view: &V, record: &Record, applying: Option<LogId>) -> Result<ChangeView, V::Error> {
-        let change = ChangeRequest::of(record, view.restored());
+        let mut change = ChangeRequest::of(record, view.restored());
+        let terms = std::mem::take(&mut change.terms);
+        let rollout = std::mem::take(&mut change.rollout);
+        let edits = change.last_edits.take();
         let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
         let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
-        let (id, revision, updated_at) = (record.id.name.clone(), record.revision, record.updated_at);
-        let reach = if change.state.is_open() { Reach::of(view, change.draft.txn.ops())? } else { Vec::new() };
-        let mut shown = ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach };
-        if view.level() >= Level::TEAMS {
-            shown.veil_old_values(view, applying)?;
-            let ChangeAnnex { terms, rollout, edits } = record.annexed().1;
-            // A receipt keeps the response to a step, and would keep the earlier values beyond their erasure.
-            let edits = edits.filter(|_| applying.is_none()).map(|edits| without_secrets(view, edits)).transpose()?;
-            let appendix = Appendix { rollout: rollout.summary(view, &shown.change)?, edits };
-            if appendix != Appendix::default() {
-                let text = serde_json::to_string(&appendix).expect("plain data with string keys");
-                shown.change.comments.push(Comment { author: String::new(), at: updated_at, text });
+        let reach = if change.state.is_open() { Reach::of_each(view, change.draft.txn.ops())? } else { Vec::new() };
+        let mut shown = ChangeView {
+            id: record.id.name.clone(),
+            revision: record.revision,
+            updated_at: record.updated_at,
+            change,
+            approvals_needed,
+            missing_approvals: Vec::new(),
+            moved,
+            reach,
+            inherited: Vec::new(),
+            rollout: None,
+        };
+        if view.level() < Level::TEAMS {
+            return Ok(shown);
+        }
+        shown.veil_old_values(view, applying)?;
+        shown.rollout = rollout.summary(view, &shown.change)?;
+        // A receipt keeps the response to a step, and would keep the earlier values beyond their erasure.
+        if applying.is_none()
+            && let Some(edits) = edits
+        {
+            shown.change.last_edits = Some(without_secrets(view, edits)?);
+        }
+        if shown.change.state.is_pending() {
+            for Shortfall { namespace, has, needs } in terms.shortfalls(view, &shown.change)? {
+                shown.missing_approvals.push(MissingApprovals { namespace, count: (needs - has).into() });
             }
-            if shown.change.state.is_pending() {
-                let lacking = terms.shortfalls(view, &shown.change)?.into_iter();
-                shown
-                    .reach
-                    .extend(lacking.map(|it| Reach { count: (it.needs - it.has).into(), named: vec![it.namespace] }));
-                shown.change.base.extend(inherited(view, &shown.change, record)?);
-            }
+            shown.inherited = inherited(view, &shown.change, record)?;
         }
         Ok(shown)
-    }
-
-    /// For each operation, the inherited entry that it replaces or uncovers.
-    #[cfg(feature = "node")]
-    pub(crate) fn inherited(&self) -> &[Option<Entry>] {
-        self.change.base.get(self.change.draft.txn.ops().len()..).unwrap_or_default()
-    }
-
-    /// The number of approvals that each namespace still needs.
-    #[cfg(feature = "node")]
-    pub(crate) fn missing_approvals(&self) -> impl Iterator<Item = (&Namespace, u64)> {
-        self.reach.iter().skip(self.change.draft.txn.ops().len()).filter_map(|it| Some((it.named.first()?, it.count)))
-    }
-
-    /// Takes the appendix out of the comments.
-    #[cfg(feature = "node")]
-    pub(crate) fn take_appendix(&mut self) -> Appendix {
-        let last = self.change.comments.pop_if(|last| last.author.is_empty());
-        last.and_then(|last| serde_json::from_str(&last.text).ok()).unwrap_or_default()
     }
 
     /// Hides the plain values of entries that have become secrets.
@@ -136,10 +131,15 @@ impl ChangeView {
     /// The size of its values and comments.
     pub fn bytes(&self) -> usize {
         let live = self.moved.iter().filter_map(|moved| moved.live.as_ref());
-        let entries = self.change.base.iter().flatten().chain(live).map(|entry| entry.content.value.len());
+        let entries =
+            self.change.base.iter().chain(&self.inherited).flatten().chain(live).map(|entry| entry.content.value.len());
         let comments = self.change.comments.iter().map(|comment| comment.text.len());
-        let reached = self.reach.iter().flat_map(|reach| &reach.named).map(|namespace| namespace.as_str().len());
-        entries.chain(reached).chain(self.change.draft.txn.ops().iter().map(TxnOp::value_bytes)).chain(comments).sum()
+        let missing = self.missing_approvals.iter().map(|missing| &missing.namespace);
+        let namespaces = self.reach.iter().flat_map(|reach| &reach.named).chain(missing).map(|it| it.as_str().len());
+        let proposed = self.change.draft.txn.ops().iter().map(TxnOp::value_bytes);
+        let edits = self.change.last_edits.as_ref().map(encoded_bytes);
+        let rollout = self.rollout.as_ref().map(encoded_bytes);
+        entries.chain(namespaces).chain(proposed).chain(comments).chain(edits).chain(rollout).sum()
     }
 }
 

@@ -4,8 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{ChangeState, Grant, Key, Namespace, Violation};
 
-/// See the module. Nothing has changed. Stored: the order of variants is fixed.
+/// See the module. Nothing has changed. Stored: add a new variant before the one that serde skips.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum Denial {
     /// The request lacks this grant.
     Forbidden(Grant),
@@ -42,12 +43,15 @@ pub enum Denial {
     SecretTooLarge(String),
     /// The node cannot use the master key with this id. It has not proposed the write.
     Locked(String),
+    /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure.
+    #[serde(skip)]
+    ChangeConflict {
+        why: String,
+    },
 }
 
 impl Denial {
-    /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure. This
-    /// type cannot grow, and no limit is 0.
     pub(super) fn change_conflict(why: impl Into<String>) -> Denial {
-        Denial::TooMany { what: why.into(), max: 0 }
+        Denial::ChangeConflict { why: why.into() }
     }
 }

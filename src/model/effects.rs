@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::latest::{Command, Entry, KeyState, Op, Outcome, Receipt};
 use super::{
-    Action, ApiKeyName, ApiKeyState, AuditEvent, Command, CursorKey, Entry, IdempotencyKey, KeyState, Namespace,
-    NamespaceRecord, Op, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, ResourceId, Split, Tombstone,
+    Action, ApiKeyName, ApiKeyState, AuditEvent, CursorKey, IdempotencyKey, Namespace, NamespaceRecord, QuotaState,
+    ReceiptPlace, Record, Registry, ResourceId, Split, Tombstone,
 };
 use crate::base::{Level, LogId, LogIndex, RequestId, SteadyTime, Term, WallTime};
 
@@ -18,7 +19,7 @@ pub struct Effects {
     pub events: Vec<AuditEvent>,
     pub log_time: WallTime,
     pub steady_time: SteadyTime,
-    /// The new value of [`View::receipts_from`](super::View::receipts_from).
+    /// The new value of [`View::receipts_from`](super::latest::View::receipts_from).
     pub receipts_from: Option<SteadyTime>,
     /// The log entry that determined the outcome: this one, or an earlier one if the request is a repeat.
     pub revision: LogId,

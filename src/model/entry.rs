@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Key, Namespace};
+use super::latest::Content;
+use super::{Key, Namespace};
 use crate::base::{LogId, WallTime};
 
 /// The current state of one key.

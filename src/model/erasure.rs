@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ExtraOp, Key, Namespace, Resource, ResourceKind, Scope};
+use super::latest::Policy;
+use super::{Key, Namespace, Resource, ResourceKind, Scope};
+use crate::base::Level;
 
 /// The last erasure in a group. Its revision tells each node which of its files may still have erased bytes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +19,12 @@ impl Erasure {
 }
 
 impl Resource for Erasure {
-    const KIND: ResourceKind =
-        ResourceKind { byte: 11, noun: "erasure", scope: Scope::Cluster, actions: &["config.erase"], ..ExtraOp::KIND };
+    const KIND: ResourceKind = ResourceKind {
+        byte: 11,
+        noun: "erasure",
+        scope: Scope::Cluster,
+        actions: &["config.erase"],
+        level: Level::TEAMS,
+        ..Policy::KIND
+    };
 }

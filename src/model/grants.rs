@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{InvalidName, Namespace, Op, Step, Txn};
+use super::latest::{Op, Step, Txn};
+use super::{InvalidName, Namespace, RolloutStep};
 
 /// The maximum number of grants of a key.
 pub const GRANTS_MAX: usize = 32;
@@ -147,7 +148,7 @@ impl Grants {
 
     /// Fails if they do not allow all that the operation reads and changes. [`Op::RotateApiKey`] and
     /// [`Op::RevokeApiKey`] also depend on the grants of the key that they name.
-    pub fn require_op(&self, op: &Op) -> Result<(), Missing> {
+    pub(crate) fn require_for(&self, op: &Op) -> Result<(), Missing> {
         let everything = |role| self.require(role, None);
         match op {
             Op::Set { .. }
@@ -168,6 +169,18 @@ impl Grants {
                 _ if self.allow_somewhere(Role::Writer) => Ok(()),
                 _ => everything(Role::Writer),
             },
+            Op::Rollout { step: RolloutStep::Advance(_) | RolloutStep::Abort(_), .. }
+                if self.allow_somewhere(Role::Writer) =>
+            {
+                Ok(())
+            }
+            Op::Rollout { .. } | Op::VoidApprovals { .. } | Op::GiveUpTimer { .. } => everything(Role::Admin),
+            Op::Erase { namespace, .. } | Op::EraseCopies { namespace, .. } => {
+                self.require(Role::Admin, Some(namespace))
+            }
+            // Apply also checks the namespace of the hook.
+            Op::SkipMessage { .. } | Op::RotateHook { .. } if self.allow_somewhere(Role::Admin) => Ok(()),
+            Op::SkipMessage { .. } | Op::RotateHook { .. } | Op::SealHook { .. } => everything(Role::Admin),
             Op::CreateApiKey(new) => {
                 self.require_management(&new.grants)?;
                 // Keys with the same principal share their idempotency keys and their request rate.
@@ -180,7 +193,7 @@ impl Grants {
                 self.require(Role::Admin, prefix.parent().as_ref())
             }
             Op::Bootstrap { .. } | Op::Trim { .. } | Op::Tick | Op::RaiseLevel { .. } => everything(Role::Admin),
-            Op::Group(_) | Op::Inherit { .. } | Op::Delivered(_) => everything(Role::Admin),
+            Op::Group(_) | Op::Inherit { .. } | Op::Delivered(_) | Op::DeliveredMany(_) => everything(Role::Admin),
         }
     }
 
@@ -224,7 +237,8 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::base::LogId;
-    use crate::model::{Compare, Content, Key, Txn, TxnOp, ValueType};
+    use crate::model::latest::{Content, Txn, TxnOp};
+    use crate::model::{Compare, Key, ValueType};
 
     fn namespace(text: &str) -> Namespace {
         Namespace::parse(text).unwrap()
@@ -305,13 +319,13 @@ pub(crate) mod tests {
             TxnOp::Set { namespace: namespace("b"), key: key.clone(), content: Content::new("v", ValueType::String) };
         let delete = TxnOp::Delete { namespace: namespace("c"), key: key.clone() };
         let txn = Op::Txn(Txn::new(vec![compare], vec![set, delete]).unwrap());
-        let missing = |text: &str| grants(text).require_op(&txn).err().map(|Missing(grant)| grant.to_string());
+        let missing = |text: &str| grants(text).require_for(&txn).err().map(|Missing(grant)| grant.to_string());
         assert_eq!(missing("reader:a writer:b writer:c"), None);
         assert_eq!(missing("writer:b writer:c").as_deref(), Some("reader on a"));
         assert_eq!(missing("reader:a writer:b reader:c").as_deref(), Some("writer on c"));
         let rollback = Op::Rollback { namespace: namespace("a"), key, revision: LogId::new(1, 1) };
-        assert!(grants("reader:a").require_op(&rollback).is_err());
-        assert!(grants("admin:a").require_op(&Op::Tick).is_err(), "only nodes advance log time");
+        assert!(grants("reader:a").require_for(&rollback).is_err());
+        assert!(grants("admin:a").require_for(&Op::Tick).is_err(), "only nodes advance log time");
     }
 
     fn any_grants() -> impl Strategy<Value = Vec<Grant>> {

@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Annex, AuditEvent, Namespace, Record, Registry, Resource, ResourceKind, Role, Scope, key_matches};
+use super::codec::annexes;
+use super::{AuditEvent, Namespace, Record, Registry, Resource, ResourceKind, Role, Scope, key_matches};
 use crate::base::{GroupId, Level, LogId, LogIndex, WallTime};
 
 /// The number of attempts that a hook remembers.
@@ -14,11 +15,13 @@ const ATTEMPTS_KEPT: usize = 5;
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hook {
+    /// The URL of the receiver. If there is a `sealed_url`, this has only its scheme and host.
     pub url: HookUrl,
     pub filter: EventFilter,
     pub format: HookFormat,
     /// Whether messages contain the values of entries.
     pub has_values: bool,
+    /// The secret with which it was created. It is wiped once `secrets` replace it.
     pub secret: HookSecret,
     /// Tells it from an earlier hook with the same name.
     pub nonce: u128,
@@ -26,17 +29,17 @@ pub struct Hook {
     pub positions: BTreeMap<GroupId, LogId>,
     /// Oldest first.
     pub attempts: Vec<Attempt>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct HookAnnex {
     /// Whether it also gets the events of what its namespaces inherit. In a command, `None` keeps what the hook has.
+    #[serde(skip)]
     pub is_effective: Option<bool>,
-    /// The encrypted URL. The hook itself then has only the host.
-    pub url: Option<String>,
-    /// They replace the secret of the hook itself: the current one, and the one before its rotation.
+    /// The encrypted URL.
+    #[serde(skip)]
+    pub sealed_url: Option<String>,
+    /// The secrets since a rotation or an encryption: the current one, and the one before it.
+    #[serde(skip)]
     pub secrets: Vec<SigningSecret>,
-    /// Until when the second one signs too.
+    /// The time until which the second secret signs too.
+    #[serde(skip)]
     pub overlap_until: Option<WallTime>,
 }
 
@@ -108,19 +111,26 @@ impl Resource for Hook {
         actions: &["hook.set", "hook.delete", "hook.skip", "hook.rotate"],
     };
 
+    annexes!(TEAMS: [is_effective, sealed_url, secrets, overlap_until]);
+
     fn describe(&self) -> String {
-        format!("host: {}, values: {}", self.url, self.has_values)
+        self.describe_receiver() + &self.describe_options()
     }
 
     fn audited(&self) -> String {
-        let settings = (self.describe(), &self.filter, self.format);
-        serde_json::to_string(&settings).expect("texts always become JSON")
+        let settings = (self.describe_receiver(), &self.filter, self.format);
+        serde_json::to_string(&settings).expect("texts always become JSON") + &self.describe_options()
     }
 
     /// It loses no event, and its receiver needs no new secret.
     fn replacing(self, before: Hook) -> Hook {
-        let Hook { secret, nonce, positions, attempts, .. } = before;
-        Hook { secret, nonce, positions, attempts, ..self }
+        let Hook { secret, nonce, positions, attempts, secrets, overlap_until, .. } = before;
+        let is_effective = self.is_effective.or(before.is_effective).filter(|is| *is);
+        Hook { secret, nonce, positions, attempts, is_effective, secrets, overlap_until, ..self }
+    }
+
+    fn replacing_none(self) -> Hook {
+        Hook { is_effective: self.is_effective.filter(|is| *is), ..self }
     }
 }
 
@@ -129,34 +139,34 @@ impl Resource for EndedHook {
         ResourceKind { byte: 13, noun: "ended hook", level: Level::TEAMS, actions: &[], ..Hook::KIND };
 }
 
-impl Annex for HookAnnex {
-    type Of = Hook;
+impl Hook {
+    fn describe_receiver(&self) -> String {
+        format!("host: {}, values: {}", self.url, self.has_values)
+    }
 
-    fn describe(&self) -> String {
+    /// The optional fields that are set, for the audit log.
+    fn describe_options(&self) -> String {
         self.is_effective.map(|is| format!(", effective: {is}")).unwrap_or_default()
     }
 
-    fn replacing(self, before: Option<HookAnnex>) -> HookAnnex {
-        let is_effective = self.is_effective.or(before.as_ref().and_then(|it| it.is_effective)).filter(|is| *is);
-        HookAnnex { is_effective, url: self.url.clone(), ..before.unwrap_or(self) }
-    }
-}
-
-impl HookAnnex {
-    /// The current one first.
-    pub fn secrets_of(&self, hook: &Hook) -> Vec<SigningSecret> {
-        if self.secrets.is_empty() { vec![SigningSecret::Plain(hook.secret)] } else { self.secrets.clone() }
+    /// The current secret, and then the one before its rotation.
+    pub(crate) fn signing_secrets(&self) -> Vec<SigningSecret> {
+        if self.secrets.is_empty() { vec![SigningSecret::Plain(self.secret)] } else { self.secrets.clone() }
     }
 
-    /// Replaces the credentials of a hook with their encrypted forms.
-    pub fn seal(&mut self, hook: &mut Hook, url: String, secrets: Vec<SigningSecret>) {
-        (self.url, self.secrets) = (Some(url), secrets);
-        let scheme = hook.url.0.split(':').next().unwrap_or_default();
-        (hook.url, hook.secret) = (HookUrl(format!("{scheme}://{}/", hook.url)), HookSecret([0; 32]));
+    pub(super) fn set_secrets(&mut self, secrets: Vec<SigningSecret>) {
+        self.secrets = secrets;
+        self.secret = HookSecret([0; 32]);
     }
-}
 
-impl Hook {
+    /// Replaces its credentials with their encrypted forms.
+    pub(crate) fn seal(&mut self, url: String, secrets: Vec<SigningSecret>) {
+        let scheme = self.url.0.split(':').next().unwrap_or_default();
+        self.url = HookUrl(format!("{scheme}://{}/", self.url));
+        self.sealed_url = Some(url);
+        self.set_secrets(secrets);
+    }
+
     /// Whether it was last set before a restore. It sends nothing until it is set again.
     pub fn is_paused(record: &Record, restored: Option<LogIndex>) -> bool {
         Some(record.revision.index) <= restored

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Key, KeyState, Namespace, NamespaceRecord, Policy, Resource, ResourceId, ResourceKind, Scope, TxnOp, View,
-};
+use super::codec::annexes;
+use super::latest::{KeyState, Policy, TxnOp, View};
+use super::{Connections, Key, Namespace, NamespaceRecord, Resource, ResourceId, ResourceKind, Scope};
 use crate::base::Level;
 
 /// The maximum number of parents of a namespace.
@@ -35,9 +35,14 @@ pub struct Inheritance {
     pub child: Namespace,
 }
 
-/// The prefixes of the policies whose rules apply to a namespace only because of its descendants.
+/// The policies whose rules apply to a namespace only because of its descendants.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HeirPolicies(pub BTreeSet<Namespace>);
+pub(crate) struct HeirPolicies {
+    pub prefixes: BTreeSet<Namespace>,
+    /// Their rules, from format level 4 on.
+    #[serde(skip)]
+    pub connections: Connections,
+}
 
 impl Resource for Inheritance {
     const KIND: ResourceKind = ResourceKind {
@@ -52,6 +57,8 @@ impl Resource for Inheritance {
 
 impl Resource for HeirPolicies {
     const KIND: ResourceKind = ResourceKind { byte: 8, noun: "heir policies", scope: Scope::Home, ..Inheritance::KIND };
+
+    annexes!(TEAMS: [connections]);
 }
 
 impl Inheritance {
@@ -61,12 +68,12 @@ impl Inheritance {
     }
 
     /// All of this group.
-    pub fn all<V: View>(view: &V) -> Result<Vec<Inheritance>, V::Error> {
+    pub(crate) fn all_in<V: View>(view: &V) -> Result<Vec<Inheritance>, V::Error> {
         Ok(view.resources(Inheritance::KIND.byte, usize::MAX)?.iter().map(|record| record.body()).collect())
     }
 
     /// The first children of a namespace.
-    pub fn children<V: View>(view: &V, parent: &Namespace, limit: usize) -> Result<Vec<Namespace>, V::Error> {
+    pub(crate) fn children_of<V: View>(view: &V, parent: &Namespace, limit: usize) -> Result<Vec<Namespace>, V::Error> {
         let records = view.resources_named(Inheritance::KIND.byte, &format!("{parent} to "), limit)?;
         Ok(records.iter().map(|record| record.body::<Inheritance>().child).collect())
     }
@@ -113,7 +120,7 @@ pub fn lineage_in<V: View>(view: &V, first: &[Namespace]) -> Result<Vec<Namespac
 
 /// The namespaces that inherit from this one, also through others.
 pub(super) fn descendants_of<V: View>(view: &V, namespace: &Namespace) -> Result<BTreeSet<Namespace>, V::Error> {
-    let all = lineage(std::slice::from_ref(namespace), |it| Inheritance::children(view, it, usize::MAX))?;
+    let all = lineage(std::slice::from_ref(namespace), |it| Inheritance::children_of(view, it, usize::MAX))?;
     Ok(all.into_iter().skip(1).collect())
 }
 
@@ -127,7 +134,7 @@ pub struct Reach {
 
 impl Reach {
     /// For each operation, the descendants of its namespace in which nothing overrides its key after all operations.
-    pub fn of<V: View>(view: &V, ops: &[TxnOp]) -> Result<Vec<Reach>, V::Error> {
+    pub(crate) fn of_each<V: View>(view: &V, ops: &[TxnOp]) -> Result<Vec<Reach>, V::Error> {
         let mut descendants = BTreeMap::new();
         for namespace in BTreeSet::from_iter(ops.iter().map(|op| op.name().0)) {
             descendants.insert(namespace, descendants_of(view, namespace)?);

@@ -10,6 +10,7 @@ mod audit;
 mod change_edits;
 mod change_request;
 mod change_view;
+mod codec;
 mod command;
 mod condition;
 mod content;
@@ -17,7 +18,6 @@ mod denial;
 mod effects;
 mod entry;
 mod erasure;
-mod extra_op;
 mod grants;
 mod hook;
 mod inheritance;
@@ -26,6 +26,8 @@ mod name;
 mod namespace;
 mod new_checks;
 mod once;
+mod op;
+mod outcome;
 mod policy;
 mod quota;
 pub(crate) mod references;
@@ -37,43 +39,37 @@ mod rules;
 mod txn;
 
 pub use api_key::{ApiKeyName, ApiKeyState, Credential, NewApiKey, SecretHash};
-pub use apply::{View, apply, apply_unchanged};
+pub(crate) use approvals::ApprovalTerms;
 #[doc(hidden)]
 pub use approvals::ApprovingKey;
-pub(crate) use approvals::{ApprovalTerms, ApprovingKeys};
 #[cfg(feature = "node")]
 pub(crate) use audit::Trailer;
 pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, Notes, ParseEventIdError};
 #[cfg(feature = "node")]
 pub(crate) use change_edits::EarlierOp;
 pub(crate) use change_edits::Edits;
-pub use change_request::{
-    CHANGE_BYTES_MAX, ChangeRequest, ChangeState, ClosedChange, Comment, Draft, OpenChange, Review, Step, Timer,
-};
-pub(crate) use change_request::{ChangeAnnex, ClosedBytes, FailedChange};
-pub use change_view::{ChangeView, Moved};
-pub use command::{Applied, Command, CursorKey, Op, Outcome, Write};
+pub(crate) use change_request::FailedChange;
+#[doc(hidden)]
+pub use change_request::Qualifier;
+pub use change_request::{CHANGE_BYTES_MAX, ChangeState, Comment, Timer};
+pub(crate) use change_view::MissingApprovals;
 pub use condition::{Condition, Revisions};
 #[cfg(feature = "node")]
 pub(crate) use content::LABEL_VALUE_CHARS_MAX;
 #[cfg(test)]
 pub(crate) use content::tests as content_tests;
-pub use content::{Content, ContentFilter, InvalidLabels, Kind, LABELS_MAX, LabelFilter, Labels};
-pub use denial::Denial;
-pub use effects::{Change, Effects};
-pub use entry::{Entry, KeyState, Tombstone, ValueType};
+pub use content::{ContentFilter, InvalidLabels, LABELS_MAX, LabelFilter, Labels};
+pub use entry::{Tombstone, ValueType};
 pub(crate) use erasure::Erasure;
-#[doc(hidden)]
-pub use extra_op::{ExtraOp, Qualifier};
 #[cfg(test)]
 pub(crate) use grants::tests as grants_tests;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
+pub(crate) use hook::EndedHook;
 #[doc(hidden)]
 pub use hook::SigningSecret;
-pub use hook::{Attempt, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl};
-pub(crate) use hook::{EndedHook, HookAnnex};
+pub use hook::{Attempt, EventFilter, HookFormat, HookProgress, HookSecret, HookUrl};
 pub(crate) use inheritance::depth_first;
-pub use inheritance::{HeirPolicies, Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage, lineage_in};
+pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage};
 pub use keyring::Keyring;
 #[cfg(feature = "node")]
 pub(crate) use name::UNPRINTABLE;
@@ -82,24 +78,48 @@ pub use namespace::{NamespaceRecord, NamespaceState};
 pub(crate) use new_checks::NewChecks;
 #[cfg(feature = "node")]
 pub(crate) use new_checks::SchemaSet;
-pub use once::{
-    Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, Receipt, ReceiptPlace, StoredOutcome,
-};
-pub(crate) use policy::PolicyAnnex;
-pub use policy::{
-    Checked, Clearance, NewValues, Policies, Policy, SchemaPolicies, SealedValues, Violation, key_matches,
-};
+pub use once::{Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, ReceiptPlace};
+pub use op::CursorKey;
+pub use policy::{Checked, Clearance, SealedValues, Violation, key_matches};
 pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
-pub(crate) use resource::Annex;
 #[cfg(feature = "node")]
-pub(crate) use resource::encode_annexed;
-pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope, obstacle_to_split};
-pub(crate) use rollout::CanaryMark;
+pub(crate) use resource::encode as encode_resource;
+pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope};
 #[cfg(feature = "node")]
-pub(crate) use rollout::{CANARIES_MAX, Progress, RolloutAttempt, RolloutSummary};
+pub(crate) use rollout::{CANARIES_MAX, Progress, RolloutAttempt};
 #[doc(hidden)]
 pub use rollout::{Canaries, InstanceId, RolloutPlan, RolloutStep, Stage, StageId};
+pub(crate) use rollout::{CanaryMark, RolloutSummary};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::{Connections, HeirRules, Rule};
-pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};
+pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult};
+
+pub use crate::released::model::{
+    Applied, Change, ChangeRequest, ChangeView, ClosedChange, Command, Content, Denial, Draft, Effects, Entry,
+    HeirPolicies, Hook, KeyState, Kind, Moved, NewValues, Op, OpenChange, Outcome, Policies, Policy, Receipt, Review,
+    SchemaPolicies, Step, StoredOutcome, Txn, TxnOp, View, Write, apply, apply_unchanged, lineage_in,
+    obstacle_to_split,
+};
+
+/// The current twins of the released items. They may change in any version.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::apply::{View, apply, apply_unchanged};
+    pub use super::change_request::{ChangeRequest, ClosedChange, Draft, OpenChange, Review, Step};
+    pub use super::change_view::{ChangeView, Moved};
+    pub use super::command::{Command, Write};
+    pub use super::content::{Content, Kind};
+    pub use super::denial::Denial;
+    pub use super::effects::{Change, Effects};
+    pub use super::entry::{Entry, KeyState};
+    pub use super::hook::Hook;
+    pub(crate) use super::inheritance::HeirPolicies;
+    pub use super::inheritance::lineage_in;
+    pub use super::once::{Receipt, StoredOutcome};
+    pub use super::op::Op;
+    pub use super::outcome::{Applied, Outcome};
+    pub use super::policy::{NewValues, Policies, Policy, SchemaPolicies};
+    pub use super::resource::obstacle_to_split;
+    pub use super::txn::{Txn, TxnOp};
+}

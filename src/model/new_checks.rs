@@ -6,11 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
-use super::resource::decode_annexed;
-use super::{
-    Annex, Connections, Entry, HeirPolicies, Inheritance, KeyState, Namespace, Op, Policy, PolicyAnnex, Record,
-    Resource, Rule, View, key_matches, lineage_in,
-};
+use super::latest::{Entry, HeirPolicies, KeyState, Op, Policy, View, lineage_in};
+use super::resource::decode;
+use super::{Connections, Inheritance, Namespace, Record, Resource, Rule, key_matches};
 use crate::base::{LogId, LogIndex};
 
 /// Some schemas of one policy.
@@ -37,15 +35,15 @@ pub(crate) struct NewChecks {
 
 impl SchemaSet {
     pub fn of(policy: &Record) -> SchemaSet {
-        let (policy, annex) = policy.annexed();
-        SchemaSet::added(policy, annex, None)
+        SchemaSet::added(policy.body(), None)
     }
 
     /// The schemas that a policy adds to the one that it replaces.
-    pub fn added(policy: Policy, annex: PolicyAnnex, before: Option<&Record>) -> SchemaSet {
-        let (old, old_annex): (_, PolicyAnnex) = before.map(Record::annexed).unwrap_or_default();
-        let (checked_formats, mut texts) = (old_annex.checks_formats.is_some(), policy.schemas);
-        let checks_formats = annex.replacing(Some(old_annex)).checks_formats.is_some();
+    pub fn added(policy: Policy, before: Option<&Record>) -> SchemaSet {
+        let old: Policy = before.map(Record::body).unwrap_or_default();
+        let checked_formats = old.checks_formats.is_some();
+        let checks_formats = policy.checks_formats.unwrap_or(checked_formats);
+        let mut texts = policy.schemas;
         texts.retain(|pattern, text| (checks_formats && !checked_formats) || old.schemas.get(pattern) != Some(text));
         SchemaSet {
             texts,
@@ -61,10 +59,11 @@ impl NewChecks {
             Op::Settings(it) => NewChecks::of_parents(view, &it.namespace, it.parents.as_deref().unwrap_or_default()),
             Op::Resource(op)
                 if let (Some(prefix), Some((_, body))) = (&op.id.home, &op.set)
-                    && let Some((policy, annex)) = decode_annexed(body).filter(|_| op.id.kind == Policy::KIND.byte) =>
+                    && op.id.kind == Policy::KIND.byte
+                    && let Some(policy) = decode(body) =>
             {
                 let before = view.resource(Policy::KIND.byte, prefix.as_str())?;
-                let mut checks = NewChecks::of_policy(view, prefix, SchemaSet::added(policy, annex, before.as_ref()))?;
+                let mut checks = NewChecks::of_policy(view, prefix, SchemaSet::added(policy, before.as_ref()))?;
                 checks.follows_from(before.map(|before| before.revision));
                 Ok(checks)
             }

@@ -8,10 +8,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    ChangeView, Condition, Content, Denial, Entry, FailedCompare, Key, Labels, Limits, Namespace, NamespaceState, Op,
-    OpResult, Outcome,
-};
+use super::latest::{ChangeView, Content, Denial, Entry, Op, Outcome};
+use super::{Condition, FailedCompare, Key, Labels, Limits, Namespace, NamespaceState, OpResult};
 use crate::base::{LogId, SteadyTime, WallTime, sha256};
 
 /// How long a receipt is kept.
@@ -59,7 +57,8 @@ impl From<IdempotencyKey> for String {
 pub struct Fingerprint(pub [u8; 32]);
 
 impl Fingerprint {
-    pub fn of(op: &Op, condition: &Condition) -> Fingerprint {
+    #[doc(hidden)]
+    pub fn of_request(op: &Op, condition: &Condition) -> Fingerprint {
         let request = postcard::to_stdvec(&(op, condition)).expect("a request always becomes postcard");
         Fingerprint(sha256(&[&request]))
     }
@@ -79,6 +78,7 @@ pub struct Once {
 
 /// The outcome of a request with an idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct Receipt {
     pub fingerprint: Fingerprint,
     /// The log entry that executed the request.
@@ -90,7 +90,7 @@ pub struct Receipt {
     pub result: StoredOutcome,
 }
 
-/// An [`Outcome`] without the contents of the request.
+/// An [`Outcome`] without the contents of the request. Stored: add a new variant before the one that serde skips.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StoredOutcome {
     Set {
@@ -144,6 +144,10 @@ pub enum StoredOutcome {
         namespace: NamespaceState,
         created: bool,
     },
+    #[serde(skip)]
+    Erased {
+        refused_at: LogId,
+    },
 }
 
 /// A row in the index of receipts by time.
@@ -194,6 +198,7 @@ impl StoredOutcome {
             Outcome::CompareFailed { failed } => StoredOutcome::CompareFailed { failed: failed.clone() },
             Outcome::NoSuchRevision => StoredOutcome::NoSuchRevision,
             Outcome::Compacted { oldest } => StoredOutcome::Compacted { oldest: *oldest },
+            Outcome::Erased { refused_at } => StoredOutcome::Erased { refused_at: *refused_at },
             // Requests that manage API keys have no idempotency key, because a repeat could not return the secret.
             Outcome::ApiKeySet(_) | Outcome::ApiKeyExists | Outcome::Refused => return None,
             Outcome::QuotaSet(_) | Outcome::GroupChanged(_) | Outcome::GroupRefused(_) => return None,
@@ -273,6 +278,7 @@ impl Receipt {
             (StoredOutcome::CompareFailed { failed }, _) => Outcome::CompareFailed { failed },
             (StoredOutcome::NoSuchRevision, _) => Outcome::NoSuchRevision,
             (StoredOutcome::Compacted { oldest }, _) => Outcome::Compacted { oldest },
+            (StoredOutcome::Erased { refused_at }, _) => Outcome::Erased { refused_at },
             (StoredOutcome::QuotaExceeded { prefix, limits }, _) => Outcome::QuotaExceeded { prefix, limits },
             (StoredOutcome::Reviewed { change, created }, _) => Outcome::Reviewed { change, created },
             (StoredOutcome::Denied(denial), _) => Outcome::Denied(denial),
@@ -297,7 +303,7 @@ mod tests {
     #[test]
     fn a_fingerprint_never_changes() {
         let condition = Condition { if_match: Some(Revisions::OneOf(vec![LogId::new(5, 42)])), if_none_match: None };
-        let hex = |op: &Op, condition: &Condition| hex::encode(Fingerprint::of(op, condition).0);
+        let hex = |op: &Op, condition: &Condition| hex::encode(Fingerprint::of_request(op, condition).0);
         assert_eq!(hex(&set("v"), &condition), "5a5322517f4236b0338d716ceffaa0f13f25fa68cf9ca13d852469b716e6d6b1");
         let others = [
             hex(&set("w"), &condition),

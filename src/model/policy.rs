@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Annex, Content, Counted, HeirPolicies, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind, Role,
-    RolloutPlan, Rule, Scope, TxnOp, View,
-};
+use super::codec::annexes;
+use super::latest::{ChangeRequest, Content, HeirPolicies, KeyState, Op, TxnOp, View};
+use super::{Counted, HeirRules, Key, Namespace, Resource, ResourceKind, Role, RolloutPlan, Rule, Scope};
 use crate::base::{Level, LogId};
 
-/// See the module.
+/// See the module. In a command, a field that is `None` keeps what the policy has.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
     /// The number of principals that must approve a change.
@@ -19,6 +18,15 @@ pub struct Policy {
     pub self_approval: bool,
     /// The text of a JSON Schema for each pattern of keys.
     pub schemas: BTreeMap<String, String>,
+    /// Whether the keyword `format` refuses values.
+    #[serde(skip)]
+    pub checks_formats: Option<bool>,
+    /// The keys that no namespace may lose.
+    #[serde(skip)]
+    pub required: Option<BTreeSet<Key>>,
+    /// The default stages, and the principals of canaries.
+    #[serde(skip)]
+    pub rollout: Option<RolloutPlan>,
 }
 
 impl Resource for Policy {
@@ -34,43 +42,39 @@ impl Resource for Policy {
         actions: &["policy.set", "policy.delete", "policy.override"],
     };
 
+    annexes!(TEAMS: [checks_formats, required, rollout]);
+
     fn describe(&self) -> String {
-        format!("approvals: {}, selfApproval: {}, schemas: {}", self.approvals, self.self_approval, self.schemas.len())
+        let Policy { approvals, self_approval, schemas, .. } = self;
+        format!("approvals: {approvals}, selfApproval: {self_approval}, schemas: {}", schemas.len())
+            + &self.describe_options()
     }
 
     fn audited(&self) -> String {
-        serde_json::to_string(self).expect("texts always become JSON")
+        serde_json::to_string(self).expect("texts always become JSON") + &self.describe_options()
+    }
+
+    fn replacing(self, before: Policy) -> Policy {
+        Policy {
+            checks_formats: self.checks_formats.or(before.checks_formats).filter(|checks| *checks),
+            required: self.required.or(before.required).filter(|keys| !keys.is_empty()),
+            rollout: self.rollout.or(before.rollout).filter(|plan| *plan != RolloutPlan::default()),
+            ..self
+        }
+    }
+
+    fn replacing_none(self) -> Policy {
+        self.replacing(Policy::default())
     }
 }
 
-/// In a command, `None` keeps what the policy has.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PolicyAnnex {
-    /// Whether the keyword `format` refuses values.
-    pub checks_formats: Option<bool>,
-    /// The keys that no namespace may lose.
-    pub required: Option<BTreeSet<Key>>,
-    /// The default stages, and the principals of canaries.
-    pub rollout: Option<RolloutPlan>,
-}
-
-impl Annex for PolicyAnnex {
-    type Of = Policy;
-
-    fn describe(&self) -> String {
+impl Policy {
+    /// The optional fields that are set, for the audit log.
+    fn describe_options(&self) -> String {
         let formats = self.checks_formats.map(|checks| format!(", checkFormats: {checks}"));
         let required = self.required.as_ref().map(|keys| Vec::from_iter(keys.iter().map(Key::as_str)).join(" "));
         let rollout = self.rollout.as_ref().map(RolloutPlan::describe);
         formats.into_iter().chain(required.map(|keys| format!(", required: {keys}"))).chain(rollout).collect()
-    }
-
-    fn replacing(self, before: Option<PolicyAnnex>) -> PolicyAnnex {
-        let before = before.unwrap_or_default();
-        PolicyAnnex {
-            checks_formats: self.checks_formats.or(before.checks_formats).filter(|checks| *checks),
-            required: self.required.or(before.required).filter(|keys| !keys.is_empty()),
-            rollout: self.rollout.or(before.rollout).filter(|plan| *plan != RolloutPlan::default()),
-        }
     }
 }
 
@@ -115,7 +119,7 @@ pub struct SchemaPolicies {
     pub policies: Policies,
     /// The last change of what the descendants ask of one of the namespaces.
     pub heirs: Option<LogId>,
-    of_heirs: BTreeMap<Namespace, HeirPolicies>,
+    of_heirs: BTreeMap<Namespace, BTreeSet<Namespace>>,
     /// From format level 4 on: for each namespace, the policies and patterns of the schemas that bind it.
     binding: BTreeMap<Namespace, BTreeSet<(Namespace, String)>>,
 }
@@ -130,8 +134,8 @@ impl SchemaPolicies {
         let (mut heirs, mut of_heirs) = (None, BTreeMap::new());
         for namespace in namespaces {
             let Some(record) = view.resource(HeirPolicies::KIND.byte, namespace.as_str())? else { continue };
-            let prefixes: HeirPolicies = record.body();
-            for prefix in &prefixes.0 {
+            let HeirPolicies { prefixes, .. } = record.body();
+            for prefix in &prefixes {
                 let found = view.resource(Policy::KIND.byte, prefix.as_str())?;
                 policies.0.extend(found.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
             }
@@ -190,7 +194,7 @@ impl SchemaPolicies {
     }
 
     pub fn applies(&self, prefix: &Namespace, to: &Namespace) -> bool {
-        to.is_within(prefix) || self.of_heirs.get(to).is_some_and(|prefixes| prefixes.0.contains(prefix))
+        to.is_within(prefix) || self.of_heirs.get(to).is_some_and(|prefixes| prefixes.contains(prefix))
     }
 }
 
@@ -280,9 +284,18 @@ impl NewValues {
                 }
                 _ => NewValues::default(),
             },
-            _ if let Some(review) = op.review() => review.new_values(view)?,
+            _ if let Some(draft) = op.draft() => NewValues::set_by(draft.txn.ops().to_vec(), None),
+            _ if let Some(id) = op.written_change() => NewValues::of_change(view, id)?,
             _ => NewValues::default(),
         })
+    }
+
+    /// The values that a pending change request would publish, or that the revert of another one would restore.
+    fn of_change<V: View>(view: &V, id: &str) -> Result<NewValues, V::Error> {
+        let Some(record) = view.resource(ChangeRequest::KIND.byte, id)? else { return Ok(NewValues::default()) };
+        let change = ChangeRequest::of(&record, view.restored());
+        let ops = if change.state.is_pending() { change.draft.txn.ops().to_vec() } else { change.undoing() };
+        Ok(NewValues::set_by(ops, Some(record.revision)))
     }
 
     pub(super) fn set_by(ops: Vec<TxnOp>, source: Option<LogId>) -> NewValues {

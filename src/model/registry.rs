@@ -6,7 +6,8 @@ use std::fmt;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::{AuditEvent, Namespace, Op, Routes, Take};
+use super::latest::Op;
+use super::{AuditEvent, Namespace, Routes, Take};
 use crate::base::limits::GROUPS_MAX;
 use crate::base::{GroupId, LogId, NodeId, RequestId, SteadyTime};
 

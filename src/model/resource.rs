@@ -7,23 +7,23 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::latest::{ChangeRequest, ClosedChange, HeirPolicies, Hook, Op, OpenChange, Policy, View};
 use super::{
-    Action, ApprovingKeys, CanaryMark, ChangeAnnex, ClosedBytes, Connections, Digest, EndedHook, Erasure, ExtraOp,
-    FailedChange, Grants, HeirRules, HookAnnex, Inheritance, Keyring, Missing, Namespace, Op, PolicyAnnex, Role,
-    Routes, View,
+    Action, CanaryMark, Digest, EndedHook, Erasure, FailedChange, Grants, HeirRules, Inheritance, Keyring, Missing,
+    Namespace, Role, Routes, codec,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
+/// The byte 9 is taken too, by `released/encoding/operations.rs`.
 static KINDS: &[Declared] = &[
-    annexed::<PolicyAnnex>(),
-    annexed::<ChangeAnnex>(),
-    annexed::<ApprovingKeys>(),
-    annexed::<ClosedBytes>(),
-    annexed::<HookAnnex>(),
+    declared::<Policy>(),
+    declared::<ChangeRequest>(),
+    declared::<OpenChange>(),
+    declared::<ClosedChange>(),
+    declared::<Hook>(),
     declared::<Keyring>(),
     declared::<Inheritance>(),
-    annexed::<Connections>(),
-    declared::<ExtraOp>(),
+    declared::<HeirPolicies>(),
     declared::<FailedChange>(),
     declared::<Erasure>(),
     declared::<HeirRules>(),
@@ -49,21 +49,28 @@ pub trait Resource: Serialize + DeserializeOwned {
     fn replacing(self, _before: Self) -> Self {
         self
     }
-}
 
-/// What format level 4 adds to a released kind, whose type cannot grow. Its encoding follows that of the resource, unless
-/// it is the default.
-pub(crate) trait Annex: Serialize + DeserializeOwned + Default + PartialEq {
-    type Of: Resource;
-
-    /// Continues [`Resource::describe`] and [`Resource::audited`].
-    fn describe(&self) -> String {
-        String::new()
+    /// What is stored when it replaces none.
+    #[doc(hidden)]
+    fn replacing_none(self) -> Self {
+        self
     }
 
-    /// What is stored when it replaces another one, or none.
-    fn replacing(self, _before: Option<Self>) -> Self {
-        self
+    /// The lowest format level whose nodes can read it. `annexes!` implements this function and the next two.
+    #[doc(hidden)]
+    fn body_level(&self) -> Level {
+        Self::KIND.level
+    }
+
+    #[doc(hidden)]
+    fn write_body(&self, body: &mut Vec<u8>) {
+        codec::append(self, body);
+    }
+
+    /// Decodes the start of `body`, and leaves the rest there.
+    #[doc(hidden)]
+    fn read_body(body: &mut &[u8]) -> Option<Self> {
+        codec::take(body)
     }
 }
 
@@ -149,30 +156,14 @@ const fn declared<R: Resource>() -> Declared {
         kind: R::KIND,
         audit: |body| decode::<R>(body).map(|it| (it.describe(), Digest::of(R::KIND.noun, it.audited().as_bytes()))),
         replacing: |new, before| Some(encode(&replacing::<R>(decode(new)?, before.and_then(decode)))),
-        level: |body| decode::<R>(body).map(|_| R::KIND.level),
-    }
-}
-
-const fn annexed<A: Annex>() -> Declared {
-    Declared {
-        kind: A::Of::KIND,
-        audit: |body| {
-            let (resource, annex) = decode_annexed::<A>(body)?;
-            let audited = resource.audited() + &annex.describe();
-            Some((resource.describe() + &annex.describe(), Digest::of(A::Of::KIND.noun, audited.as_bytes())))
-        },
-        replacing: |new, before| {
-            let ((resource, annex), before) = (decode_annexed::<A>(new)?, before.and_then(decode_annexed::<A>).unzip());
-            Some(encode_annexed(&replacing(resource, before.0), &annex.replacing(before.1)))
-        },
-        level: |body| Some(if decode_annexed::<A>(body)?.1 == A::default() { A::Of::KIND.level } else { Level::TEAMS }),
+        level: |body| decode::<R>(body).map(|resource| resource.body_level()),
     }
 }
 
 fn replacing<R: Resource>(new: R, before: Option<R>) -> R {
     match before {
         Some(before) => new.replacing(before),
-        None => new,
+        None => new.replacing_none(),
     }
 }
 
@@ -180,24 +171,16 @@ pub(super) fn declaration(kind: u8) -> Option<&'static Declared> {
     KINDS.iter().find(|declared| declared.kind.byte == kind)
 }
 
-pub(super) fn encode(resource: &impl Resource) -> Bytes {
-    postcard::to_stdvec(resource).expect("plain data into memory always encodes").into()
+/// The body of the record of a resource.
+pub(crate) fn encode(resource: &impl Resource) -> Bytes {
+    let mut body = Vec::new();
+    resource.write_body(&mut body);
+    body.into()
 }
 
-pub(super) fn decode<R: DeserializeOwned>(body: &[u8]) -> Option<R> {
-    postcard::take_from_bytes(body).ok().filter(|(_, rest)| rest.is_empty()).map(|(resource, _)| resource)
-}
-
-pub(crate) fn encode_annexed<A: Annex>(resource: &A::Of, annex: &A) -> Bytes {
-    if *annex == A::default() {
-        return encode(resource);
-    }
-    postcard::to_stdvec(&(resource, annex)).expect("plain data into memory always encodes").into()
-}
-
-pub(super) fn decode_annexed<A: Annex>(body: &[u8]) -> Option<(A::Of, A)> {
-    let (resource, rest) = postcard::take_from_bytes(body).ok()?;
-    Some((resource, if rest.is_empty() { A::default() } else { decode(rest)? }))
+pub(super) fn decode<R: Resource>(mut body: &[u8]) -> Option<R> {
+    let resource = R::read_body(&mut body)?;
+    body.is_empty().then_some(resource)
 }
 
 impl ResourceKind {
@@ -246,14 +229,8 @@ impl Record {
     /// # Panics
     /// If it is of another kind.
     pub fn body<R: Resource>(&self) -> R {
-        let body = postcard::from_bytes(&self.body).ok().filter(|_| self.id.kind == R::KIND.byte);
-        body.expect("a record is checked when it is read")
-    }
-
-    /// Like [`Record::body`], with its annex.
-    pub(crate) fn annexed<A: Annex>(&self) -> (A::Of, A) {
-        let both = decode_annexed(&self.body).filter(|_| self.id.kind == A::Of::KIND.byte);
-        both.expect("a record is checked when it is read")
+        assert_eq!(self.id.kind, R::KIND.byte, "the record is of another kind");
+        R::read_body(&mut &self.body[..]).expect("a record is checked when it is read")
     }
 
     pub fn is_readable(&self, grants: &Grants) -> bool {
@@ -269,33 +246,26 @@ pub(super) fn require_all(grants: &Grants, role: Role, namespaces: &BTreeSet<Nam
     namespaces.iter().try_for_each(|namespace| grants.require(role, Some(namespace)))
 }
 
-impl ResourceOp {
-    pub fn set<R: Resource>(name: &str, namespace: Option<Namespace>, resource: &R) -> Op {
+impl Op {
+    pub fn set_resource<R: Resource>(name: &str, namespace: Option<Namespace>, resource: &R) -> Op {
         let set = Some((namespace.into_iter().collect(), encode(resource)));
         Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<R>(name), set }))
     }
 
-    #[cfg(feature = "node")]
-    pub(crate) fn set_annexed<A: Annex>(name: &str, namespace: Option<Namespace>, resource: &A::Of, annex: &A) -> Op {
-        let set = Some((namespace.into_iter().collect(), encode_annexed(resource, annex)));
-        Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<A::Of>(name), set }))
+    pub fn delete_resource<R: Resource>(name: &str) -> Op {
+        Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<R>(name), set: None }))
     }
+}
 
+impl ResourceOp {
     /// See [`Op::level`].
     pub(super) fn level(&self) -> Level {
         let Some(declared) = declaration(self.id.kind) else { return Level::NEWEST };
         self.set.as_ref().and_then(|(_, body)| (declared.level)(body)).unwrap_or(declared.kind.level)
     }
 
-    pub fn delete<R: Resource>(name: &str) -> Op {
-        Op::Resource(Box::new(ResourceOp { id: ResourceId::of::<R>(name), set: None }))
-    }
-
     /// Apply also checks the namespaces of the resource that it replaces.
     pub(super) fn require(&self, grants: &Grants) -> Result<(), Missing> {
-        if let Some(extra) = ExtraOp::of(self) {
-            return extra.require(grants);
-        }
         let role = ResourceKind::of(self.id.kind).map_or(Role::Admin, |kind| kind.changed_by);
         match &self.set {
             Some((namespaces, _)) => require_all(grants, role, namespaces),

@@ -9,9 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::inheritance::descendants_of;
-use super::{
-    ChangeRequest, ClosedChange, Draft, Namespace, Policy, PolicyAnnex, Resource, ResourceId, ResourceKind, Timer, View,
-};
+use super::latest::{ChangeRequest, ClosedChange, Draft, Policy, View};
+use super::{Namespace, Resource, ResourceId, ResourceKind, Timer};
 use crate::base::{Level, LogId, WallTime};
 
 /// The maximum number of canaries of a change request.
@@ -159,7 +158,7 @@ impl RolloutPlan {
         let mut plan = RolloutPlan::default();
         for prefix in BTreeSet::from_iter(namespace.with_parents()) {
             let policy = view.resource(Policy::KIND.byte, prefix.as_str())?;
-            let Some(inner) = policy.and_then(|it| it.annexed::<PolicyAnnex>().1.rollout) else { continue };
+            let Some(inner) = policy.and_then(|it| it.body::<Policy>().rollout) else { continue };
             let principals = if inner.principals.is_empty() { &plan } else { &inner }.principals.clone();
             plan = RolloutPlan { principals, ..if inner.stages.is_empty() { plan } else { inner } };
         }
@@ -201,6 +200,11 @@ impl RolloutStep {
 }
 
 impl Rollout {
+    /// The rollout of a new or edited draft.
+    pub fn planned(plan: Option<RolloutPlan>) -> Rollout {
+        Rollout { plan, ..Rollout::default() }
+    }
+
     /// The plan by which a change request would roll now. A revert is a repair, and has none.
     pub fn plan_for<V: View>(&self, view: &V, change: &ChangeRequest) -> Result<Option<RolloutPlan>, V::Error> {
         if change.reverts.is_some() || view.level() < Level::TEAMS {
@@ -253,7 +257,8 @@ impl ChangeRequest {
     /// Whether one of its entries has changed since it was written, or one of its values was erased.
     #[cfg(feature = "node")]
     pub(crate) fn is_stale<V: View>(&self, view: &V) -> Result<bool, V::Error> {
-        let is_erased = |op: &super::TxnOp| matches!(op, super::TxnOp::Set { content, .. } if content.is_erased());
+        let is_erased =
+            |op: &super::latest::TxnOp| matches!(op, super::latest::TxnOp::Set { content, .. } if content.is_erased());
         Ok(self.draft.txn.ops().iter().any(is_erased) || !super::change_view::moved(view, self.recorded())?.is_empty())
     }
 }

@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Namespace, Op};
+use super::Namespace;
+use super::latest::Op;
 use crate::base::limits::ROUTED_PREFIXES_MAX;
 use crate::base::{GroupId, sha256};
 
@@ -97,7 +98,7 @@ impl Routes {
     }
 
     /// The groups whose namespaces an operation reads or changes.
-    pub fn groups_of(&self, op: &Op) -> BTreeSet<GroupId> {
+    pub(crate) fn groups_for(&self, op: &Op) -> BTreeSet<GroupId> {
         match op.tree() {
             Some(prefix) => self.groups_under(prefix),
             None => op.namespaces().into_iter().map(|namespace| self.group_of(namespace)).collect(),

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Annex, Digest, HeirPolicies, Key, Namespace, Policy, PolicyAnnex, Record, Resource, ResourceKind, View};
+use super::latest::{HeirPolicies, Policy, View};
+use super::{Digest, Key, Namespace, Record, Resource, ResourceKind};
 use crate::base::Level;
 
 /// One demand of a policy. Stored: the order is fixed.
@@ -32,10 +33,6 @@ pub(crate) struct HeirRules {
     pub advisory: BTreeMap<Rule, Namespace>,
 }
 
-impl Annex for Connections {
-    type Of = HeirPolicies;
-}
-
 impl Resource for HeirRules {
     const KIND: ResourceKind = ResourceKind { byte: 12, noun: "heir rules", level: Level::TEAMS, ..HeirPolicies::KIND };
 }
@@ -43,7 +40,7 @@ impl Resource for HeirRules {
 impl Rule {
     /// All of a policy, each as binding. At format level 3 too, a policy has rules if it has schemas.
     pub fn all(record: &Record) -> BTreeMap<Rule, bool> {
-        let (Policy { schemas, .. }, PolicyAnnex { checks_formats, required, .. }) = record.annexed();
+        let Policy { schemas, checks_formats, required, .. } = record.body();
         let kind = if checks_formats == Some(true) { "schema with formats" } else { "schema" };
         let schema =
             |(pattern, text): (String, String)| Rule::Schema { pattern, digest: Digest::of(kind, text.as_bytes()).0 };
@@ -55,10 +52,11 @@ impl Rule {
 impl Connections {
     /// Below format level 4, the policies have no rules here, and bind with all of theirs.
     pub fn of<V: View>(view: &V, ancestor: &Namespace) -> Result<Connections, V::Error> {
-        let record = view.resource(HeirPolicies::KIND.byte, ancestor.as_str())?;
-        let (prefixes, mut all): (_, Connections) = record.map(|record| record.annexed()).unwrap_or_default();
-        prefixes.0.into_iter().for_each(|prefix| _ = all.0.entry(prefix).or_default());
-        Ok(all)
+        let HeirPolicies { prefixes, mut connections } = HeirPolicies::of(view, ancestor)?;
+        for prefix in prefixes {
+            connections.0.entry(prefix).or_default();
+        }
+        Ok(connections)
     }
 
     /// What a namespace passes on to a new parent: its connections, and the policies above it.

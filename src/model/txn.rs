@@ -2,7 +2,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Content, Key, Namespace};
+use super::latest::Content;
+use super::{Key, Namespace};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::base::{Level, LogId};
 
@@ -26,9 +27,9 @@ pub struct Compare {
 /// One change of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TxnOp {
-    /// Like [`super::Op::Set`].
+    /// Like [`super::latest::Op::Set`].
     Set { namespace: Namespace, key: Key, content: Content },
-    /// Like [`super::Op::Delete`]. If the entry is absent, the other changes are still made.
+    /// Like [`super::latest::Op::Delete`]. If the entry is absent, the other changes are still made.
     Delete { namespace: Namespace, key: Key },
 }
 

@@ -11,7 +11,8 @@ use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};
 use crate::config::MemberConfig;
 use crate::host::Host;
 use crate::log::Wal;
-use crate::model::{Command, CursorKey, Op};
+use crate::model::CursorKey;
+use crate::model::latest::{Command, Op};
 use crate::peer::PeerHandle;
 use crate::raft::{self, Member, RaftHandle, RaftRole};
 
@@ -105,7 +106,7 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
         if status.borrow_and_update().role == RaftRole::Leader {
             let upgrade = api.upgrade().await;
             let write = match next_step(&upgrade, |node| peers.common_level(node)) {
-                Step::RaiseLevel => upgrade.finish().into(),
+                Step::RaiseLevel => upgrade.raise_level().into(),
                 Step::CreateSecrets => Op::Bootstrap { cursor_key: CursorKey(rng.random()) }.into(),
                 Step::WaitFor(nodes) => {
                     let now = host.clock.now();
@@ -125,7 +126,7 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
                 request_id: RequestId::from_random(rng.random()),
                 write,
             };
-            match raft.propose(command, host.clock.now().after(SECRETS_DEADLINE.get())).await {
+            match raft.propose_command(command, host.clock.now().after(SECRETS_DEADLINE.get())).await {
                 Ok(_) => continue,
                 Err(error) => {
                     tracing::debug!(%error, "cannot create the secrets of the cluster yet");

@@ -8,13 +8,15 @@ use rand::RngExt;
 use super::{deliveries, retention, timers, upgrade};
 use crate::api::latest::ApiHandle;
 use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError};
-use crate::apply::{ApplyHandle, model_view};
+use crate::apply::ApplyHandle;
+use crate::apply::latest::model_view;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, RequestId};
 use crate::config::NodeConfig;
 use crate::host::{Host, Work};
 use crate::keys::StateView;
-use crate::model::{Applied, Op, OpenChange, Record, Resource, View, Write};
+use crate::model::latest::{Applied, Op, OpenChange, View, Write};
+use crate::model::{Record, Resource};
 use crate::raft::{RaftHandle, RaftRole};
 
 limits! {

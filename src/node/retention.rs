@@ -10,7 +10,7 @@ use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
 use crate::host::{Host, Rng, StoreError, Work};
-use crate::model::{Command, Op};
+use crate::model::latest::{Command, Op};
 use crate::raft::{RaftHandle, RaftRole};
 
 limits! {
@@ -156,7 +156,7 @@ impl Trimmer {
         let steps: Vec<Command> = (0..self.steps).map(|_| self.command(Op::Trim { floor })).collect();
         self.steps = STEPS_MAX.get().min(self.steps * 2);
         let deadline = began.after(STEP_DEADLINE.get());
-        let done = join_all(steps.into_iter().map(|step| self.raft.propose(step, deadline))).await;
+        let done = join_all(steps.into_iter().map(|step| self.raft.propose_command(step, deadline))).await;
         match done.into_iter().find_map(Result::err) {
             None => self.host.clock.now().since(began).max(PAUSE_MIN.get()),
             Some(error) => {
@@ -168,7 +168,7 @@ impl Trimmer {
 
     async fn propose(&mut self, op: Op) {
         let command = self.command(op);
-        if let Err(error) = self.raft.propose(command, self.host.clock.now().after(STEP_DEADLINE.get())).await {
+        if let Err(error) = self.raft.propose_command(command, self.host.clock.now().after(STEP_DEADLINE.get())).await {
             tracing::debug!(%error, "cannot advance log time");
         }
     }

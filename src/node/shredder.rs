@@ -10,7 +10,7 @@ use crate::base::{Level, LogId};
 use crate::host::Work;
 use crate::keys::StateView;
 use crate::log::Wal;
-use crate::model::Op;
+use crate::model::latest::Op;
 
 limits! {
     /// How often a replica looks for an erasure. The erasures in between share the work.

@@ -101,7 +101,7 @@ mod tests {
     use openraft_rt_tokio::TokioRuntime;
 
     use super::*;
-    use crate::apply::{ApplyEntry, ApplyPayload};
+    use crate::apply::latest::{ApplyEntry, ApplyPayload};
     use crate::base::{Level, NodeId};
     use crate::host::fake::{self, FakeHost};
     use crate::log::{LogEntry, SnapshotMeta};
@@ -135,7 +135,7 @@ mod tests {
             let payload = if index == 0 { membership } else { ApplyPayload::Blank };
             ApplyEntry { id: LogId::new(term, index), payload }
         });
-        stores.apply.apply(entries.collect()).await.unwrap();
+        stores.apply.apply_batch(entries.collect()).await.unwrap();
     }
 
     async fn build(stores: &GroupStorage) {

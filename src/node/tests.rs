@@ -11,9 +11,8 @@ use crate::base::{RequestId, WallTime};
 use crate::config;
 use crate::host::Clock;
 use crate::host::fake::{self, FakeHost};
-use crate::model::{
-    Condition, Content, Entry, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Outcome, ValueType, Write,
-};
+use crate::model::latest::{Content, Entry, Op, Outcome, Write};
+use crate::model::{Condition, Fingerprint, IdempotencyKey, Key, Namespace, Once, ValueType};
 
 const CONFIG: &str = r#"
 cluster = "alone"
@@ -80,7 +79,7 @@ pub(crate) async fn set_value(node: &Node, value: &str) -> Entry {
     let key =
         IdempotencyKey::parse(&format!("after-{:?}", node.apply.status().applied).replace(' ', "")).expect("a key");
     let condition = Condition::default();
-    let once = Some(Box::new(Once { key, fingerprint: Fingerprint::of(&op, &condition) }));
+    let once = Some(Box::new(Once { key, fingerprint: Fingerprint::of_request(&op, &condition) }));
     let operation = Write { op, condition, once, credential: None, clearance: None };
     let actor = "admin".to_owned();
     let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };

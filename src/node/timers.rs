@@ -6,7 +6,8 @@ use super::duties::{CHECK_INTERVAL, Duties};
 use crate::api::TimerTrouble;
 use crate::base::WallTime;
 use crate::base::limits::limits;
-use crate::model::{ClosedChange, Denial, ExtraOp, FailedChange, Op, OpenChange, Outcome, Record, Review, Step};
+use crate::model::latest::{ClosedChange, Denial, Op, OpenChange, Outcome, Review, Step};
+use crate::model::{FailedChange, Record};
 
 limits! {
     /// A timer that is later than this raises a warning.
@@ -57,14 +58,12 @@ async fn fire(duties: &Duties, open: Vec<Record>) {
         if duties.services.approvals.void_revoked_approvals(duties.apply.group(), &id.name).await.is_err() {
             continue;
         }
-        let review = Review { home: home.clone(), id: id.name.clone(), step: Step::Fire(agreed) };
+        let review = Review::new(home.clone(), id.name.clone(), Step::Fire(agreed));
         let mut fired = duties.write(&duties.api, review.into()).await.map(|applied| applied.outcome);
         // A missing master key may come back, a lost one does not.
         if matches!(&fired, Ok(Outcome::Denied(denial)) if matches!(**denial, Denial::Secret(_))) {
-            fired = duties
-                .write(&duties.api, ExtraOp::GiveUpTimer { home, id: id.name }.into())
-                .await
-                .map(|applied| applied.outcome);
+            fired =
+                duties.write(&duties.api, Op::GiveUpTimer { home, id: id.name }).await.map(|applied| applied.outcome);
         }
         if let Err(error) = fired {
             tracing::debug!(%error, "cannot fire the timer of a change yet");

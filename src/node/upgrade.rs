@@ -10,7 +10,7 @@ use crate::api::latest::ApiHandle;
 use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
 use crate::host::Host;
-use crate::model::Command;
+use crate::model::latest::Command;
 use crate::raft::{RaftHandle, RaftRole};
 
 limits! {
@@ -39,9 +39,9 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 stamp: WallTime(0),
                 actor: "confman".to_owned(),
                 request_id: RequestId::from_random(rng.random()),
-                write: upgrade.finish().into(),
+                write: upgrade.raise_level().into(),
             };
-            match raft.propose(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
+            match raft.propose_command(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
                 Ok(_) => tracing::info!(level = %upgrade.newest, "the upgrade is finished: new formats are in use"),
                 Err(error) => tracing::debug!(%error, "cannot finish the upgrade yet"),
             }
@@ -58,7 +58,7 @@ pub(super) async fn follow(duties: Duties) {
         }
         let next = Upgrade { newest: duties.services.main().level(), ..own };
         if duties.leads() && next.newest > next.level {
-            drop(duties.write(&duties.api, next.finish()).await);
+            drop(duties.write(&duties.api, next.raise_level()).await);
         }
         duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
     }

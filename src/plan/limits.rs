@@ -64,8 +64,8 @@ impl Plan {
                 }
                 for step in self.steps_of(namespace).filter(|step| schemas.applies_to(&step.key)) {
                     let Some(new) = step.new.as_ref().filter(|new| new.secret != Some(true)) else { continue };
-                    let content = crate::model::Content::new(new.value.as_str(), new.value_type.into());
-                    for (pointer, message) in schemas.check(&step.key, &content, &mut Budget::of_write()) {
+                    let content = crate::model::latest::Content::new(new.value.as_str(), new.value_type.into());
+                    for (pointer, message) in schemas.check_content(&step.key, &content, &mut Budget::of_write()) {
                         let at = if pointer.is_empty() { pointer } else { format!("at {pointer}: ") };
                         let why = format!("{at}{message} (schema of the policy {})", policy.prefix);
                         problems.push(step.note(super::kind::INVALID, why));

@@ -23,7 +23,8 @@ use crate::base::{Level, LogId, LogIndex, Monotonic, NodeId};
 use crate::config::RaftConfig;
 use crate::host::Host;
 use crate::log::{Replication, Steps, Wal};
-use crate::model::{Applied, Command, GroupOp, Op, Write};
+use crate::model::GroupOp;
+use crate::model::latest::{Applied, Command, Op, Write};
 use crate::peer::PeerHandle;
 
 /// The Raft actor of one group.
@@ -86,7 +87,7 @@ pub(super) enum Msg {
 impl RaftHandle {
     /// Proposes a command, stamped with this node's clock. Only the leader can. Waits until the command is committed
     /// and applied here, or until `deadline`.
-    pub fn propose(
+    pub(crate) fn propose_command(
         &self,
         command: Command,
         deadline: Monotonic,

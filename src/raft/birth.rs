@@ -16,7 +16,8 @@ use tokio::sync::{mpsc, oneshot};
 use super::state_machine::{StateMachine, apply_entry};
 use super::types::{Membership, RaftEntry, StoredMembership, raft_log_id};
 use super::{GroupStorage, codec};
-use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, DiskSpace, Fork};
+use crate::apply::latest::{ApplyEntry, ApplyPayload, Fork};
+use crate::apply::{ApplyHandle, DiskSpace};
 use crate::base::limits::limits;
 use crate::base::limits::{APPEND_BYTES, BATCH_ENTRIES};
 use crate::base::{LogId, LogIndex};
@@ -38,7 +39,7 @@ pub async fn derive_replica<R: AsyncRuntime>(
     prepared: impl Fn(bool) + Send + Sync,
 ) -> io::Result<LogId> {
     let GroupStorage { wal, apply, snapshots } = storage;
-    let fork = main.fork(apply.group()).await;
+    let fork = main.start_fork(apply.group(), |batch| batch).await;
     let Fork { base, feed } = fork.ok_or_else(|| io::Error::other("the rows of group 0 cannot be copied now"))?;
     let (last, store, damage) = (base.last, base.store.clone(), base.damage.clone());
     wal.purge(last).await?;
@@ -79,7 +80,7 @@ pub async fn derive_replica<R: AsyncRuntime>(
                 prepared(false);
                 disk_space.wait().await;
             }
-            apply.apply(entries).await.map_err(io::Error::other)?;
+            apply.apply_batch(entries).await.map_err(io::Error::other)?;
         }
         Ok(())
     };

@@ -13,9 +13,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use openraft::AsyncRuntime;
 use tokio::sync::watch;
 
+use super::latest::Types;
 use super::publish::LeaderContact;
 use super::state_machine::StateMachine;
-use super::{RaftRole, RaftStatus, Types};
+use super::{RaftRole, RaftStatus};
 use crate::config::RaftConfig;
 use crate::host::Host;
 

@@ -67,6 +67,7 @@ mod test_cluster;
 mod tests;
 mod timing;
 mod turns;
+mod type_config;
 mod types;
 mod vacate;
 
@@ -82,6 +83,16 @@ pub use start::{GroupStorage, RaftSettings, start};
 pub use state_machine::apply_log;
 pub use status::{Member, RaftRole, RaftStatus, Standing};
 pub use stored::{MembershipContent, VoteContent, membership_of_one, read_membership, read_vote, vote_for_itself};
-pub use types::{Types, Vote, log_id_of};
+pub(crate) use type_config::type_config;
+pub(crate) use types::{EntryOf, LeaderId, PayloadOf, Reply};
+pub use types::{Vote, log_id_of};
 
 pub use crate::log::{Replication, Steps};
+
+pub use crate::released::raft::Types;
+
+/// The current twins of the released items. They may change in any version.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::types::Types;
+}

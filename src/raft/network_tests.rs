@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::test_cluster::{TestCluster, TestNode, default_config};
 use super::{RaftRole, Staleness};
 use crate::base::limits::BUSY_APPENDS;
-use crate::model::Op;
+use crate::model::latest::Op;
 use crate::peer::FrameKind;
 
 fn ms(ms: u64) -> Duration {

@@ -19,13 +19,15 @@ use super::server::RaftServer;
 use super::state_machine::{StateMachine, apply_entry, apply_log, as_raft_snapshot};
 use super::test_cluster::raft_settings;
 use super::types::{Payload, RaftEntry, StoredMembership, Vote, raft_log_id};
-use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, ApplySettings};
+use crate::apply::latest::{ApplyEntry, ApplyPayload};
+use crate::apply::{ApplyError, ApplyHandle, ApplySettings};
 use crate::base::limits::APPEND_BYTES;
 use crate::base::{GroupId, LogId, LogIndex, NodeId, RequestId, StorageId, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{BoxFuture, Direction};
 use crate::log::{LogEntry, SnapshotFile, SnapshotMeta, Snapshots, Wal, WalSettings};
-use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Command, Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 use crate::peer::{FrameKind, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal, RefusalCode};
 
 const GROUP: GroupId = GroupId::MAIN;
@@ -70,7 +72,7 @@ async fn fill(storage: &GroupStorage, writes: u64) {
     let entries = entries(writes);
     let logged = entries.iter().map(|entry| LogEntry { id: entry.id, payload: Bytes::from_static(b"any") }).collect();
     storage.wal.append(logged, Box::new(|synced| synced.unwrap()));
-    storage.apply.apply(entries).await.unwrap();
+    storage.apply.apply_batch(entries).await.unwrap();
 }
 
 /// Damages the newest value in the store.
@@ -132,7 +134,7 @@ async fn building_waits_while_the_store_is_reopened() {
     fill(&storage, 9).await;
     let blank = |index| vec![ApplyEntry { id: LogId::new(1, index), payload: ApplyPayload::Blank }];
     fake.stores.fail_commits(1);
-    assert!(matches!(storage.apply.apply(blank(10)).await, Err(ApplyError::NotCommitted(_))));
+    assert!(matches!(storage.apply.apply_batch(blank(10)).await, Err(ApplyError::NotCommitted(_))));
     // Like an engine that lost its last commits: the state that readers saw is not there yet.
     fake.stores.lose_commits("state-0-1", 1);
     let held = storage.apply.reopen().await.unwrap();
@@ -141,7 +143,7 @@ async fn building_waits_while_the_store_is_reopened() {
     let building = tokio::spawn(async move { build(&mut machine).await.map(|file| file.meta().last) });
     tokio::time::sleep(Duration::from_secs(5)).await;
     assert!(!building.is_finished(), "an error ends consensus on this node");
-    storage.apply.apply(entries(9)).await.unwrap();
+    storage.apply.apply_batch(entries(9)).await.unwrap();
     assert_eq!(building.await.unwrap().unwrap(), LogId::new(1, 9));
 }
 
@@ -157,14 +159,14 @@ async fn a_snapshot_has_the_membership_that_a_reopened_store_has_replayed() {
     let newer = Bytes::from_static(b"newer");
     let later = || [entry(4, ApplyPayload::Membership(newer.clone())), entry(5, ApplyPayload::Blank)];
     for batch in later() {
-        storage.apply.apply(batch).await.unwrap();
+        storage.apply.apply_batch(batch).await.unwrap();
     }
 
     fake.stores.lose_commits("state-0-1", 3);
     assert_eq!(storage.apply.reopen().await.unwrap(), None);
     machine(&fake, &storage).install_rows(&older, &Arc::default()).await.unwrap();
     for batch in later() {
-        storage.apply.apply(batch).await.unwrap();
+        storage.apply.apply_batch(batch).await.unwrap();
     }
     assert_eq!(storage.apply.snapshot_view().unwrap().0.membership, newer);
 }
@@ -192,7 +194,7 @@ async fn no_snapshot_is_built_from_a_damaged_store() {
         if has_one {
             build(&mut machine).await.unwrap();
             let blank = ApplyEntry { id: LogId::new(1, 4), payload: ApplyPayload::Blank };
-            storage.apply.apply(vec![blank]).await.unwrap();
+            storage.apply.apply_batch(vec![blank]).await.unwrap();
         }
         rot(&fake, &storage).await;
         let built = build(&mut machine).await.map(|file| file.meta().last);
@@ -417,7 +419,8 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
             Arc::new(Network { host, node: NodeId(1), group: GROUP, peers, wal, heartbeat, silence, rivals });
         let member = super::Member::default();
         let mut client =
-            RaftNetworkFactory::<super::Types<TokioRuntime>>::new_client(&mut network, NodeId(2), &member).await;
+            RaftNetworkFactory::<super::latest::Types<TokioRuntime>>::new_client(&mut network, NodeId(2), &member)
+                .await;
         let vote: Vote = openraft::Vote::new_committed(3, NodeId(1));
         let snapshot = as_raft_snapshot::<TokioRuntime>(file).unwrap();
         let option = openraft::network::RPCOption::new(Duration::from_secs(1));
@@ -450,7 +453,7 @@ fn append_of_term(term: u64, prev: Option<u64>, entries: Vec<(u64, usize)>, comm
         let payload = codec::encode(&Payload::Normal(command.into()));
         codec::raft_entry(LogEntry { id: LogId::new(term, index), payload }).unwrap()
     };
-    let request: openraft::raft::AppendEntriesRequest<super::Types<TokioRuntime>> =
+    let request: openraft::raft::AppendEntriesRequest<super::latest::Types<TokioRuntime>> =
         openraft::raft::AppendEntriesRequest {
             vote: openraft::Vote::new_committed(3, NodeId(2)),
             prev_log_id: prev.map(id),
@@ -516,7 +519,7 @@ async fn a_replay_goes_on_from_a_snapshot_if_the_log_is_purged_meanwhile() {
     };
     old.wal.append((0..=5).map(|index| codec::log_entry(&entry(index))).collect(), Box::new(Result::unwrap));
     old.wal.wait_synced(LogIndex(5)).await.unwrap();
-    old.apply.apply((0..=4).map(entry).map(apply_entry).collect()).await.unwrap();
+    old.apply.apply_batch((0..=4).map(entry).map(apply_entry).collect()).await.unwrap();
 
     let mut replay = pin!(apply_log::<TokioRuntime>(&other.host, &rebuilt, LogIndex(5)));
     while rebuilt.apply.status().applied.is_none() {
@@ -527,6 +530,6 @@ async fn a_replay_goes_on_from_a_snapshot_if_the_log_is_purged_meanwhile() {
     old.wal.purge(LogId::new(1, 4)).await.unwrap();
     assert!(rebuilt.apply.status().applied < Some(LogId::new(1, 3)));
     replay.await.unwrap();
-    old.apply.apply(vec![apply_entry(entry(5))]).await.unwrap();
+    old.apply.apply_batch(vec![apply_entry(entry(5))]).await.unwrap();
     assert_eq!(rebuilt.apply.view().summary(), old.apply.view().summary());
 }

@@ -13,12 +13,13 @@ use super::codec;
 use super::types::{
     RaftEntry, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of, raft_log_id,
 };
-use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, DiskSpace, RowSource};
+use crate::apply::latest::{ApplyEntry, ApplyPayload};
+use crate::apply::{ApplyError, ApplyHandle, DiskSpace, RowSource};
 use crate::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES};
 use crate::base::{LogId, LogIndex};
 use crate::host::{BoxFuture, Host, Row, StoreError};
 use crate::log::{LogError, SnapshotFile, SnapshotMeta, SnapshotRows, Snapshots, Step, Wal};
-use crate::model::Applied;
+use crate::model::latest::Applied;
 
 /// openraft's state machine. Passes committed entries to the Apply actor in batches, and builds and installs snapshot
 /// files.
@@ -63,7 +64,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
         let entries = std::mem::take(&mut batch.entries);
         let responders = std::mem::take(&mut batch.responders);
         batch.bytes = 0;
-        let applied = match self.apply.apply(entries).await {
+        let applied = match self.apply.apply_batch(entries).await {
             Err(ApplyError::NotCommitted(error)) => self.recover(error, first, last).await?,
             applied => applied.map_err(io::Error::other)?.into_iter().map(Some).collect(),
         };
@@ -139,7 +140,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
             let entries = entries.collect::<io::Result<Vec<_>>>().map_err(log_error)?;
             let from = next;
             next = entries.last().ok_or_else(|| log_error(io::ErrorKind::UnexpectedEof.into()))?.id.index.next();
-            let done = self.apply.apply(entries).await?;
+            let done = self.apply.apply_batch(entries).await?;
             let wanted = first.0.saturating_sub(from.0) as usize;
             answers.extend(done.into_iter().skip(wanted).map(Some));
         }

@@ -18,7 +18,8 @@ use crate::config::{RaftConfig, Secret, StorageConfig};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{BoxFuture, Host, Link, LinkReceiver, LinkSender, PeerNet};
 use crate::log::{Snapshots, Wal, WalSettings};
-use crate::model::{Applied, Command, Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Applied, Command, Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 use crate::peer::{Frame, FrameKind, FrameRole, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal};
 
 const GROUP: GroupId = GroupId::MAIN;
@@ -110,7 +111,7 @@ impl TestNode {
     pub async fn propose(&self, op: Op) -> Result<Applied, ProposeError> {
         let request_id = RequestId::parse("r").unwrap();
         let command = Command { stamp: WallTime(0), actor: "ann".into(), request_id, write: op.into() };
-        self.raft.propose(command, self.deadline(5_000)).await
+        self.raft.propose_command(command, self.deadline(5_000)).await
     }
 }
 

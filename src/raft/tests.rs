@@ -15,7 +15,8 @@ use super::codec;
 use super::log_store::LogStore;
 use super::state_machine::{SnapshotBuilder, StateMachine};
 use super::types::{RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of};
-use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
+use crate::apply::latest::{ApplyEntry, ApplyPayload};
+use crate::apply::{ApplyHandle, ApplySettings};
 use crate::base::{GroupId, LogId};
 use crate::host::fake::{self, FakeHost};
 use crate::log::{LogEntry, SnapshotFile, Snapshots, Wal, WalSettings};
@@ -51,7 +52,7 @@ impl WithoutGaps {
             })
             .collect();
         if !blanks.is_empty() {
-            self.apply.apply(blanks).await.expect("blank entries apply");
+            self.apply.apply_batch(blanks).await.expect("blank entries apply");
         }
     }
 }
@@ -80,7 +81,7 @@ impl RaftStateMachine<TestTypes> for WithoutGaps {
         // The suite purges logs of which nothing was applied, and then wants a snapshot. In a node, only entries that
         // are in a snapshot are purged.
         if self.apply.status().applied.is_none() {
-            self.apply.apply(vec![no_membership(0)]).await.expect("the first entry applies");
+            self.apply.apply_batch(vec![no_membership(0)]).await.expect("the first entry applies");
         }
         self.inner.get_snapshot_builder().await
     }

@@ -13,7 +13,8 @@ use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
-use crate::model::{Command, GroupOp, GroupState, Op, Outcome};
+use crate::model::latest::{Command, Op, Outcome};
+use crate::model::{GroupOp, GroupState};
 
 limits! {
     CHECK_INTERVAL: Duration = Duration::from_millis(50);

@@ -25,6 +25,14 @@ impl<T: Convert> Convert for Option<T> {
     }
 }
 
+impl<T: Convert, E: Convert> Convert for Result<T, E> {
+    type Twin = Result<T::Twin, E::Twin>;
+
+    fn convert(self) -> Self::Twin {
+        self.map(T::convert).map_err(E::convert)
+    }
+}
+
 impl<T: Convert> Convert for Vec<T> {
     type Twin = Vec<T::Twin>;
 

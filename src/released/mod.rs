@@ -6,7 +6,20 @@
 
 #[cfg(feature = "node")]
 pub(crate) mod api;
+#[cfg(feature = "node")]
+pub(crate) mod apply;
+pub(crate) mod client;
 mod convert;
 pub(crate) mod encoding;
-pub(crate) mod client;
+#[cfg(feature = "node")]
+pub(crate) mod hooks;
+#[cfg(feature = "node")]
+pub(crate) mod keys;
+pub(crate) mod model;
+#[cfg(feature = "node")]
+pub(crate) mod raft;
+#[cfg(feature = "node")]
+mod schema;
+#[cfg(feature = "node")]
+pub(crate) mod watch;
 pub(crate) mod wire;

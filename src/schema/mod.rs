@@ -22,7 +22,8 @@ use serde_json::Value;
 
 use self::limits::Cost;
 use self::meter::{Metered, Prices};
-use crate::model::{Content, ValueType, key_matches};
+use crate::model::latest::Content;
+use crate::model::{ValueType, key_matches};
 use crate::wire::yaml_documents;
 
 const SCHEMAS_BYTES_MAX: usize = 1 << 20;
@@ -128,7 +129,8 @@ impl Schemas {
 
     /// The violations of all schemas for this key, each a JSON pointer and a message. For a secret, `content` has the
     /// plain text, and they name only the rule.
-    pub fn check(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
+    #[doc(hidden)]
+    pub fn check_content(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
         let found = Schemas::check_all(&[self], key, content, budget);
         found.into_iter().map(|(_, pointer, message)| (pointer, message)).collect()
     }

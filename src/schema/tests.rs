@@ -7,7 +7,7 @@ fn compile(schema: &Value) -> Result<Schemas, String> {
 }
 
 fn check(schema: &Value, value: &str, value_type: ValueType) -> Vec<(String, String)> {
-    compile(schema).unwrap().check("x.a", &Content::new(value, value_type), &mut Budget::of_write())
+    compile(schema).unwrap().check_content("x.a", &Content::new(value, value_type), &mut Budget::of_write())
 }
 
 #[test]
@@ -70,8 +70,8 @@ fn work_and_errors_are_bounded() {
     let schemas = schemas.downcast_ref::<Schemas>().unwrap();
     for content in [Content::new("a".repeat(100), ValueType::String), Content::new("", ValueType::Yaml)] {
         let mut budget = Budget::small();
-        assert!(schemas.check("other", &content, &mut budget).is_empty() && !budget.is_spent());
-        assert!(schemas.check("x.a", &content, &mut budget)[0].1.contains("too costly") && budget.is_spent());
+        assert!(schemas.check_content("other", &content, &mut budget).is_empty() && !budget.is_spent());
+        assert!(schemas.check_content("x.a", &content, &mut budget)[0].1.contains("too costly") && budget.is_spent());
     }
     let errors = |count| check(&json!({"items": false}), &json!(vec![1; count]).to_string(), ValueType::Json).len();
     assert_eq!((errors(200), errors(50_000)), (100, 1));
@@ -184,7 +184,7 @@ fn level_3_has_lower_limits() {
 fn formats_are_checked_on_request_and_metered() {
     let check = |format: &str, checks_formats, value: &str| {
         let schemas = Schemas::compile_with(&policy(&json!({"format": format})), checks_formats).unwrap();
-        schemas.check("x.a", &Content::new(value, ValueType::String), &mut Budget::small())
+        schemas.check_content("x.a", &Content::new(value, ValueType::String), &mut Budget::small())
     };
     assert_eq!(check("ipv4", true, "10.0.0.1"), []);
     assert_eq!(check("colour", true, "("), []);

@@ -6,15 +6,18 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
+use super::latest::{Revision, Since, Source};
 use super::recent::Recent;
+use super::revision::EventRange;
 use super::watcher::Watcher;
-use super::{EncodeEvent, Ended, EventRange, Filter, Revision, Since, Source};
+use super::{Ended, Filter};
 use crate::base::limits::limits;
 use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Host, StoreError, Work};
-use crate::keys::{Changed, ChangedPage, KeyChange};
-use crate::model::{Entry, Key, Namespace};
+use crate::keys::latest::{Changed, ChangedPage, KeyChange};
+use crate::model::latest::Entry;
+use crate::model::{Key, Namespace};
 
 limits! {
     /// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
@@ -42,6 +45,9 @@ fn entries_before_first() -> u64 {
 #[derive(Clone)]
 pub struct Hub(Arc<Shared>);
 
+/// Encodes a change as an event: one JSON value without line breaks.
+type EncodeEvent = Box<dyn Fn(&KeyChange) -> Vec<u8> + Send + Sync>;
+
 pub(super) struct Shared {
     pub host: Host,
     source: Arc<dyn Source>,
@@ -56,12 +62,16 @@ pub(super) struct Shared {
 
 impl Hub {
     /// Nothing runs, and nothing is read, until there is a watcher.
-    pub fn new(host: &Host, source: Arc<dyn Source>, encode: EncodeEvent) -> Hub {
+    pub fn new(
+        host: &Host,
+        source: Arc<dyn Source>,
+        encode: impl Fn(&KeyChange) -> Vec<u8> + Send + Sync + 'static,
+    ) -> Hub {
         let budget = || Arc::new(Semaphore::new(EVENTS_BYTES_MAX.get() / UNIT));
         Hub(Arc::new(Shared {
             host: host.clone(),
             source,
-            encode,
+            encode: Box::new(encode),
             recent: Mutex::new(Recent::new(LogId::default())),
             catch_up_turn: Semaphore::new(1),
             new_budget: budget(),

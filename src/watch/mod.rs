@@ -11,30 +11,38 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `mod` | what a watcher asks for, what it gets, and the source of the changes |
+//! | `mod` | what a watcher asks for |
+//! | `revision`, `source` | what it gets, and where the changes come from |
 //! | `recent` | the newest changes, and which watchers to wake |
 //! | `hub` | the task that reads the newest changes; how watches start and end |
 //! | `watcher` | a single watcher |
 
 mod hub;
 mod recent;
+mod revision;
+mod source;
 #[cfg(test)]
 mod tests;
 mod watcher;
 
-use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{BoxFuture, StoreError};
-use crate::keys::{ChangedPage, KeyChange};
+use crate::base::{GroupId, LogId};
+use crate::host::StoreError;
 use crate::model::{Grants, Key, Namespace, Role};
 
-pub use hub::Hub;
-pub use watcher::{Step, Watcher};
+pub use crate::released::watch::{EncodeEvent, Event, Hub, Revision, Since, Source, Step, Watcher};
+
+/// The current twins of the released items. They may change in any version.
+#[doc(hidden)]
+pub mod latest {
+    pub use super::hub::Hub;
+    pub use super::revision::{Event, Revision};
+    pub use super::source::{Since, Source};
+    pub use super::watcher::{Step, Watcher};
+}
 
 /// Which changes a watcher gets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,136 +70,6 @@ impl Filter {
             && key.as_str().starts_with(&self.prefix)
             && self.grants.as_ref().is_none_or(|grants| grants.allow(Role::Reader, namespace))
     }
-}
-
-/// The changes of one revision, encoded as events.
-#[derive(Debug)]
-pub struct Revision {
-    pub id: LogId,
-    /// The events, separated by commas. All watchers share these bytes.
-    json: Bytes,
-    events: Vec<EventRange>,
-    /// The namespace whose parents it has changed.
-    reparented: Option<Namespace>,
-}
-
-#[derive(Debug)]
-struct EventRange {
-    namespace: Namespace,
-    key: Key,
-    /// They contain no secret.
-    bytes: Range<usize>,
-    /// Present if the entry is or was a secret.
-    secret: Option<Box<KeyChange>>,
-}
-
-/// See [`Revision::each`].
-pub enum Event<'a> {
-    Encoded(Bytes),
-    /// What a watcher sees of it depends on its rights.
-    Secret(&'a KeyChange),
-}
-
-impl Revision {
-    /// The events that match the filter, each with its key.
-    pub fn each<'a>(&'a self, filter: &'a Filter) -> impl Iterator<Item = (&'a Key, Event<'a>)> {
-        self.events.iter().filter(|event| filter.matches(&event.namespace, &event.key)).map(|event| {
-            let encoded = || Event::Encoded(self.json.slice(event.bytes.clone()));
-            (&event.key, event.secret.as_deref().map_or_else(encoded, Event::Secret))
-        })
-    }
-
-    /// What it has changed. A namespace without a key has other parents.
-    pub fn names(&self) -> impl Iterator<Item = (&Namespace, Option<&Key>)> {
-        let entries = self.events.iter().map(|event| (&event.namespace, Some(&event.key)));
-        entries.chain(self.reparented.iter().map(|namespace| (namespace, None)))
-    }
-
-    pub fn has_secrets(&self) -> bool {
-        self.events.iter().any(|event| event.secret.is_some())
-    }
-
-    /// Whether it has changed the parents of a namespace.
-    pub fn is_of_parents(&self) -> bool {
-        self.reparented.is_some()
-    }
-
-    fn namespaces(&self) -> impl Iterator<Item = &Namespace> {
-        self.events.iter().map(|event| &event.namespace).chain(&self.reparented)
-    }
-
-    /// The events that match the filter, separated by commas. The pieces are to be concatenated.
-    pub fn events(&self, filter: &Filter) -> Vec<Bytes> {
-        let mut runs: Vec<Range<usize>> = Vec::new();
-        for event in self.events.iter().filter(|event| filter.matches(&event.namespace, &event.key)) {
-            match runs.last_mut() {
-                // It starts right after the comma.
-                Some(run) if run.end + 1 == event.bytes.start => run.end = event.bytes.end,
-                _ => runs.push(event.bytes.clone()),
-            }
-        }
-        let mut pieces = Vec::with_capacity(runs.len() * 2);
-        for run in runs {
-            if !pieces.is_empty() {
-                pieces.push(Bytes::from_static(b","));
-            }
-            pieces.push(self.json.slice(run));
-        }
-        pieces
-    }
-
-    fn bytes(&self) -> usize {
-        let secrets = self.events.iter().filter_map(|event| event.secret.as_ref());
-        self.json.len() + secrets.map(|change| change.value_bytes()).sum::<usize>()
-    }
-
-    fn matches(&self, filter: &Filter) -> bool {
-        self.events.iter().any(|event| filter.matches(&event.namespace, &event.key))
-            || self
-                .reparented
-                .as_ref()
-                .zip(filter.lineage.as_ref())
-                .is_some_and(|(it, lineage)| lineage.is_empty() || lineage.contains(it))
-    }
-}
-
-/// Encodes a change as an event: one JSON value without line breaks.
-pub type EncodeEvent = fn(&KeyChange) -> Vec<u8>;
-
-/// The state that is watched. Reading it may wait for the disk.
-pub trait Source: Send + Sync {
-    /// The changes after `after` of the keys that are `wanted`. It may end early, to stay within its limits.
-    fn changed_since(
-        &self,
-        after: LogIndex,
-        wanted: &dyn Fn(&Namespace, &Key) -> bool,
-        bytes_max: usize,
-    ) -> Result<Since, StoreError>;
-    /// The log entry that comes this many entries before the last applied one, or the first entry.
-    fn before_last(&self, entries: u64) -> Result<LogId, StoreError>;
-    /// Returns true once `index` is applied, or false if it never will be.
-    fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool>;
-    /// The revision of the last erasure.
-    fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
-        Ok(None)
-    }
-    /// Gets the changes that [`Source::changed_since`] has reported as [`Since::Elsewhere`].
-    fn fetch(&self, _after: LogIndex, _filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
-        Box::pin(std::future::ready(Ok(Since::Elsewhere)))
-    }
-}
-
-/// See [`Source::changed_since`].
-#[derive(Serialize, Deserialize)]
-pub enum Since {
-    Changed(ChangedPage),
-    /// Other groups or other nodes have some of these changes: see [`Source::fetch`].
-    Elsewhere,
-    /// History before `oldest` is no longer kept.
-    Compacted {
-        oldest: LogId,
-        current: LogId,
-    },
 }
 
 /// Why a watch ended.

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use tokio::sync::Notify;
 
-use super::{Ended, Filter, Revision};
+use super::latest::Revision;
+use super::{Ended, Filter};
 use crate::base::limits::WATCH_REVISIONS;
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic};

@@ -14,8 +14,9 @@ use super::*;
 use crate::base::{Monotonic, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{Rng, StoreError};
-use crate::keys::Changed;
-use crate::model::{KeyState, Tombstone};
+use crate::keys::latest::Changed;
+use crate::model::Tombstone;
+use crate::model::latest::KeyState;
 
 /// The number of revisions in one read. It is low, so that there are many reads.
 const PAGE: usize = 7;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 use super::hub::Shared;
+use super::latest::Revision;
 use super::recent::Lookup;
-use super::{Ended, Filter, Revision};
+use super::{Ended, Filter};
 use crate::base::{LogId, Monotonic};
 
 /// A watcher: a position and a filter.

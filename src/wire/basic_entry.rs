@@ -66,13 +66,6 @@ impl From<latest::NewValue> for NewValue {
 }
 
 /// Does not check whether the value parses as its type.
-impl TryFrom<SetRequest> for model::Content {
-    type Error = model::InvalidLabels;
-
-    fn try_from(request: SetRequest) -> Result<model::Content, model::InvalidLabels> {
-        latest::NewValue::from(NewValue::from(request)).into_content()
-    }
-}
 
 /// The basic members of an entry. [`latest::Entry`] has all of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -155,8 +148,8 @@ impl From<Entry> for latest::Entry {
 }
 
 /// A secret is masked.
-impl From<model::Entry> for Entry {
-    fn from(entry: model::Entry) -> Entry {
+impl From<model::latest::Entry> for Entry {
+    fn from(entry: model::latest::Entry) -> Entry {
         latest::Entry::from(entry).into()
     }
 }

@@ -52,10 +52,10 @@ impl NewValue {
     }
 
     /// Does not check whether the value parses as its type, and does not seal a secret.
-    pub(crate) fn into_content(self) -> Result<model::Content, model::InvalidLabels> {
+    pub(crate) fn into_content(self) -> Result<model::latest::Content, model::InvalidLabels> {
         let NewValue { value, value_type, labels, secret: _ } = self;
         let labels = labels.map(model::Labels::try_from).transpose()?;
-        Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false })
+        Ok(model::latest::Content { value, value_type: value_type.into(), labels, is_sealed: false })
     }
 }
 
@@ -101,8 +101,8 @@ impl Entry {
 }
 
 /// A secret is masked.
-impl From<model::Entry> for Entry {
-    fn from(entry: model::Entry) -> Entry {
+impl From<model::latest::Entry> for Entry {
+    fn from(entry: model::latest::Entry) -> Entry {
         let secret = entry.content.is_sealed;
         Entry {
             namespace: entry.namespace.to_string(),
@@ -123,8 +123,8 @@ impl From<model::Entry> for Entry {
 
 /// An entry as a node writes it: in the form of [`Entry`], directly from the state. With `members` it has only those.
 #[derive(Clone, Copy, Debug)]
-pub struct EntryView<'a> {
-    pub entry: &'a model::Entry,
+pub(crate) struct EntryView<'a> {
+    pub entry: &'a model::latest::Entry,
     pub members: Option<&'a [&'static str]>,
 }
 
@@ -138,7 +138,7 @@ impl JsonValue for EntryView<'_> {
 impl EntryView<'_> {
     /// Writes it as an entry of `heir`, with the plain text if it is a secret.
     pub fn write_as(&self, heir: &model::Namespace, plain: Option<&str>, json: &mut Vec<u8>) {
-        let model::Entry { namespace, key, content, version, revision, created_at, updated_at, updated_by } =
+        let model::latest::Entry { namespace, key, content, version, revision, created_at, updated_at, updated_by } =
             self.entry;
         let mut shown = JsonObject::begin(json, self.members);
         shown.add("namespace", heir.as_str());
@@ -215,10 +215,10 @@ pub struct HistoryItem {
     pub erased: Option<bool>,
 }
 
-impl From<model::KeyState> for HistoryItem {
-    fn from(state: model::KeyState) -> HistoryItem {
+impl From<model::latest::KeyState> for HistoryItem {
+    fn from(state: model::latest::KeyState) -> HistoryItem {
         match state {
-            model::KeyState::Live(entry) => {
+            model::latest::KeyState::Live(entry) => {
                 // An erased value also has `secret`. Older clients take any other revision without a value for a delete.
                 let is_erased = entry.content.is_erased();
                 let entry = Entry::from(entry);
@@ -238,7 +238,7 @@ impl From<model::KeyState> for HistoryItem {
                     updated_by: entry.updated_by,
                 }
             }
-            model::KeyState::Deleted(gone) => HistoryItem {
+            model::latest::KeyState::Deleted(gone) => HistoryItem {
                 namespace: gone.namespace.to_string(),
                 key: gone.key.to_string(),
                 revision: gone.revision.to_string(),
@@ -255,12 +255,13 @@ impl From<model::KeyState> for HistoryItem {
 mod tests {
     use super::*;
     use crate::base::{LogId, WallTime};
-    use crate::model::{Content, Key, Namespace, ValueType};
+    use crate::model::latest::Content;
+    use crate::model::{Key, Namespace, ValueType};
 
     #[test]
     fn it_has_the_form_of_an_entry_and_only_the_requested_members() {
         let labels = model::Labels::try_from(BTreeMap::from([("env".to_owned(), "a \"b\"".to_owned())])).ok();
-        let entry = model::Entry {
+        let entry = model::latest::Entry {
             namespace: Namespace::parse("a/b").expect("valid"),
             key: Key::parse("k").expect("valid"),
             content: Content { is_sealed: false, value: "x: \n1".to_owned(), value_type: ValueType::Yaml, labels },

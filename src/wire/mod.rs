@@ -48,8 +48,7 @@ pub use change::{
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
-#[doc(hidden)]
-pub use entry::EntryView;
+
 pub use entry::Labels;
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
@@ -88,6 +87,7 @@ pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
 pub use crate::released::wire::{
     Extended,
     change::{ChangeDetails, ChangeDiff, ChangeExtras, ChangeRequest, DiffExtras, DraftExtras, DraftRequest},
+    entry::EntryView,
     history::{HistoryExtras, HistoryItem, HistoryList},
     hook::{Hook, HookExtras, SetHookRequest},
     policy::{Policy, PolicyCheck, PolicyExtras, SetPolicyRequest, Warnings},
@@ -100,6 +100,7 @@ pub use crate::syntax::yaml::parseable_yaml;
 /// These types can get more fields. To make a request, start with its `Default`, and assign the fields.
 pub mod latest {
     pub use super::change::{ChangeDiff, ChangeRequest, DraftRequest};
+    pub(crate) use super::entry::EntryView;
     pub use super::entry::{Entry, HistoryItem, NewValue};
     pub use super::history::HistoryList;
     pub use super::hook::{Hook, SetHookRequest};

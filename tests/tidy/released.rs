@@ -24,13 +24,19 @@ pub fn check(sources: &[Source]) -> Vec<Finding> {
             if path.starts_with("released::") && !(may_encode && path.starts_with("released::encoding::")) {
                 let what = "only a `pub use` may import `released`, and a module `codec` its encodings";
                 findings.push(source.finding(at, what.to_owned()));
-            } else if let Some(old) = exported.iter().find(|old| path.starts_with(*old)) {
+            } else if let Some(old) = exported.iter().find(|old| names(&path, old)) {
                 let what = format!("`{}` is a released form: use the current one", old.trim_end_matches(':'));
                 findings.push(source.finding(at, what));
             }
         }
     }
     once_each(findings)
+}
+
+/// Whether a path names an item, or a member of it. Both end with `::`. A function may share its name with a module.
+fn names(path: &str, item: &str) -> bool {
+    let is_type = item.contains(char::is_uppercase);
+    if is_type { path.starts_with(item) } else { path == item }
 }
 
 fn module_path(source: &Source) -> Vec<&str> {

@@ -9,7 +9,8 @@ use super::locator::Locator;
 use super::{Found, ResourceQuery, Wanted};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
 use crate::base::{GroupId, Level, RequestId};
-use crate::model::{ApprovingKey, ApprovingKeys, ExtraOp, Grants, Op, OpenChange, Record, Role, Write};
+use crate::model::latest::{Op, OpenChange, Write};
+use crate::model::{ApprovingKey, Grants, Record, Role};
 
 /// Voids the approvals of revoked API keys.
 pub(crate) struct Approvals {
@@ -33,7 +34,7 @@ impl Approvals {
         let Some(Found::Record(open)) = read.map_err(|_| WriteError::NoLeader)?.value.found.pop() else {
             return Ok(());
         };
-        if !open.annexed::<ApprovingKeys>().1.0.is_empty() {
+        if !open.body::<OpenChange>().approving_keys.is_empty() {
             self.groups.main().catch_up().await?;
         }
         let Some(op) = self.voiding(&open) else { return Ok(()) };
@@ -46,11 +47,12 @@ impl Approvals {
 
     /// The operation for an open change request, if this node knows that the key of one of its approvals is revoked.
     pub(crate) fn voiding(&self, open: &Record) -> Option<Op> {
-        let (view, ApprovingKeys(mut keys)) = (self.groups.main().shared.backend.state.view(), open.annexed().1);
+        let view = self.groups.main().shared.backend.state.view();
+        let mut keys = open.body::<OpenChange>().approving_keys;
         let exists =
             |key: &ApprovingKey| view.api_keys().get(&key.name).is_some_and(|now| ApprovingKey::of(now).is(key));
         keys.retain(|key| Some(key.seen) <= view.applied() && !exists(key));
         let (home, id) = (open.id.home.clone()?, open.id.name.clone());
-        (!keys.is_empty()).then(|| ExtraOp::VoidApprovals { home, id, keys }.into())
+        (!keys.is_empty()).then(|| Op::VoidApprovals { home, id, keys })
     }
 }

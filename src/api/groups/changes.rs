@@ -12,15 +12,16 @@ use super::contacts::Contacts;
 use super::gateway::Gateway;
 use super::locator::{Locator, is_watched};
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::api::latest::{ApiHandle, ReadError};
+use crate::api::latest::{ApiHandle, ReadError, Watcher};
 use crate::api::replica::read::watch::{Changes, encode_event, swept_after};
-use crate::api::{Filter, Freshness, Watcher};
+use crate::api::{Filter, Freshness};
 use crate::base::limits::{WATCH_BYTES, limits};
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError, Work};
-use crate::keys::{Changed, ChangedPage, KeyChange};
+use crate::keys::latest::{Changed, ChangedPage, KeyChange};
 use crate::model::{Key, Namespace};
-use crate::watch::{Ended, Hub, Since, Source};
+use crate::watch::Ended;
+use crate::watch::latest::{Hub, Since, Source};
 
 limits! {
     /// The pause after no replica has responded.
@@ -115,7 +116,7 @@ impl Watches {
         let (own_filter, others) = (filter.clone(), swept.clone());
         let read = move || {
             let is_here = |namespace: &Namespace| !others.contains_key(&view.registry().routes.group_of(namespace));
-            view.changed_with_parents(
+            view.read_changed_with_parents(
                 after,
                 &|namespace, key| own_filter.matches(namespace, key) && is_here(namespace),
                 WATCH_BYTES.get(),

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use serde::{Deserialize, Serialize};
 
 use super::locator::Locator;
-use crate::api::Difference;
-use crate::api::latest::ReadError;
+use crate::api::latest::{Difference, ReadError};
 use crate::api::replica::vault::{Keys, Vault};
-use crate::model::{Entry, Grants, Namespace, Role};
+use crate::model::latest::Entry;
+use crate::model::{Grants, Namespace, Role};
 use crate::secrets::Unopened;
 use crate::wire;
 

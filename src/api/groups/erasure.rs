@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use super::write::Writes;
 use crate::api::{LeaderRequest, OnFollower, WriteError};
-use crate::model::{Applied, Clearance, ExtraOp, Key, Namespace, Outcome, Write};
+use crate::model::latest::{Applied, Op, Outcome, Write};
+use crate::model::{Clearance, Key, Namespace};
 
 /// The group of the entry comes last, so that the audit event says that all is done.
 pub(in crate::api) async fn erase(
@@ -24,7 +25,7 @@ pub(in crate::api) async fn erase(
             return Ok(tried);
         }
     }
-    let op = ExtraOp::EraseCopies(namespace, key).into();
+    let op = Op::EraseCopies { namespace, key };
     let copies = request.clone().map(|write| Arc::new(Write { op, once: None, ..write }));
     for group in known.ids().filter(|group| *group != owner) {
         let applied = writes.write_elsewhere(group, copies.clone()).await?;

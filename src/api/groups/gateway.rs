@@ -20,7 +20,7 @@ use crate::api::{Freshness, LeaderRequest, OnFollower, PeerError, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, NodeId, WallTime};
 use crate::host::BoxFuture;
-use crate::model::{Applied, Write};
+use crate::model::latest::{Applied, Write};
 
 limits! {
     /// How long a request looks for a replica. The start of a group takes less than this.

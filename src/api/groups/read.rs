@@ -13,7 +13,8 @@ use crate::api::replica::read::effective;
 use crate::api::{Moment, ReadAnswer, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, LogId, Monotonic};
-use crate::model::{ContentFilter, Entry, Key, Namespace};
+use crate::model::latest::Entry;
+use crate::model::{ContentFilter, Key, Namespace};
 
 /// The next entries of a namespace, in byte order. It is sent between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,8 +8,9 @@ use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective::lineage;
 use crate::base::LogId;
 use crate::host::Work;
+use crate::model::latest::Entry;
 use crate::model::references::{Referent, Resolver, Unresolved, has_references};
-use crate::model::{Entry, Key, Namespace, ValueType};
+use crate::model::{Key, Namespace, ValueType};
 use crate::wire;
 
 /// Entries with their references replaced. A secret still needs a [`Disclosure`] to be shown.
@@ -108,7 +109,7 @@ pub(in crate::api) async fn resolve_at(
     let (view, at) = replica.view_at(at, replica.read_deadline()).await?;
     let work = move || {
         let lineage = lineage(&view, &namespace, at.map(|at: LogId| at.index))?;
-        resolve(&|key| Ok(view.effective_entry(&lineage, key)?), entries, &disclosure)
+        resolve(&|key| Ok(view.read_effective_entry(&lineage, key)?), entries, &disclosure)
     };
     replica.shared.host.offload(Work::Read, work).await
 }

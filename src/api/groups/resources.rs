@@ -14,14 +14,13 @@ use super::lists::fitting;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use crate::api::latest::{ApiHandle, ReadError};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
 use crate::base::{GroupId, Level, LogId, VersionVector};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, resources};
-use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Grants, Namespace, OpenChange, Record, Resource, ResourceKind, Scope,
-};
+use crate::model::latest::{ChangeRequest, ChangeView, OpenChange};
+use crate::model::{ChangeState, Grants, Namespace, Record, Resource, ResourceKind, Scope};
 
 limits! {
     /// A page of a list by time ends early after it has skipped this much.

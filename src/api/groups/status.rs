@@ -7,11 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::locator::Locator;
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::{GroupReport, GroupView, MemberView, Readiness, Staleness};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::{GroupId, NodeId};
 use crate::host::Work;
 use crate::keys::split::SplitPreview;
-use crate::model::{Grants, GroupState, Phase, Role, Take, obstacle_to_split};
+use crate::model::latest::obstacle_to_split;
+use crate::model::{Grants, GroupState, Phase, Role, Take};
 
 /// Describes the groups, and says whether this node is ready in all of them.
 pub(crate) struct GroupStatus {

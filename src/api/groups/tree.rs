@@ -23,8 +23,10 @@ use crate::api::Filter;
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic};
-use crate::keys::{Branch, Detail, Scope, TREE_BYTES_MAX};
-use crate::model::{Entry, Namespace};
+use crate::keys::latest::Branch;
+use crate::keys::{Detail, Scope, TREE_BYTES_MAX};
+use crate::model::Namespace;
+use crate::model::latest::Entry;
 
 limits! {
     /// How often a wait checks that it can still hear of changes.
@@ -301,7 +303,7 @@ pub(in crate::api) struct BranchShare {
 impl BranchQuery {
     async fn read(self, replica: &ApiHandle) -> Result<BranchShare, ReadError> {
         let view = replica.view()?;
-        let branch = replica.look(&view, move |view| Ok(view.branch(&self.scope, self.detail)?)).await?;
+        let branch = replica.look(&view, move |view| Ok(view.read_branch(&self.scope, self.detail)?)).await?;
         Ok(BranchShare { applied: view.applied().unwrap_or_default(), branch })
     }
 }

@@ -12,12 +12,13 @@ use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::prepare::schemas::{compile, violations};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::GroupId;
 use crate::base::limits::{WATCH_BYTES, limits};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, config};
-use crate::model::{Content, Grants, Key, Namespace, NewChecks, Role, SchemaSet, Violation};
+use crate::model::latest::Content;
+use crate::model::{Grants, Key, Namespace, NewChecks, Role, SchemaSet, Violation};
 use crate::schema::Budget;
 
 limits! {
@@ -180,8 +181,8 @@ impl Check {
                         return Ok((values, Some(row_key)));
                     }
                     bytes += row_key.len() + row.len();
-                    let state =
-                        config::decode_key(view.group(), &row_key).and_then(|(of, key)| config::decode(of, key, &row));
+                    let state = config::decode_key(view.group(), &row_key)
+                        .and_then(|(of, key)| config::decode_state(of, key, &row));
                     let entry = state.map_err(|error| error.in_store(view.store_name()))?.live();
                     let entry = entry.filter(|entry| !(self.skips_secrets && entry.content.is_sealed));
                     values.extend(entry.map(|entry| (entry.namespace, entry.key, entry.content)));
@@ -204,7 +205,7 @@ async fn lacking(replica: &ApiHandle, prefix: Namespace, keys: BTreeSet<Key>) ->
         for namespace in existing {
             let Some(lineage) = view.lineage(&namespace, None)? else { continue };
             for key in &keys {
-                if all.len() < VIOLATIONS_MAX.get() && view.effective_entry(&lineage, key)?.is_none() {
+                if all.len() < VIOLATIONS_MAX.get() && view.read_effective_entry(&lineage, key)?.is_none() {
                     let violation = Violation::required(namespace.clone(), key.clone(), prefix.clone());
                     all.push(Violation { message: violation.message + ", and is missing", ..violation });
                 }

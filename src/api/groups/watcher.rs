@@ -18,12 +18,12 @@ use tokio::sync::oneshot;
 use super::Wanted;
 use super::changes::Watches;
 use super::locator::is_watched;
-use crate::api::latest::ReadError;
-use crate::api::{Age, Filter, ReadAnswer, Watcher};
+use crate::api::latest::{ReadError, Watcher};
+use crate::api::{Age, Filter, ReadAnswer};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector};
 use crate::model::{GroupState, Registry};
-use crate::watch::{Revision, Step};
+use crate::watch::latest::{Revision, Step};
 
 limits! {
     /// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always

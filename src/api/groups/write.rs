@@ -12,7 +12,8 @@ use super::locator::Locator;
 use crate::api::{LeaderRequest, OnFollower, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
-use crate::model::{Applied, ApprovingKey, Credential, Op, Outcome, Qualifier, Step, Write};
+use crate::model::latest::{Applied, Op, Outcome, Review, Step, Write};
+use crate::model::{ApprovingKey, Credential, Qualifier};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.
@@ -73,7 +74,7 @@ impl Writes {
         if self.groups.splits() == 0 {
             return GroupId::MAIN;
         }
-        let groups = self.groups.registry().routes.groups_of(&write.op);
+        let groups = self.groups.registry().routes.groups_for(&write.op);
         groups.first().copied().filter(|_| groups.len() == 1).unwrap_or(GroupId::MAIN)
     }
 
@@ -94,7 +95,8 @@ impl Writes {
                 && matches!(review.step, Step::Approve(_))
                 && self.groups.main().level() >= Level::TEAMS
             {
-                let op = write.op.clone().qualified(Some(Qualifier::Key(ApprovingKey::of(&key))));
+                let qualifier = Some(Qualifier::Key(ApprovingKey::of(&key)));
+                let op = Review { qualifier, ..Review::clone(review) }.into();
                 match self
                     .gateway
                     .write_in(group, request.clone().map(|it| Arc::new(Write { op, ..Write::clone(&it) })))
@@ -106,10 +108,8 @@ impl Writes {
                 }
             }
         }
-        if let Some(review) = request.operation.op.review()
-            && matches!(review.step, Step::Publish(_) | Step::Fire(_))
-        {
-            self.approvals.void_revoked_approvals(group, &review.id).await?;
+        if let Some(id) = request.operation.op.published_change() {
+            self.approvals.void_revoked_approvals(group, id).await?;
         }
         self.gateway.write_in(group, request).await
     }

@@ -31,9 +31,9 @@ use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
 use crate::host::{BoxFuture, Host, Traces};
 use crate::metrics::Durations;
-use crate::model::{Applied, Write};
+use crate::model::latest::{Applied, Write};
 use crate::raft::{ChangeRequest, Changed, Steps};
-use crate::watch::Hub;
+use crate::watch::latest::Hub;
 
 limits! {
     /// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
@@ -356,7 +356,8 @@ mod tests {
     use super::*;
     use crate::api::testing::World;
     use crate::base::RequestId;
-    use crate::model::{Content, Key, Namespace, Op, ValueType};
+    use crate::model::latest::{Content, Op};
+    use crate::model::{Key, Namespace, ValueType};
 
     #[test]
     fn a_redirect_does_not_count_as_a_write() {

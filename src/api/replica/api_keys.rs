@@ -61,7 +61,8 @@ mod tests {
     use super::*;
     use crate::api::testing::{LOG_TIME, World};
     use crate::base::{RequestId, WallTime};
-    use crate::model::{ApiKeyName, Grants, NewApiKey, Op, Role};
+    use crate::model::latest::Op;
+    use crate::model::{ApiKeyName, Grants, NewApiKey, Role};
 
     #[test]
     fn a_key_expires_on_an_idle_cluster() {

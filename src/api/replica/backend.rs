@@ -16,7 +16,7 @@ use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTi
 use crate::config::RaftConfig;
 use crate::host::BoxFuture;
 use crate::keys::StateView;
-use crate::model::{Applied, Command};
+use crate::model::latest::{Applied, Command};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
@@ -77,7 +77,7 @@ pub trait Consensus: Send + Sync {
 
 impl Consensus for RaftHandle {
     fn propose(&self, command: Command, deadline: Monotonic) -> BoxFuture<'static, Result<Applied, ProposeError>> {
-        Box::pin(self.propose(command, deadline))
+        Box::pin(self.propose_command(command, deadline))
     }
 
     fn change_members(

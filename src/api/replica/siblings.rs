@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::api::latest::ApiHandle;
 use crate::base::{GroupId, LogIndex};
 use crate::host::BoxFuture;
-use crate::watch::{Ended, Filter, Since};
+use crate::watch::latest::Since;
+use crate::watch::{Ended, Filter};
 
 /// The groups that were split from group 0.
 pub(in crate::api) trait Siblings: Send + Sync {

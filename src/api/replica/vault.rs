@@ -13,7 +13,8 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogIndex, Monotonic, sha256};
 use crate::host::{Host, Rng, StoreError, Work};
 use crate::keys::{StateView, resources};
-use crate::model::{Content, Entry, Key, Keyring, Namespace, Resource};
+use crate::model::latest::{Content, Entry};
+use crate::model::{Key, Keyring, Namespace, Resource};
 use crate::secrets::{DataKeys, MasterKeys};
 
 limits! {
@@ -177,7 +178,8 @@ mod tests {
     use crate::api::testing::FakeState;
     use crate::base::RequestId;
     use crate::host::fake;
-    use crate::model::{Op, ResourceOp, ValueType, Write};
+    use crate::model::ValueType;
+    use crate::model::latest::{Op, Write};
     use crate::secrets::MasterKey;
 
     #[tokio::test(start_paused = true)]
@@ -198,7 +200,7 @@ mod tests {
         for data in [first, rotated] {
             assert!(tokio::time::timeout(Duration::from_secs(60), &mut keys).await.is_err());
             let keyring = vault.with_rng(|rng| data.wrap(&master, rng));
-            apply(ResourceOp::set(Keyring::NAME, None, &keyring).into());
+            apply(Op::set_resource(Keyring::NAME, None, &keyring).into());
         }
         let Ok(Keys::Open(keys)) = keys.await else { panic!("no keys") };
         assert_eq!(keys.open((&namespace, &key), &values[0].2.value).ok().as_deref(), Some("plain"));

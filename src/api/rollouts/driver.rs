@@ -13,7 +13,8 @@ use super::{Rollouts, serve};
 use crate::api::WriteError;
 use crate::api::latest::ApiHandle;
 use crate::base::limits::limits;
-use crate::model::{Applied, ChangeState, Denial, ExtraOp, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
+use crate::model::latest::{Applied, Denial, Op, OpenChange, Outcome};
+use crate::model::{ChangeState, Record, RolloutStep, StageId};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -152,7 +153,7 @@ impl<L: Leader> Driver<'_, L> {
 
     /// After an error, the next round decides again.
     async fn propose(&self, rollout: &RolloutView, step: RolloutStep) -> Option<Denial> {
-        let op = ExtraOp::Rollout { home: rollout.home.clone(), id: rollout.id.clone(), step };
+        let op = Op::Rollout { home: rollout.home.clone(), id: rollout.id.clone(), step };
         match self.leader.propose(op.into()).await.map(|applied| applied.outcome) {
             Ok(Outcome::Denied(denial)) => return Some(*denial),
             Ok(Outcome::Reviewed { change, .. }) if change.change.state == ChangeState::Draft => {

@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::memo::Weighted;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::base::{LogId, WallTime, sha256};
-use crate::model::{Entry, InstanceId, Key, Namespace, TxnOp};
+use crate::model::latest::{Entry, TxnOp};
+use crate::model::{InstanceId, Key, Namespace};
 
 /// The selection of entries that a process follows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

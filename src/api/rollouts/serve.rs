@@ -8,13 +8,12 @@ use crate::api::Selection;
 use crate::api::groups::references::refer_to;
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective::{lineage, page};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
 use crate::base::{LogId, WallTime};
 use crate::keys::StateView;
-use crate::model::{
-    CanaryMark, ChangeAnnex, ChangeRequest, ContentFilter, Entry, Key, Namespace, Resource, RolloutPlan, View,
-};
+use crate::model::latest::{ChangeRequest, Entry, View};
+use crate::model::{CanaryMark, ContentFilter, Key, Namespace, Resource, RolloutPlan};
 
 limits! {
     /// A client reads a larger selection as a list, page by page.
@@ -125,7 +124,7 @@ fn read_replacements(
     if !followed.is_effective {
         namespaces.truncate(1);
     }
-    Ok(proposal.replacements(&namespaces, &followed.prefix, |namespace, key| view.entry(namespace, key))?)
+    Ok(proposal.replacements(&namespaces, &followed.prefix, |namespace, key| view.read_entry(namespace, key))?)
 }
 
 /// Returns `None` if the proposal does not affect the selection.
@@ -144,8 +143,8 @@ fn read_overlay(view: &StateView, followed: &Followed) -> Result<Option<Overlay>
     let state = model_view(view);
     let Some(mark) = CanaryMark::of(&state, &followed.namespace)? else { return Ok(None) };
     let record = state.resource(ChangeRequest::KIND.byte, &mark.body::<CanaryMark>().change)?;
-    let Some((change, annex)) = record.map(|record| record.annexed::<ChangeAnnex>()) else { return Ok(None) };
-    let Some(mut attempt) = annex.rollout.attempt else { return Ok(None) };
+    let Some(mut change) = record.map(|record| record.body::<ChangeRequest>()) else { return Ok(None) };
+    let Some(mut attempt) = change.rollout.attempt.take() else { return Ok(None) };
     // A concurrent write wins: from its revision on, nobody gets any part of the overlay.
     if change.is_stale(&state)? {
         return Ok(None);
@@ -159,8 +158,7 @@ fn read_overlay(view: &StateView, followed: &Followed) -> Result<Option<Overlay>
 fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadError> {
     let state = model_view(view);
     let Some(record) = state.resource(ChangeRequest::KIND.byte, id)? else { return Ok(None) };
-    let change = ChangeRequest::of(&record, state.restored());
-    let (_, annex) = record.annexed::<ChangeAnnex>();
+    let mut change = ChangeRequest::of(&record, state.restored());
     let is_pending = change.state.is_pending();
     let mut reached = BTreeMap::new();
     if is_pending {
@@ -179,8 +177,8 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
     Ok(Some(RolloutView {
         home: record.id.home.expect("a change request has a home"),
         id: record.id.name,
-        plan: annex.rollout.summary(&state, &change)?.map(|summary| summary.plan),
-        attempt: annex.rollout.attempt,
+        plan: change.rollout.summary(&state, &change)?.map(|summary| summary.plan),
+        attempt: change.rollout.attempt.take(),
         is_rolling: change.is_rolling(),
         is_stale: is_pending && change.is_stale(&state)?,
         reached,

@@ -7,13 +7,14 @@ use crate::api::groups::lists::fitting;
 use crate::api::groups::locator::Locator;
 use crate::api::groups::read::EntryReads;
 use crate::api::groups::{EntryPage, EntryQuery, Wanted};
-use crate::api::latest::ReadError;
+use crate::api::latest::{DiffAnswer, Difference, ReadError};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
-use crate::api::{DiffAnswer, Difference, Moment, PageRequest};
+use crate::api::{Moment, PageRequest};
 use crate::base::Level;
 use crate::base::limits::limits;
 use crate::keys::heir_bytes;
-use crate::model::{Entry, Key, Namespace};
+use crate::model::latest::Entry;
+use crate::model::{Key, Namespace};
 
 limits! {
     /// A page ends after so many pages of entries, even if it has room.

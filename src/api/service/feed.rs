@@ -16,12 +16,13 @@ use crate::api::groups::gateway::Gateway;
 use crate::api::groups::locator::Locator;
 use crate::api::groups::read::LineageQuery;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::api::latest::{GroupWatcher, Hidden, ReadError};
+use crate::api::latest::{Difference, GroupWatcher, Hidden, ReadError};
 use crate::api::replica::read::effective::{Inherited, InheritedQuery};
-use crate::api::{Age, Audience, Difference, Filter, ReadAnswer, Reader};
+use crate::api::{Age, Audience, Filter, ReadAnswer, Reader};
 use crate::base::{Level, LogId, Monotonic, VersionVector};
-use crate::model::{Entry, Namespace};
-use crate::watch::{Event, Revision};
+use crate::model::Namespace;
+use crate::model::latest::Entry;
+use crate::watch::latest::{Event, Revision};
 use crate::wire::{self, WatchAction, WatchEvent};
 
 /// See the module.

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use super::secrets::Secrets;
 use crate::api::groups::locator::Locator;
-use crate::api::{Keys, SubmitError, Vault, WriteError};
+use crate::api::latest::SubmitError;
+use crate::api::{Keys, Vault, WriteError};
 use crate::base::{Level, RequestId};
-use crate::model::{ExtraOp, Hook, HookAnnex, HookSecret, HookUrl, Key, Namespace, Record, SigningSecret};
+use crate::model::latest::{Hook, Op};
+use crate::model::{HookSecret, HookUrl, Key, Namespace, Record, SigningSecret};
 use crate::secrets::DataKeys;
 
 /// A hook with its credentials as plain text.
@@ -54,8 +56,8 @@ impl Keys {
 
     /// The error says why it cannot be decrypted.
     pub(crate) fn hook_url(&self, record: &Record) -> Result<HookUrl, String> {
-        let (hook, annex): (_, HookAnnex) = record.annexed();
-        annex.url.map_or(Ok(hook.url), |sealed| self.open_credential(&record.id.name, &sealed).map(HookUrl))
+        let hook: Hook = record.body();
+        hook.sealed_url.map_or(Ok(hook.url), |sealed| self.open_credential(&record.id.name, &sealed).map(HookUrl))
     }
 }
 
@@ -85,23 +87,24 @@ impl HookCredentials {
     }
 
     /// The operation that encrypts the credentials of a hook, if some are plain and need not be.
-    pub(crate) async fn sealing(&self, record: &Record) -> Option<ExtraOp> {
-        let (name, (hook, annex)) = (&record.id.name, record.annexed::<HookAnnex>());
-        let secrets = annex.secrets_of(&hook);
-        if annex.url.is_some() && secrets.iter().all(|secret| matches!(secret, SigningSecret::Sealed(_))) {
+    pub(crate) async fn sealing(&self, record: &Record) -> Option<Op> {
+        let name = &record.id.name;
+        let hook: Hook = record.body();
+        let secrets = hook.signing_secrets();
+        if hook.sealed_url.is_some() && secrets.iter().all(|secret| matches!(secret, SigningSecret::Sealed(_))) {
             return None;
         }
         let sealer = self.hook_sealer(&RequestId::from_random(hook.nonce)).await.ok()??;
-        let url = annex.url.unwrap_or_else(|| sealer.text(name, &hook.url.0));
+        let url = hook.sealed_url.unwrap_or_else(|| sealer.text(name, &hook.url.0));
         let secrets = secrets.into_iter().map(|secret| sealer.secret(name, secret)).collect();
-        Some(ExtraOp::SealHook { hook: name.clone(), revision: record.revision, url, secrets })
+        Some(Op::SealHook { hook: name.clone(), revision: record.revision, url, secrets })
     }
 
     /// The error says why it cannot be decrypted.
     pub(crate) async fn open_hook(&self, record: &Record) -> Result<OpenHook, String> {
-        let (keys, (hook, annex)) =
-            (self.groups.main().vault().current_keys().await.unwrap_or(Keys::Unused), record.annexed::<HookAnnex>());
-        let mut secrets = annex.secrets_of(&hook).into_iter().map(|secret| match secret {
+        let keys = self.groups.main().vault().current_keys().await.unwrap_or(Keys::Unused);
+        let hook: Hook = record.body();
+        let mut secrets = hook.signing_secrets().into_iter().map(|secret| match secret {
             SigningSecret::Plain(plain) => Ok(plain),
             SigningSecret::Sealed(sealed) => {
                 let digits = keys.open_credential(&record.id.name, &sealed)?;
@@ -110,7 +113,7 @@ impl HookCredentials {
         });
         let (url, secret) = (keys.hook_url(record)?, secrets.next().expect("a hook has a secret")?);
         let old_secret =
-            secrets.flatten().next().filter(|_| annex.overlap_until > Some(self.groups.host().clock.wall()));
+            secrets.flatten().next().filter(|_| hook.overlap_until > Some(self.groups.host().clock.wall()));
         Ok(OpenHook { hook: Hook { url, secret, ..hook }, old_secret })
     }
 }

@@ -15,15 +15,16 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::read::EntryReads;
 use crate::api::groups::resources::Resources;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::api::latest::{ApiHandle, ReadError};
-use crate::api::{AuditRecord, Found, Moment, Reader, ResourceFilter, ResourceQuery};
-use crate::apply::model_view;
+use crate::api::latest::{ApiHandle, Found, ReadError};
+use crate::api::{AuditRecord, Moment, Reader, ResourceFilter, ResourceQuery};
+use crate::apply::latest::model_view;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Receivers, StoreError, Work};
 use crate::keys::StateView;
 use crate::metrics::Metrics;
-use crate::model::{ApiKeyName, AuditEvent, Entry, EventFilter, Grants, Hook, Inheritance, Namespace, Role};
+use crate::model::latest::{Entry, Hook};
+use crate::model::{ApiKeyName, AuditEvent, EventFilter, Grants, Inheritance, Namespace, Role};
 
 limits! {
     /// The number of events that are read at once. A revision can have more.
@@ -94,7 +95,9 @@ fn new_events(view: &StateView, position: LogId, count: usize) -> Result<NewEven
     events.retain(|event| event.id.revision.group() == view.group());
     let (mut parents, are_current) = (BTreeSet::new(), is_all && !events.iter().any(AuditEvent::is_of_parents));
     for namespace in BTreeSet::from_iter(events.iter().filter_map(|event| event.namespace.as_ref())) {
-        if !are_current || !view.owns(namespace) || !Inheritance::children(&model_view(view), namespace, 1)?.is_empty()
+        if !are_current
+            || !view.owns(namespace)
+            || !Inheritance::children_of(&model_view(view), namespace, 1)?.is_empty()
         {
             parents.insert(namespace.clone());
         }
@@ -177,7 +180,7 @@ impl Hooks {
         metrics
     }
 
-    /// See [`View::restored`](crate::model::View::restored), of group 0.
+    /// See [`View::restored`](crate::model::latest::View::restored), of group 0.
     pub fn restored(&self) -> Option<LogIndex> {
         self.groups.main().shared.backend.state.view().summary().restored
     }

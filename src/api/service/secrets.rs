@@ -12,11 +12,12 @@ use crate::api::groups::resources::Resources;
 use crate::api::groups::rpc::{NodeRpc, NodeRpcKind};
 use crate::api::groups::transport::Transport;
 use crate::api::groups::write::Writes;
-use crate::api::latest::ReadError;
-use crate::api::{Found, Keys, LeaderRequest, OnFollower, ResourceQuery, SubmitError, Wanted, WriteError};
+use crate::api::latest::{Found, ReadError, SubmitError};
+use crate::api::{Keys, LeaderRequest, OnFollower, ResourceQuery, Wanted, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId, RequestId};
-use crate::model::{Denial, Grants, Key, Keyring, Namespace, ResourceOp, Role, Write};
+use crate::model::latest::{Denial, Op, Write};
+use crate::model::{Grants, Key, Keyring, Namespace, Role};
 use crate::secrets::DataKeys;
 
 limits! {
@@ -68,7 +69,7 @@ impl Secrets {
             let masters = vault.master_keys();
             let master = masters.newest().ok_or_else(no_master_key)?;
             let keyring = vault.with_rng(|rng| DataKeys::new(rng).wrap(master, rng));
-            let operation = Write::from(ResourceOp::set(Keyring::NAME, None, &keyring));
+            let operation = Write::from(Op::set_resource(Keyring::NAME, None, &keyring));
             let (actor, request_id) = ("confman".to_owned(), request_id.clone());
             let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
             self.writes.require_level(&request.operation).await?;

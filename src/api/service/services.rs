@@ -37,7 +37,8 @@ use crate::api::rollouts::Rollouts;
 use crate::base::{GroupId, LogIndex};
 use crate::host::BoxFuture;
 use crate::metrics::Metrics;
-use crate::watch::{Ended, Filter, Since};
+use crate::watch::latest::Since;
+use crate::watch::{Ended, Filter};
 
 /// The features of a node. Each one has its own state, and holds the others that it uses.
 pub(crate) struct Services {

@@ -10,9 +10,10 @@ use crate::api::groups::write::Writes;
 use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
 use crate::base::{LogId, SessionToken};
+use crate::model::latest::{Applied, Denial, Op, Step, Write};
 use crate::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, ExtraOp, Fingerprint, Grants, IdempotencyKey, Key,
-    Missing, Namespace, Once, Op, Qualifier, Step, Write,
+    Checked, Clearance, Condition, Credential, Fingerprint, Grants, IdempotencyKey, Key, Missing, Namespace, Once,
+    Qualifier,
 };
 use crate::secrets::DataKeys;
 
@@ -50,8 +51,8 @@ pub enum SubmitError {
 
 impl Submission {
     /// Apply checks `credential` again, because a key may be revoked in the meantime.
-    pub fn new(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
-        grants.require_op(&op)?;
+    pub(crate) fn checked(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
+        grants.require_for(&op)?;
         let (condition, session, secrecy) = Default::default();
         Ok(Submission {
             op,
@@ -78,7 +79,7 @@ impl Submission {
     fn into_write(self, vault: &Vault, keys: Option<&DataKeys>) -> Result<Write, Denial> {
         let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, secrecy, .. } = self;
         let once = idempotency_key.filter(|_| !is_dry_run).map(|key| {
-            let plain = Fingerprint::of(&op, &condition);
+            let plain = Fingerprint::of_request(&op, &condition);
             let fingerprint = override_reason.as_ref().map_or(plain, |reason| plain.overriding(reason));
             Box::new(Once { key, fingerprint })
         });
@@ -144,19 +145,22 @@ impl Submissions {
     /// Executes a write that is already prepared, in any group.
     pub async fn write(&self, mut request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         self.writes.require_level(&request.operation).await?;
-        if let Op::Resource(op) = &request.operation.op
-            && let Some(ExtraOp::Erase(namespace, key)) = ExtraOp::of(op).filter(|_| !request.operation.is_dry_run())
+        if let Op::Erase { namespace, key } = &request.operation.op
+            && !request.operation.is_dry_run()
         {
+            let namespace = namespace.clone();
+            let key = key.clone();
             return Box::pin(erase(&self.writes, request, namespace, key)).await;
         }
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
-        if let Op::Review(review) = &request.operation.op
+        if let Op::Review(review) = &mut request.operation.op
+            && review.qualifier.is_none()
             && matches!(review.step, Step::Publish(_))
             && Box::pin(self.rollouts.lacks_instances(&review.home, &review.id))
                 .await
                 .map_err(|_| WriteError::NoLeader)?
         {
-            request.operation.op = request.operation.op.qualified(Some(Qualifier::NoInstances));
+            review.qualifier = Some(Qualifier::NoInstances);
         }
         self.writes.route(request).await
     }

@@ -12,15 +12,13 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::prepare::schemas::Subject;
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::Level;
 use crate::base::limits::limits;
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::{
-    Applied, ChangeState, Entry, Grants, HeirRules, Key, Namespace, Op, Outcome, Role, Rule, Step, Txn, Violation,
-    key_matches,
-};
+use crate::model::latest::{Applied, Entry, Op, Outcome, Txn};
+use crate::model::{ChangeState, Grants, HeirRules, Key, Namespace, Role, Rule, Violation, key_matches};
 
 limits! {
     /// How long the response to a write waits for its warnings.
@@ -45,7 +43,7 @@ impl Written {
             }
             Op::Txn(txn) => written.add(txn),
             // Its outcome has the entries.
-            _ if op.review().is_some_and(|it| matches!(it.step, Step::Publish(_) | Step::Revert | Step::Fire(_))) => {}
+            _ if op.written_change().is_some() => {}
             _ => return None,
         }
         Some(written)
@@ -63,8 +61,8 @@ impl Written {
             ancestors.namespaces.remove(0);
             let advisory = HeirRules::of(&state, namespace)?.advisory;
             for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
-                let inherited = view.effective_entry(&ancestors, key)?;
-                let Some(Entry { content, .. }) = view.entry(namespace, key)? else {
+                let inherited = view.read_effective_entry(&ancestors, key)?;
+                let Some(Entry { content, .. }) = view.read_entry(namespace, key)? else {
                     let policy = advisory.get(&Rule::Required(key.clone())).filter(|_| inherited.is_none());
                     warnings.extend(
                         policy.map(|it| unbound(Violation::required(namespace.clone(), key.clone(), it.clone()))),

@@ -7,13 +7,15 @@ use futures_util::FutureExt;
 
 use super::LOG_TIME;
 use crate::api::State;
-use crate::apply::{self, ApplyEntry, ApplyPayload, ApplyStatus};
+use crate::apply::latest::{ApplyEntry, ApplyPayload};
+use crate::apply::{self, ApplyStatus};
 use crate::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
 use crate::host::fake::FakeStores;
 use crate::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 use crate::keys::meta::Summary;
 use crate::keys::{ApiKeys, StateView, audit, config};
-use crate::model::{Applied, Command, CursorKey, Key, Namespace, Op, Write};
+use crate::model::latest::{Applied, Command, Op, Write};
+use crate::model::{CursorKey, Key, Namespace};
 
 /// The in-memory state of a node, applied in term 5. Tests can make it damaged or unreadable.
 #[derive(Clone)]

@@ -6,7 +6,8 @@ use proptest::prelude::*;
 use super::install::Rows;
 use super::*;
 use crate::base::LogIndex;
-use crate::model::{Content, ContentFilter, Entry, Grants, NamespaceState, Revisions, Role};
+use crate::model::latest::{Content, Entry};
+use crate::model::{ContentFilter, Grants, NamespaceState, Revisions, Role};
 
 /// In milliseconds.
 const HOUR: u64 = 60 * 60 * 1000;
@@ -143,7 +144,7 @@ proptest! {
             let mut moments: Vec<BTreeMap<(Namespace, Key), Entry>> = Vec::new();
             let mut changed = BTreeMap::new();
             for entry in &entries {
-                apply.apply(vec![entry.clone()]).await.unwrap();
+                apply.apply_batch(vec![entry.clone()]).await.unwrap();
                 let view = apply.view();
                 let now = everything_listed(&view, None, 1000);
                 // The revision in the ETag of a list changes exactly when the list does.
@@ -162,8 +163,8 @@ proptest! {
             for (index, moment) in moments.iter().enumerate() {
                 prop_assert_eq!(&everything_listed(&view, Some(LogIndex(index as u64)), limit), moment);
                 for ((namespace, key), entry) in moment {
-                    let at = view.key_state_at(namespace, key, LogIndex(index as u64)).unwrap();
-                    let at = at.and_then(crate::model::KeyState::live);
+                    let at = view.read_key_state_at(namespace, key, LogIndex(index as u64)).unwrap();
+                    let at = at.and_then(crate::model::latest::KeyState::live);
                     prop_assert_eq!(at.as_ref(), Some(entry));
                 }
                 let term = entries[index].id.term;
@@ -193,7 +194,7 @@ proptest! {
             };
             let (mut moments, mut changed) = (Vec::<Vec<NamespaceState>>::new(), None);
             for entry in &entries {
-                apply.apply(vec![entry.clone()]).await.unwrap();
+                apply.apply_batch(vec![entry.clone()]).await.unwrap();
                 let view = apply.view();
                 let read = ["m", "n"].map(|name| view.namespace(&namespace(name)).unwrap());
                 let now = settings(read.into_iter().flatten().collect());
@@ -245,7 +246,7 @@ pub(super) fn everything_listed(
                 prefix: "",
                 content: &ContentFilter::default(),
             };
-            let page = view.list(of, after.as_ref(), limit, usize::MAX, at).unwrap();
+            let page = view.read_list(of, after.as_ref(), limit, usize::MAX, at).unwrap();
             assert!(page.entries.len() <= limit && (page.entries.len() == limit || page.next.is_none()));
             assert!(page.next.is_none() || page.next.as_ref() == page.entries.last().map(|entry| &entry.key));
             after = page.next;

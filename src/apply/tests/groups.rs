@@ -5,7 +5,8 @@ use expect_test::expect;
 use super::*;
 use crate::base::NodeId;
 use crate::keys::meta;
-use crate::model::{GroupMembers, GroupOp, Outcome, Slots, Take};
+use crate::model::latest::Outcome;
+use crate::model::{GroupMembers, GroupOp, Slots, Take};
 
 const NEW: GroupId = GroupId(1);
 
@@ -30,7 +31,7 @@ fn switch() -> GroupOp {
 async fn next(apply: &ApplyHandle, op: impl Into<Op>) -> Outcome {
     let index = apply.view().applied().unwrap().index.0 + 1;
     let entry = ApplyEntry { id: LogId::new(1, index), payload: command(op.into(), index) };
-    apply.apply(vec![entry]).await.unwrap().remove(0).outcome
+    apply.apply_batch(vec![entry]).await.unwrap().remove(0).outcome
 }
 
 async fn switched(host: &FakeHost) -> ApplyHandle {
@@ -79,7 +80,7 @@ async fn a_new_group_inherits_nothing_from_late_commands_of_an_earlier_leader() 
     let host = fake::host();
     let apply = applied(&host, "bootstrap; a=1; a=2", 1).await;
     next(&apply, prepare()).await;
-    let mut feed = apply.fork(NEW).await.unwrap().feed;
+    let mut feed = apply.start_fork(NEW, |batch| batch).await.unwrap().feed;
     for late in [
         GroupOp::Sweep.into(),
         Op::Trim { floor: apply.view().applied().unwrap() },
@@ -139,7 +140,7 @@ async fn the_stored_bytes_of_a_split_stay_as_they_are() {
     let host = fake::host();
     let apply = applied(&host, "bootstrap", 1).await;
     next(&apply, prepare()).await;
-    let mut feed = apply.fork(NEW).await.unwrap().feed;
+    let mut feed = apply.start_fork(NEW, |batch| batch).await.unwrap().feed;
     let mut inherited = String::new();
     for op in [set("a", "1"), switch().into()] {
         next(&apply, op).await;

@@ -18,11 +18,10 @@ use super::*;
 use crate::base::{GroupId, LogId, RequestId, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::host::{Direction, Row};
-use crate::keys::{ListPage, Selection, StateView, everything};
-use crate::model::{
-    Applied, Command, Condition, Content, CursorKey, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Txn, TxnOp,
-    ValueType, Write,
-};
+use crate::keys::latest::ListPage;
+use crate::keys::{Selection, StateView, everything};
+use crate::model::latest::{Applied, Command, Content, Op, Txn, TxnOp, Write};
+use crate::model::{Condition, CursorKey, Fingerprint, IdempotencyKey, Key, Namespace, Once, ValueType};
 
 const GROUP: GroupId = GroupId(0);
 
@@ -48,7 +47,8 @@ fn command(op: Op, stamp: u64) -> ApplyPayload {
 
 fn command_once(op: Op, condition: Condition, stamp: u64, key: Option<&str>) -> ApplyPayload {
     let request_id = RequestId::parse("r").unwrap();
-    let of = |key| Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of(&op, &condition) };
+    let of =
+        |key| Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of_request(&op, &condition) };
     let once = key.map(|key| Box::new(of(key)));
     let write = Write { op, condition, once, credential: None, clearance: None };
     let command = Command { stamp: WallTime(stamp), actor: "ann".into(), request_id, write };
@@ -135,7 +135,7 @@ async fn applied(host: &FakeHost, script: &str, batch: usize) -> ApplyHandle {
 async fn apply_all(apply: &ApplyHandle, entries: &[ApplyEntry], batch: usize) -> Vec<Applied> {
     let mut answers = Vec::new();
     for batch in entries.chunks(batch) {
-        answers.extend(apply.apply(batch.to_vec()).await.unwrap());
+        answers.extend(apply.apply_batch(batch.to_vec()).await.unwrap());
     }
     answers
 }

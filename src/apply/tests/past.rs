@@ -6,13 +6,14 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::base::LogIndex;
-use crate::model::{ContentFilter, Entry, KeyState, Outcome};
+use crate::model::ContentFilter;
+use crate::model::latest::{Entry, KeyState, Outcome};
 
 /// The history of a key, read in pages: the index and the value of each state.
 fn history(view: &StateView, name: &str, limit: usize) -> Vec<(u64, Option<String>)> {
     let (mut all, mut before) = (Vec::new(), None);
     loop {
-        let page = view.history(&namespace("n"), &key(name), before, limit, usize::MAX).unwrap();
+        let page = view.read_history(&namespace("n"), &key(name), before, limit, usize::MAX).unwrap();
         assert!(page.states.len() <= limit && (page.states.len() == limit || !page.more));
         let last = page.states.last().map(|state| state.revision().index);
         assert!(before.is_none() || last < before, "a page starts after the previous one");
@@ -31,7 +32,7 @@ fn history(view: &StateView, name: &str, limit: usize) -> Vec<(u64, Option<Strin
 fn live(view: &StateView, at: u64) -> BTreeMap<Key, Entry> {
     let of =
         Selection { is_effective: false, namespace: &namespace("n"), prefix: "", content: &ContentFilter::default() };
-    let page = view.list(of, None, 999, usize::MAX, Some(LogIndex(at))).unwrap();
+    let page = view.read_list(of, None, 999, usize::MAX, Some(LogIndex(at))).unwrap();
     page.entries.into_iter().map(|entry| (entry.key.clone(), entry)).collect()
 }
 
@@ -80,12 +81,12 @@ async fn the_size_of_history_and_difference_pages_is_limited() {
     let view = apply.view();
     let entry = crate::base::limits::ENTRY_JSON_BYTES + "n".len() + "a".len() + "\"ann\"".len() + "\"1\"".len();
     let states = |bytes| {
-        let page = view.history(&namespace("n"), &key("a"), None, 99, bytes).unwrap();
+        let page = view.read_history(&namespace("n"), &key("a"), None, 99, bytes).unwrap();
         (page.states.len(), page.more)
     };
     assert_eq!([states(3 * entry), states(3 * entry - 1), states(1)], [(3, false), (2, true), (1, true)]);
     let differences = |bytes| {
-        let page = view.diff(&namespace("n"), (LogIndex(2), LogIndex(5)), None, 99, bytes).unwrap();
+        let page = view.read_diff(&namespace("n"), (LogIndex(2), LogIndex(5)), None, 99, bytes).unwrap();
         (page.differences.len(), page.next.map(|key| key.to_string()))
     };
     let one = "a".len() + 2 * entry + "3".len();
@@ -128,7 +129,7 @@ proptest! {
                 moments.push(live(&view, u64::MAX));
                 times.push(view.log_time());
                 for name in ["a", "b", "c"].map(key) {
-                    if let Some(state) = view.key_state(&namespace("n"), &name).unwrap() {
+                    if let Some(state) = view.read_key_state(&namespace("n"), &name).unwrap() {
                         let of_key = states.entry(name).or_default();
                         if of_key.last() != Some(&state) {
                             of_key.push(state);
@@ -157,7 +158,7 @@ proptest! {
                     let mut place = None;
                     loop {
                         let between = (LogIndex(from as u64), LogIndex(to as u64));
-                        let page = view.diff(&namespace("n"), between, place.as_ref(), limit, usize::MAX).unwrap();
+                        let page = view.read_diff(&namespace("n"), between, place.as_ref(), limit, usize::MAX).unwrap();
                         assert!(page.differences.len() <= limit);
                         found.extend(page.differences.into_iter().map(|it| (it.key, (it.before, it.after))));
                         place = page.next;

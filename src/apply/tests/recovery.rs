@@ -112,11 +112,11 @@ async fn after_an_unreadable_row_nothing_is_applied_and_the_next_start_rebuilds(
     let before = apply.status();
     let next = log("a=1; b=1; b=2; a=2").split_off(3);
     for _ in 0..2 {
-        let error = apply.apply(next.clone()).await.unwrap_err();
+        let error = apply.apply_batch(next.clone()).await.unwrap_err();
         assert!(matches!(error, ApplyError::Unreadable(_)) && error.to_string().contains("Start the node again"));
     }
     let harmless = log("a=1; b=1; b=2").split_off(3);
-    assert!(apply.apply(harmless).await.is_err(), "a failed store is no longer used");
+    assert!(apply.apply_batch(harmless).await.is_err(), "a failed store is no longer used");
     assert_eq!(apply.status(), before, "nothing of the batch was applied");
     assert_eq!(start(&host.kill()).await.status(), ApplyStatus::default());
 }

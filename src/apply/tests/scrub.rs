@@ -27,7 +27,7 @@ async fn a_damaged_row_raises_an_alarm_until_the_next_start() {
         let alarm = apply.status().alarm.unwrap();
         assert!(alarm.contains("at 1:2") && alarm.contains("Restart the node"), "{alarm}");
         let more = log("a=1; b=1; c=1").split_off(3);
-        apply.apply(more).await.unwrap();
+        apply.apply_batch(more).await.unwrap();
         assert!(apply.status().alarm.is_some(), "the alarm remains");
         drop(apply);
         let host = host.kill();
@@ -81,7 +81,7 @@ async fn a_pass_includes_concurrent_writes_and_keeps_no_old_rows() {
     // The first pass begins now. It takes about fifteen steps.
     tokio::time::sleep(Duration::from_secs(5)).await;
     for entries in entries.chunks(3) {
-        apply.apply(entries.to_vec()).await.unwrap();
+        apply.apply_batch(entries.to_vec()).await.unwrap();
         // The time of one step.
         tokio::time::sleep(Duration::from_millis(50)).await;
         assert!(host.stores.old_states("state-0-1") <= 1);

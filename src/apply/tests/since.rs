@@ -7,15 +7,15 @@ use proptest::prelude::*;
 use super::*;
 use crate::base::LogIndex;
 use crate::base::limits::CHANGES_PASSED;
-use crate::model::Entry;
+use crate::model::latest::Entry;
 
 /// Describes each revision with its changes: `2 a: 1 -> 2, b: - -> 1`. Also returns how far the page has read.
 fn since(view: &StateView, after: u64, wanted: &str, bytes_max: usize) -> (Vec<String>, LogId) {
     let fits = |_: &Namespace, key: &Key| wanted.contains(key.as_str());
-    let page = view.changed_since(LogIndex(after), &fits, bytes_max).unwrap();
+    let page = view.read_changed_since(LogIndex(after), &fits, bytes_max).unwrap();
     let value = |entry: Option<&Entry>| entry.map_or("-".to_owned(), |entry| entry.content.value.clone());
     let revisions = page.revisions.iter().map(|revision| {
-        let change = |change: &crate::keys::KeyChange| {
+        let change = |change: &crate::keys::latest::KeyChange| {
             assert_eq!(change.after.revision(), revision.revision);
             let after = change.after.clone().live();
             format!("{}: {} -> {}", change.name().1, value(change.before.as_ref()), value(after.as_ref()))
@@ -67,7 +67,7 @@ async fn large_replaced_values_are_omitted_for_the_whole_transaction() {
     let view = applied(&host, &script, 4).await.view();
     let told = |after: u64, wanted: &'static str| {
         let fits = move |_: &Namespace, key: &Key| key.as_str().starts_with(wanted);
-        let page = view.changed_since(LogIndex(after), &fits, 1).unwrap();
+        let page = view.read_changed_since(LogIndex(after), &fits, 1).unwrap();
         let before =
             page.revisions[0].changes.iter().map(|change| change.before.as_ref().map(|it| it.content.value.len()));
         before.collect::<Vec<_>>()
@@ -120,7 +120,7 @@ proptest! {
                 let op = Op::Txn(txn(word));
                 apply_all(&apply, &[entry(at, op)], 1).await;
                 for name in ["a", "b", "c"].map(key) {
-                    let state = apply.view().key_state(&namespace("n"), &name).unwrap();
+                    let state = apply.view().read_key_state(&namespace("n"), &name).unwrap();
                     let Some(state) = state.filter(|state| state.revision().index.0 == at) else { continue };
                     let is = state.live().map(|entry| entry.content.value);
                     let was = match &is {

@@ -5,7 +5,8 @@ use crate::keys::{
     Space, api_keys, audit, changes, config, dedup, history, lists, meta, namespace_changes, namespace_history,
     namespaces, quotas, space_of, terms,
 };
-use crate::model::{KeyState, NamespaceRecord, Outcome};
+use crate::model::NamespaceRecord;
+use crate::model::latest::{KeyState, Outcome};
 
 /// Checks all rows of the store after a script, as text.
 async fn check(script: &str, expected: Expect) {
@@ -44,12 +45,12 @@ fn describe(key: &[u8], value: &[u8]) -> String {
         Space::Config => {
             let (namespace, name) = config::decode_key(GROUP, key).unwrap();
             let words = format!("config {namespace} {name}");
-            words + &state(config::decode(namespace, name, value).unwrap())
+            words + &state(config::decode_state(namespace, name, value).unwrap())
         }
         Space::History => {
             let (namespace, name, index) = history::decode_key(GROUP, key).unwrap();
             let words = format!("history {namespace} {name} {index}");
-            words + &state(history::decode(namespace, name, value).unwrap())
+            words + &state(history::decode_state(namespace, name, value).unwrap())
         }
         Space::Changes => {
             let (index, n) = changes::decode_key(GROUP, key).unwrap();
@@ -79,7 +80,7 @@ fn describe(key: &[u8], value: &[u8]) -> String {
         }
         Space::Dedup => {
             let (principal, name) = dedup::decode_key(GROUP, key).unwrap();
-            let receipt = dedup::decode(value).unwrap();
+            let receipt = dedup::decode_receipt(value).unwrap();
             format!("receipt {} of {principal} @{} since {}", name.as_str(), receipt.revision, receipt.since.0)
         }
         Space::DedupByTime => {
@@ -374,7 +375,7 @@ async fn the_bytes_of_rows_do_not_change() {
 async fn results_are_in_order_and_later_entries_see_earlier_ones() {
     let host = fake::host();
     let apply = start(&host).await;
-    let answers = apply.apply(log("a=1; a=2; del a; del a; a=3")).await.unwrap();
+    let answers = apply.apply_batch(log("a=1; a=2; del a; del a; a=3")).await.unwrap();
     let words: Vec<String> = answers
         .iter()
         .map(|answer| match &answer.outcome {
@@ -386,7 +387,7 @@ async fn results_are_in_order_and_later_entries_see_earlier_ones() {
         words,
         ["0:0 None", "1:1 v1 created true", "1:2 v2 created false", "1:3 Deleted", "1:4 Absent", "1:5 v1 created true"]
     );
-    assert_eq!(apply.apply(Vec::new()).await, Ok(Vec::new()));
+    assert_eq!(apply.apply_batch(Vec::new()).await, Ok(Vec::new()));
 }
 
 #[tokio::test]
@@ -413,7 +414,7 @@ async fn an_entry_with_the_wrong_index_stops_the_node() {
         let host = fake::host();
         let apply = applied(&host, "a=1", 9).await;
         let batch = vec![ApplyEntry { id: LogId::new(1, wrong), payload: ApplyPayload::Blank }];
-        assert_eq!(apply.apply(batch).await, Err(ApplyError::Stopped), "{wrong}");
+        assert_eq!(apply.apply_batch(batch).await, Err(ApplyError::Stopped), "{wrong}");
         assert!(host.fatal_reason().unwrap().contains("apply"), "{wrong}");
         assert_eq!(apply.wait_applied(crate::base::LogIndex(5)).await, Err(Stopped));
     }
@@ -424,5 +425,5 @@ async fn the_first_entry_has_index_zero() {
     let host = fake::host();
     let apply = start(&host).await;
     let batch = vec![ApplyEntry { id: LogId::new(1, 1), payload: ApplyPayload::Blank }];
-    assert_eq!(apply.apply(batch).await, Err(ApplyError::Stopped));
+    assert_eq!(apply.apply_batch(batch).await, Err(ApplyError::Stopped));
 }

@@ -9,7 +9,8 @@ use super::batching::{everything_listed, logs, namespaces_listed, run, untrimmed
 use super::*;
 use crate::base::LogIndex;
 use crate::keys::{Space, changes, history, namespace_history};
-use crate::model::{Entry, KeyState, NamespaceRecord, NamespaceState, Outcome};
+use crate::model::latest::{Entry, KeyState, Outcome};
+use crate::model::{NamespaceRecord, NamespaceState};
 
 fn rows_of(view: &StateView, space: Space) -> Vec<Row> {
     view.raw().scan(&space.range(GROUP), usize::MAX, Direction::Forward).unwrap()
@@ -27,7 +28,7 @@ fn changed(view: &StateView, floor: LogIndex) -> Vec<(LogIndex, Namespace, Key)>
 
 /// The states of a key from the floor on, newest first.
 fn kept(view: &StateView, namespace: &Namespace, key: &Key, floor: LogIndex) -> Vec<KeyState> {
-    let mut states = view.history(namespace, key, None, 999, usize::MAX).unwrap().states;
+    let mut states = view.read_history(namespace, key, None, 999, usize::MAX).unwrap().states;
     let oldest = states.iter().position(|state| state.revision().index <= floor);
     states.truncate(oldest.map_or(states.len(), |oldest| oldest + 1));
     states.retain(|state| state.revision().index > floor || matches!(state, KeyState::Live(_)));
@@ -49,20 +50,20 @@ fn check_equal_reads(view: &StateView, twin: &StateView, moments: &[Moment], lim
         assert_eq!(everything_listed(view, Some(index), limit), *entries, "entries at {index}");
         assert_eq!(settings(view, index, limit), *namespaces, "namespaces at {index}");
         for name in ["m", "n"].map(namespace) {
-            let differ = |view: &StateView| view.diff(&name, (floor, index), None, 999, usize::MAX).unwrap();
+            let differ = |view: &StateView| view.read_diff(&name, (floor, index), None, 999, usize::MAX).unwrap();
             assert_eq!(differ(view), differ(twin), "differences from {floor} to {index}");
         }
         for ((namespace, key), entry) in entries {
-            let state = view.key_state_at(namespace, key, index).unwrap();
+            let state = view.read_key_state_at(namespace, key, index).unwrap();
             assert_eq!(state.and_then(KeyState::live).as_ref(), Some(entry));
         }
     }
     assert_eq!(everything_listed(view, None, limit), everything_listed(twin, None, limit));
     assert_eq!(changed(view, floor), changed(twin, floor));
-    let watched = |view: &StateView| view.changed_since(floor, &|_, _| true, usize::MAX).unwrap();
+    let watched = |view: &StateView| view.read_changed_since(floor, &|_, _| true, usize::MAX).unwrap();
     assert_eq!(watched(view), watched(twin));
     for (_, namespace, key) in changed(twin, LogIndex(0)) {
-        let history = view.history(&namespace, &key, None, 999, usize::MAX).unwrap().states;
+        let history = view.read_history(&namespace, &key, None, 999, usize::MAX).unwrap().states;
         assert_eq!(history, kept(twin, &namespace, &key, floor), "history of {namespace} {key}");
     }
     assert_eq!(view.audit_head(), twin.audit_head());
@@ -75,7 +76,7 @@ fn is_trimmed(view: &StateView) {
     let mut seen = std::collections::BTreeSet::new();
     for (row_key, row) in rows_of(view, Space::History) {
         let (namespace, key, index) = history::decode_key(GROUP, &row_key).unwrap();
-        let state = history::decode(namespace.clone(), key.clone(), &row).unwrap();
+        let state = history::decode_state(namespace.clone(), key.clone(), &row).unwrap();
         let is_at_floor = matches!(state, KeyState::Live(_)) && seen.insert((namespace, key));
         assert!(index > floor || is_at_floor, "{row_key:?}");
     }
@@ -106,7 +107,7 @@ fn trim_to(floor: LogId, at: LogId) -> ApplyEntry {
 async fn trim(apply: &ApplyHandle, floor: LogId) -> usize {
     for steps in 1.. {
         let applied = apply.status().applied.unwrap();
-        apply.apply(vec![trim_to(floor, LogId { index: applied.index.next(), ..applied })]).await.unwrap();
+        apply.apply_batch(vec![trim_to(floor, LogId { index: applied.index.next(), ..applied })]).await.unwrap();
         if !apply.view().summary().is_trimming() {
             return steps;
         }
@@ -211,7 +212,7 @@ async fn the_result_of_a_rollback_does_not_depend_on_the_progress_of_trimming() 
                 let op = Op::Rollback { namespace: namespace("n"), key: key(name), revision: LogId::new(1, index) };
                 let at = apply.status().applied.unwrap().index.next();
                 let entry = ApplyEntry { id: LogId { index: at, ..LogId::new(1, 0) }, payload: command(op, 0) };
-                let outcome = match apply.apply(vec![entry]).await.unwrap().remove(0).outcome {
+                let outcome = match apply.apply_batch(vec![entry]).await.unwrap().remove(0).outcome {
                     Outcome::Set { entry, .. } => entry.content.value,
                     other => format!("{other:?}"),
                 };
@@ -231,10 +232,10 @@ async fn the_floor_never_goes_back_and_never_exceeds_the_applied_entries() {
     let floor = || apply.view().floor();
     assert_eq!(floor(), Some(LogId::new(1, 2)));
     for (at, proposed) in [(4, LogId::new(1, 1)), (5, LogId::new(1, 5)), (6, LogId::new(9, 99))] {
-        apply.apply(vec![trim_to(proposed, LogId::new(1, at))]).await.unwrap();
+        apply.apply_batch(vec![trim_to(proposed, LogId::new(1, at))]).await.unwrap();
         assert_eq!(floor(), Some(LogId::new(1, 2)), "{proposed}");
     }
-    apply.apply(vec![trim_to(LogId::new(1, 6), LogId::new(1, 7))]).await.unwrap();
+    apply.apply_batch(vec![trim_to(LogId::new(1, 6), LogId::new(1, 7))]).await.unwrap();
     assert_eq!(floor(), Some(LogId::new(1, 6)));
 }
 

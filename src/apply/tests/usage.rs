@@ -4,7 +4,8 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::base::{Level, LogIndex};
-use crate::model::{Clearance, Counted, Limits, Outcome, Usage, View};
+use crate::model::latest::{Outcome, View};
+use crate::model::{Clearance, Counted, Limits, Usage};
 
 #[tokio::test]
 async fn a_new_quota_uses_the_count_of_the_leader_and_the_changes_of_its_own_batch() {

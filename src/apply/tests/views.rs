@@ -12,7 +12,7 @@ async fn a_list_respects_prefix_cursor_limit_and_size() {
     let (view, n) = (apply.view(), namespace("n"));
     let list = |prefix: &str, after: Option<&str>, limit, bytes| {
         let of = Selection { is_effective: false, namespace: &n, prefix, content: &ContentFilter::default() };
-        view.list(of, after.map(key).as_ref(), limit, bytes, None).unwrap()
+        view.read_list(of, after.map(key).as_ref(), limit, bytes, None).unwrap()
     };
     let all = list("", None, 1000, usize::MAX);
     assert_eq!((keys(&all), all.next.is_some()), (vec!["a", "a/b", "a/d", "ab", "b", "x"], false));
@@ -35,7 +35,7 @@ async fn a_list_respects_prefix_cursor_limit_and_size() {
     assert_eq!((keys(&page), page.next.is_some()), (vec![], false));
     let of =
         Selection { is_effective: false, namespace: &namespace("n/m"), prefix: "", content: &ContentFilter::default() };
-    assert!(view.list(of, None, 9, 9, None).unwrap().entries.is_empty());
+    assert!(view.read_list(of, None, 9, 9, None).unwrap().entries.is_empty());
 }
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn a_list_can_be_filtered_by_type() {
             prefix: "",
             content: &ContentFilter { value_type: Some(value_type), ..ContentFilter::default() },
         };
-        let page = view.list(of, None, limit, usize::MAX, Some(crate::base::LogIndex(at))).unwrap();
+        let page = view.read_list(of, None, limit, usize::MAX, Some(crate::base::LogIndex(at))).unwrap();
         (keys(&page).join(" "), page.next.map(|key| key.to_string()))
     };
     assert_eq!(list(ValueType::Json, 9, 9), ("a".to_owned(), None));
@@ -74,7 +74,8 @@ async fn a_list_can_be_filtered_by_type() {
 async fn a_page_ends_early_after_very_many_rows_that_do_not_match() {
     use crate::host::{Batch, Stores};
     use crate::keys::config;
-    use crate::model::{KeyState, Tombstone};
+    use crate::model::Tombstone;
+    use crate::model::latest::KeyState;
 
     let store = fake::FakeStores::new().open("s").await.unwrap();
     let (n, mut batch) = (namespace("n"), Batch::default());
@@ -82,14 +83,14 @@ async fn a_page_ends_early_after_very_many_rows_that_do_not_match() {
         let (key, deleted_by) = (key(&format!("k{number:05}")), String::new());
         let (revision, deleted_at) = (LogId::new(1, number), WallTime(1));
         let gone = Tombstone { namespace: n.clone(), key: key.clone(), revision, deleted_at, deleted_by };
-        batch.put(config::key(GROUP, &n, &key), config::encode(&KeyState::Deleted(gone)));
+        batch.put(config::key(GROUP, &n, &key), config::encode_state(&KeyState::Deleted(gone)));
     }
     store.commit(batch).unwrap();
     let view = StateView::open(GROUP, "s", store.view()).unwrap();
     let of = Selection { is_effective: false, namespace: &n, prefix: "", content: &ContentFilter::default() };
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
-        let page = view.list(of, after.as_ref(), 10, usize::MAX, None).unwrap();
+        let page = view.read_list(of, after.as_ref(), 10, usize::MAX, None).unwrap();
         assert_eq!(page.entries, []);
         after = page.next;
         let Some(place) = &after else { break };
@@ -105,13 +106,13 @@ async fn a_view_does_not_change() {
     let apply = applied(&host, "a=1", 9).await;
     let view = apply.view();
     apply_all(&apply, &log("a=1; a=2; bootstrap").split_off(2), 1).await;
-    assert_eq!(view.entry(&namespace("n"), &key("a")).unwrap().unwrap().content.value, "1");
+    assert_eq!(view.read_entry(&namespace("n"), &key("a")).unwrap().unwrap().content.value, "1");
     assert_eq!((view.applied(), view.cursor_key()), (Some(LogId::new(1, 1)), None));
     let view = apply.view();
-    assert_eq!(view.entry(&namespace("n"), &key("a")).unwrap().unwrap().content.value, "2");
+    assert_eq!(view.read_entry(&namespace("n"), &key("a")).unwrap().unwrap().content.value, "2");
     assert_eq!(view.cursor_key(), Some([3; 32]));
-    assert_eq!(view.entry(&namespace("n"), &key("b")).unwrap(), None);
-    assert_eq!(view.entry(&namespace("m"), &key("a")).unwrap(), None);
+    assert_eq!(view.read_entry(&namespace("n"), &key("b")).unwrap(), None);
+    assert_eq!(view.read_entry(&namespace("m"), &key("a")).unwrap(), None);
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use super::response::problem::Problem;
 use super::response::shape;
 use super::{HttpState, swagger};
 use crate::api::Readiness;
-use crate::model::Entry;
+use crate::model::latest::Entry;
 use crate::wire::Slug;
 
 const TOKEN: HeaderName = HeaderName::from_static("x-consul-token");

@@ -12,7 +12,8 @@ use bytes::Bytes;
 use serde::Serialize;
 
 use super::{flags_of, name_in, names, number, plain_text};
-use crate::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree};
+use crate::api::latest::Tree;
+use crate::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX};
 use crate::base::JsonValue;
 use crate::base::limits::limits;
 use crate::http::HttpState;
@@ -22,7 +23,8 @@ use crate::http::response::cache::{self, Vacancy};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
 use crate::http::rest::watch;
-use crate::model::{Entry, Namespace};
+use crate::model::Namespace;
+use crate::model::latest::Entry;
 use crate::wire::Slug;
 
 limits! {

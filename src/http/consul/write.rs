@@ -20,7 +20,8 @@ use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::http::rest::config;
-use crate::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
+use crate::model::latest::{Content, Entry, Op, Outcome, Txn, TxnOp};
+use crate::model::{Compare, Key, Namespace, Role};
 use crate::wire::latest::NewValue;
 use crate::wire::{Slug, ValueType};
 
@@ -176,7 +177,7 @@ impl Writer {
     /// Returns false if a comparison has failed. Clients of Consul follow no redirects to other nodes.
     async fn write(&self, compare: Vec<Compare>, ops: Vec<TxnOp>, secrecy: Secrecy) -> Result<bool, Problem> {
         let txn = Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))?;
-        let submission = Submission::new(Op::Txn(txn), &self.caller.grants, self.caller.credential());
+        let submission = Submission::checked(Op::Txn(txn), &self.caller.grants, self.caller.credential());
         let mut submission = submission.map_err(|missing| self.caller.forbidden(&missing))?;
         submission.secrecy = secrecy;
         let sender = (&*self.caller, &Default::default(), 0);

@@ -8,7 +8,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use super::auth;
 use super::query::{HOP, Query};
 use super::{conditional, session};
-use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, Written};
+use crate::api::latest::SubmitError;
+use crate::api::{Caller, LeaderRequest, OnFollower, Submission, Wanted, WriteError, Written};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level};
 use crate::config::FollowerWrites;
@@ -19,7 +20,8 @@ use crate::http::response::answer::Context;
 use crate::http::response::denial;
 use crate::http::response::problem::Problem;
 use crate::http::rest::quotas;
-use crate::model::{Applied, IdempotencyKey, Key, Namespace, Op, Outcome};
+use crate::model::latest::{Applied, Op, Outcome};
+use crate::model::{IdempotencyKey, Key, Namespace};
 use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
@@ -130,7 +132,7 @@ pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
 }
 
 fn submission(headers: &HeaderMap, context: &Context, caller: &Caller, op: Op) -> Result<Submission, Problem> {
-    let submission = Submission::new(op, &caller.grants, caller.credential());
+    let submission = Submission::checked(op, &caller.grants, caller.credential());
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
     clearance(context, &mut submission)?;

@@ -4,7 +4,8 @@ use serde_json::{Value, json};
 
 use super::problem::Problem;
 use crate::api::Caller;
-use crate::model::{CHANGE_BYTES_MAX, Denial, Missing, Violation};
+use crate::model::latest::Denial;
+use crate::model::{CHANGE_BYTES_MAX, Missing, Violation};
 use crate::wire::{self, Slug};
 
 pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
@@ -31,7 +32,7 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             refuse(Slug::SchemaViolation, why).member("violations", json!([wire::Violation::from(one.clone())]))
         }
         Denial::Violations(found) => violations(found, "Correct the values"),
-        Denial::TooMany { what, max: 0 } => refuse(Slug::ChangeConflict, what),
+        Denial::ChangeConflict { why } => refuse(Slug::ChangeConflict, why),
         Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
         Denial::TooLarge => refuse(
             Slug::PayloadTooLarge,

@@ -6,8 +6,8 @@ use axum::response::Response;
 use futures_util::{StreamExt, stream};
 
 use super::shape;
-use crate::api::latest::ReadError;
-use crate::api::{ListAnswer, Reader, UnreadEntries};
+use crate::api::latest::{ListAnswer, ReadError};
+use crate::api::{Reader, UnreadEntries};
 use crate::base::LogId;
 use crate::base::limits::RESPONSE_PART_BYTES;
 use crate::host::PartBytes;

@@ -149,15 +149,15 @@ fn with_version(mut response: Response, version_seen: Option<LogId>) -> Response
     response
 }
 
-/// A response with an entry. See [`wire::EntryView::write_as`].
+/// A response with an entry. See [`wire::latest::EntryView::write_as`].
 pub(crate) fn entry(
     status: StatusCode,
     version_seen: Option<LogId>,
-    entry: &model::Entry,
+    entry: &model::latest::Entry,
     (heir, plain): (&model::Namespace, Option<&str>),
 ) -> Response {
     let mut json = Vec::with_capacity(entry.content.value.len() + ENTRY_JSON_BYTES);
-    wire::EntryView { entry, members: None }.write_as(heir, plain, &mut json);
+    wire::latest::EntryView { entry, members: None }.write_as(heir, plain, &mut json);
     json_bytes(status, version_seen, json)
 }
 

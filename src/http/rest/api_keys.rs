@@ -13,7 +13,8 @@ use crate::http::request::body;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ApiKeyName, ApiKeyState, Applied, Grant, Grants, Namespace, NewApiKey, Op, Outcome, Role};
+use crate::model::latest::{Applied, Op, Outcome};
+use crate::model::{ApiKeyName, ApiKeyState, Grant, Grants, Namespace, NewApiKey, Role};
 use crate::wire::{self, ApiKeyList, ApiKeySecret, RotateApiKeyRequest, Slug};
 
 const KEYS: &str = "/api/v1/keys";

@@ -5,20 +5,17 @@ use std::collections::BTreeMap;
 use super::rollouts::{shown_plan, shown_progress};
 use crate::base::WallTime;
 use crate::config::format_duration;
-use crate::model::{
-    ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Grants, Key, Namespace, Role, RolloutSummary,
-    TxnOp,
-};
+use crate::model::latest::{ChangeView, Content, Entry, TxnOp};
+use crate::model::{ChangeState, Compare, EarlierOp, Edits, Grants, Key, Namespace, Role, RolloutSummary};
 use crate::wire::{self, InheritedValue, MissingApprovals};
 
-pub(super) fn details(mut shown: ChangeView, grants: &Grants) -> wire::latest::ChangeRequest {
-    let appendix = shown.take_appendix();
-    let missing = shown.missing_approvals();
+pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::ChangeRequest {
+    let ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach, .. } = shown;
+    let missing = shown.missing_approvals.into_iter();
     let approvals_missing =
-        missing.map(|(namespace, count)| MissingApprovals { namespace: namespace.to_string(), count }).collect();
-    let mut inherited = Vec::from(shown.inherited()).into_iter();
-    let ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach } = shown;
-    let (rollout, rollout_is_default, progress) = match appendix.rollout {
+        missing.map(|it| MissingApprovals { namespace: it.namespace.to_string(), count: it.count }).collect();
+    let mut inherited = shown.inherited.into_iter();
+    let (rollout, rollout_is_default, progress) = match shown.rollout {
         Some(RolloutSummary { plan, is_default, progress }) => {
             (Some(shown_plan(plan)), is_default, progress.map(shown_progress))
         }
@@ -90,7 +87,7 @@ pub(super) fn details(mut shown: ChangeView, grants: &Grants) -> wire::latest::C
         rollout_is_default,
         progress,
         last_progress,
-        edited: appendix.edits.map(edited),
+        edited: change.last_edits.map(edited),
     }
 }
 
@@ -112,7 +109,7 @@ fn edited(Edits { by, at, replaced, .. }: Edits) -> wire::Edited {
             EarlierOp::Delete => (wire::EarlierAction::Delete, None),
             EarlierOp::Hidden => (wire::EarlierAction::Set, None),
             EarlierOp::Set(value, value_type, labels) => {
-                (wire::EarlierAction::Set, Some(Content { value, value_type, labels, is_sealed: false }))
+                (wire::EarlierAction::Set, Some(Content { labels, ..Content::new(value, value_type) }))
             }
         };
         wire::EditedEntry {

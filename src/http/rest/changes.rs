@@ -9,7 +9,8 @@ use serde_json::json;
 use super::change_details::details;
 use super::resources::{self, Served};
 use super::{rollouts, txn};
-use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
+use crate::api::latest::Found;
+use crate::api::{Keys, ResourceFilter, plain_over_secret};
 use crate::base::{Level, WallTime};
 use crate::config::parse_duration;
 use crate::http::HttpState;
@@ -23,10 +24,8 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, note, write_values};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Op, Outcome, Qualifier, Review,
-    Role, Step, Txn, TxnOp,
-};
+use crate::model::latest::{ChangeRequest, ChangeView, Draft, Op, Outcome, Review, Step, Txn, TxnOp};
+use crate::model::{ChangeState, Digest, Grants, Key, Namespace, Qualifier, Role};
 use crate::wire::latest::DraftRequest;
 use crate::wire::{
     self, CommentRequest, DigestRequest, EditRequest, EntryName, PublishRequest, ResourceList, Slug, TxnRequest,
@@ -213,7 +212,7 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let mut asked: DraftRequest = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
     let plan = plan(asked.rollout.take())?;
     let (draft, secrecy) = draft(&state, &call.query, asked).await?;
-    send(&state, call, Op::from(Review::create(draft)).qualified(plan), secrecy).await
+    send(&state, call, Review { qualifier: plan, ..Review::create(draft) }.into(), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -236,7 +235,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         *op = kept(&old.change.draft, op.name())?;
     }
     draft.txn = Txn::new(draft.txn.compare().to_vec(), ops).map_err(|error| Problem::invalid(error.to_string()))?;
-    send(&state, call, Op::from(Review { home, id: old.id, step: Step::Edit(draft) }).qualified(plan), secrecy).await
+    send(&state, call, Review { home, id: old.id, step: Step::Edit(draft), qualifier: plan }.into(), secrecy).await
 }
 
 fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Problem> {
@@ -267,7 +266,7 @@ async fn publish(state: HttpState, mut call: Call) -> Result<Response, Problem> 
     let asked: PublishRequest =
         body::json(state.host(), &call.headers, std::mem::take(&mut call.body), DIGEST_EXAMPLE).await?;
     let (step, (home, change)) = (Step::Publish(digest(&asked.digest)?), locate(&state, &mut call).await?);
-    let op = Op::from(Review { home, id: change.id, step }).qualified(asked.no_rollout.then_some(Qualifier::NoRollout));
+    let op = Review { home, id: change.id, step, qualifier: asked.no_rollout.then_some(Qualifier::NoRollout) }.into();
     send(&state, call, op, Secrecy::new()).await
 }
 
@@ -280,7 +279,7 @@ async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> 
 async fn make(state: HttpState, mut call: Call, step: Step) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "add a comment to say why").await?;
     let (home, change) = locate(&state, &mut call).await?;
-    send(&state, call, Review { home, id: change.id, step }.into(), Secrecy::new()).await
+    send(&state, call, Review::new(home, change.id, step).into(), Secrecy::new()).await
 }
 
 /// The change request, and its home.
@@ -299,17 +298,14 @@ pub(super) async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namesp
 }
 
 pub(super) async fn send(state: &HttpState, call: Call, op: Op, secrecy: Secrecy) -> Result<Response, Problem> {
-    let compares = match op.review().as_ref().map(|review| &review.step) {
-        Some(Step::Create(draft) | Step::Edit(draft)) => draft.txn.compare().to_vec(),
-        _ => Vec::new(),
-    };
+    let compares = op.draft().map(|draft| draft.txn.compare().to_vec()).unwrap_or_default();
     let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
     let applied = write_values(state, &call.headers, &call.context, call.caller, hop, (op, secrecy)).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::Reviewed { change, created } => {
             let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-            for (op, inherited) in change.change.draft.txn.ops().iter().zip(change.inherited()) {
+            for (op, inherited) in change.change.draft.txn.ops().iter().zip(&change.inherited) {
                 let is_plain = matches!(op, TxnOp::Set { content, .. } if !content.is_sealed);
                 let secret = inherited.as_ref().filter(|entry| is_plain && entry.content.is_sealed);
                 call.context.warn(secret.map(|secret| plain_over_secret(op.name().0, secret)));

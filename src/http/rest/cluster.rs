@@ -66,7 +66,7 @@ pub(super) async fn finish_upgrade(state: HttpState, call: Call) -> Result<Respo
             return Err(Problem::new(Slug::UpgradeInProgress, detail));
         }
         Some(Waits::Still(_)) => {
-            write(&state, &call.headers, call.context, call.caller, hop, upgrade.finish()).await?;
+            write(&state, &call.headers, call.context, call.caller, hop, upgrade.raise_level()).await?;
         }
         None => {}
     }

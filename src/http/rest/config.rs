@@ -18,7 +18,8 @@ use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, write, write_value
 use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
+use crate::model::latest::{Content, Op, Outcome};
+use crate::model::{self, Key, Namespace, Role};
 use crate::wire::latest::{Entry, NewValue};
 use crate::wire::{self, CheckValue, Slug};
 
@@ -190,7 +191,11 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
 }
 
 /// The response to a write that has set an entry, with the plain text of a secret.
-pub(super) fn was_set(revision: LogId, (entry, plain): (model::Entry, Option<String>), created: bool) -> Response {
+pub(super) fn was_set(
+    revision: LogId,
+    (entry, plain): (model::latest::Entry, Option<String>),
+    created: bool,
+) -> Response {
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
     let mut response = shape::entry(status, Some(revision), &entry, (&entry.namespace, plain.as_deref()));
     response.headers_mut().insert(header::ETAG, shape::etag(entry.revision));

@@ -6,8 +6,8 @@ use schemars::json_schema;
 
 use super::current::Asked;
 use super::{references, secrets};
-use crate::api::latest::{Disclosure, ReadError};
-use crate::api::{ListAnswer, Moment, ReadAnswer, Reader, Selection};
+use crate::api::latest::{Disclosure, ListAnswer, ReadError};
+use crate::api::{Moment, ReadAnswer, Reader, Selection};
 use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
 use crate::formats::layout::Layout;
 use crate::host::Work;
@@ -18,8 +18,9 @@ use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Content, Entry};
-use crate::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
+use crate::model::latest::{Content, Entry};
+use crate::wire::latest::EntryView;
+use crate::wire::{self, EntryList, FileFormat, FileWriter, Slug, Unsayable};
 
 /// The JSON response of a list: a page, or a file if the request has `format=json`.
 pub(super) const LIST_OR_FILE: Media = Media {

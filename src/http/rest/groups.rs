@@ -17,7 +17,8 @@ use crate::http::request::write::write;
 use crate::http::request::{body, session};
 use crate::http::response::problem::{LOCATION, Problem};
 use crate::http::response::shape;
-use crate::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
+use crate::model::latest::{Applied, Outcome};
+use crate::model::{Grants, GroupOp, Namespace, Phase, Role, Slots, Take};
 use crate::wire;
 use crate::wire::Slug;
 

@@ -6,7 +6,8 @@ use axum::http::{StatusCode, Uri};
 use axum::response::Response;
 
 use super::resources::{self, Served};
-use crate::api::{Found, Keys};
+use crate::api::Keys;
+use crate::api::latest::Found;
 use crate::base::limits::limits;
 use crate::base::{Level, VersionVector};
 use crate::config::parse_duration;
@@ -20,9 +21,10 @@ use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::{refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
+use crate::model::latest::{Hook, Op, Outcome};
 use crate::model::{
-    Action, ApiKeyName, Attempt, EventFilter, ExtraOp, Grants, Hook, HookAnnex, HookFormat, HookSecret, HookUrl,
-    Namespace, Outcome, Record, ResourceOp, Role, SigningSecret, key_matches,
+    Action, ApiKeyName, Attempt, EventFilter, Grants, HookFormat, HookSecret, HookUrl, Namespace, Record, Role,
+    SigningSecret, key_matches,
 };
 use crate::wire::latest::SetHookRequest;
 use crate::wire::{self, HookResponse, ResourceList, RotateHookRequest, SkipMessageRequest, Slug};
@@ -169,15 +171,17 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         nonce: u128::from_be_bytes(*state.random_secret().first_chunk().expect("it has 32 bytes")),
         positions: state.services().hooks.heads().await?,
         attempts: Vec::new(),
+        sealed_url: None,
+        secrets: Vec::new(),
+        overlap_until: None,
+        is_effective: effective.filter(|is| *is || state.main().level() >= Level::TEAMS),
     };
-    let is_effective = effective.filter(|is| *is || state.main().level() >= Level::TEAMS);
-    let mut annex = HookAnnex { is_effective, ..HookAnnex::default() };
     let sealer = state.services().hook_credentials.hook_sealer(&call.context.request_id).await;
     if let Some(sealer) = sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
         let url = sealer.text(&name, &hook.url.0);
-        annex.seal(&mut hook, url, vec![sealer.secret(&name, SigningSecret::Plain(secret))]);
+        hook.seal(url, vec![sealer.secret(&name, SigningSecret::Plain(secret))]);
     }
-    let op = ResourceOp::set_annexed(&name, namespace, &hook, &annex);
+    let op = Op::set_resource(&name, namespace, &hook);
     let (status, record) =
         resources::was_set::<Hook>(write(&state, &call.headers, call.context, call.caller, hop, op).await?)?;
     // A hook that was replaced has its old secret.
@@ -191,7 +195,7 @@ async fn skip(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         body::json(state.host(), &call.headers, body, r#"{"revision":"5:42"}"#).await?;
     let revision = revision.map(|text| text.parse()).transpose();
     let revision = revision.map_err(|_| Problem::invalid("revision is that of a response of the hook, like 5:42"))?;
-    change(&state, call, ExtraOp::SkipMessage { hook, revision }, None).await
+    change(&state, call, Op::SkipMessage { hook, revision }, None).await
 }
 
 async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -207,11 +211,11 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         Some(sealer) => sealer.secret(&hook, SigningSecret::Plain(plain)),
         None => SigningSecret::Plain(plain),
     };
-    change(&state, call, ExtraOp::RotateHook { hook, secret, keep_old }, Some(plain)).await
+    change(&state, call, Op::RotateHook { hook, secret, keep_old }, Some(plain)).await
 }
 
-async fn change(state: &HttpState, call: Call, op: ExtraOp, secret: Option<HookSecret>) -> Result<Response, Problem> {
-    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, op.into()).await?;
+async fn change(state: &HttpState, call: Call, op: Op, secret: Option<HookSecret>) -> Result<Response, Problem> {
+    let applied = write(state, &call.headers, call.context, call.caller, call.query.hop()?, op).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::ResourceSet { record, .. } => {
@@ -274,7 +278,8 @@ async fn shown(state: &HttpState, record: Record, secret: Option<HookSecret>) ->
 }
 
 fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::latest::Hook {
-    let ((hook, annex), registry) = (record.annexed::<HookAnnex>(), state.groups().registry());
+    let hook: Hook = record.body();
+    let registry = state.groups().registry();
     // A client that sends this back is refused, because of the spaces.
     let url = keys.hook_url(&record).map_or_else(|why| format!("{} (unreadable: {why})", hook.url.0), |url| url.0);
     let positions = hook.positions.iter().map(|(group, position)| registry.to_token(*group, *position));
@@ -293,6 +298,6 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::latest::Hook
         updated_at: record.updated_at.to_string(),
         updated_by: record.updated_by,
         revision: record.revision.to_string(),
-        effective: annex.is_effective,
+        effective: hook.is_effective,
     }
 }

@@ -12,8 +12,8 @@ use super::current::Asked;
 use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;
 use super::{file, past};
-use crate::api::latest::{Disclosure, Hidden, ReadError};
-use crate::api::{ListAnswer, ListRequest, Moment, ReadAnswer, Reader, Resolved, Selection};
+use crate::api::latest::{Disclosure, Hidden, ListAnswer, ReadError};
+use crate::api::{ListRequest, Moment, ReadAnswer, Reader, Resolved, Selection};
 use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
 use crate::formats::layout::Layout;
@@ -27,8 +27,8 @@ use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
 use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
-use crate::wire::latest::Entry;
-use crate::wire::{EntryView, Slug};
+use crate::wire::Slug;
+use crate::wire::latest::{Entry, EntryView};
 
 pub(super) const PREFIX: Parameter = in_query("prefix", forms::text, "Only entries whose keys begin with this.");
 pub(super) const REQUIRED: Parameter =

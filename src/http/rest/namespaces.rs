@@ -16,7 +16,8 @@ use crate::http::request::write::{DRY_RUN, OVERRIDE, write, write_checked};
 use crate::http::request::{body, conditional, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
-use crate::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
+use crate::model::latest::{Denial, Op, Outcome};
+use crate::model::{self, PARENTS_MAX, Role, Settings};
 use crate::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
 
 const NAMESPACE: &str = "/api/v1/namespaces/{namespace}";

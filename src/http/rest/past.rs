@@ -5,8 +5,8 @@ use axum::response::Response;
 
 use super::config;
 use super::secrets::REVEAL;
-use crate::api::latest::{Hidden, ReadError};
-use crate::api::{HistoryAnswer, Moment, ReadOptions};
+use crate::api::latest::{Hidden, HistoryAnswer, ReadError};
+use crate::api::{Moment, ReadOptions};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
@@ -17,7 +17,8 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::write::{DRY_RUN, OVERRIDE, write};
 use crate::http::response::problem::{self, Problem};
 use crate::http::response::shape;
-use crate::model::{ExtraOp, KeyState, Op, Outcome, Role};
+use crate::model::Role;
+use crate::model::latest::{KeyState, Op, Outcome};
 use crate::wire::latest::{Entry, HistoryItem, HistoryList};
 use crate::wire::{Erasure, RollbackRequest, Slug};
 
@@ -164,9 +165,7 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
                 format!("the history of this key has no revision {revision}: GET the history to see those it has");
             Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
         }
-        Outcome::Compacted { oldest } if oldest == applied.revision => {
-            Err(problem::erased(&name, &request.revision).version(Some(applied.revision)))
-        }
+        Outcome::Erased { .. } => Err(problem::erased(&name, &request.revision).version(Some(applied.revision))),
         Outcome::Compacted { oldest } => Err(problem::compacted(oldest, applied.revision)),
         _ => Err(Problem::internal("a rollback had an outcome of another operation")),
     }
@@ -175,7 +174,7 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
 async fn erase(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
     body::none(std::mem::take(&mut call.body), "all earlier values are erased").await?;
-    let op = ExtraOp::Erase(namespace.clone(), key.clone()).into();
+    let op = Op::Erase { namespace: namespace.clone(), key: key.clone() };
     let applied = write(&state, &call.headers, call.context.clone(), call.caller.clone(), hop, op).await?;
     if applied.outcome != Outcome::Deleted {
         let detail = "nothing was erased: neither the history nor a change has this key";

@@ -7,7 +7,8 @@ use axum::response::Response;
 
 use super::resources::{self, Served};
 use super::rollouts;
-use crate::api::{Found, Keys, Reader};
+use crate::api::latest::Found;
+use crate::api::{Keys, Reader};
 use crate::base::Level;
 use crate::base::limits::limits;
 use crate::host::Work;
@@ -20,7 +21,8 @@ use crate::http::request::write::{write, write_checked};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
 use crate::http::{HttpState, spring};
-use crate::model::{Grants, Key, Namespace, Policy, PolicyAnnex, Record, ResourceOp, Role, SchemaSet};
+use crate::model::latest::{Op, Policy};
+use crate::model::{Grants, Key, Namespace, Record, Resource, Role, SchemaSet};
 use crate::schema::Schemas;
 use crate::wire::latest::{PolicyCheck, SetPolicyRequest};
 use crate::wire::{self, ResourceList, Slug};
@@ -104,8 +106,7 @@ impl Served for Policy {
 }
 
 fn of_wire(record: Record) -> wire::latest::Policy {
-    let (Policy { approvals, self_approval, schemas }, PolicyAnnex { checks_formats, required, rollout }) =
-        record.annexed();
+    let Policy { approvals, self_approval, schemas, checks_formats, required, rollout } = record.body();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
     wire::latest::Policy {
         prefix: record.id.name,
@@ -126,23 +127,17 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
     let asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
-    let annex = annex(&asked)?;
     let hop = call.query.hop()?;
     let is_old = state.main().level() < Level::TEAMS;
     let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
     let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
-    resources::require(
-        &state,
-        if is_too_new || annex != PolicyAnnex::default() { Level::TEAMS } else { Level::REVIEWS },
-    )
-    .await?;
-    let op = ResourceOp::set_annexed(prefix.as_str(), Some(prefix.clone()), &policy, &annex);
+    resources::require(&state, if is_too_new { policy.body_level().max(Level::TEAMS) } else { policy.body_level() })
+        .await?;
+    let op = Op::set_resource(prefix.as_str(), Some(prefix.clone()), &policy);
     let (reader, client) = (call.reader(&state), (&*call.headers, &*call.context, call.caller(), hop));
     let applied = match is_forced || policy.schemas.is_empty() {
         true => write(&state, client.0, call.context.clone(), call.caller.clone(), hop, op).await?,
-        false => {
-            write_checked(&state, client, (&prefix, op), || check_added(&reader, &prefix, &policy, &annex)).await?
-        }
+        false => write_checked(&state, client, (&prefix, op), || check_added(&reader, &prefix, &policy)).await?,
     };
     let (status, record) = resources::was_set::<Policy>(applied)?;
     let revision = record.revision;
@@ -153,16 +148,10 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 }
 
 /// Checks the current entries against the schemas that the policy did not have.
-async fn check_added(
-    reader: &Reader<'_>,
-    prefix: &Namespace,
-    policy: &Policy,
-    annex: &PolicyAnnex,
-) -> Result<(), Problem> {
+async fn check_added(reader: &Reader<'_>, prefix: &Namespace, policy: &Policy) -> Result<(), Problem> {
     let before = reader.linearizable().await?.resource::<Policy>(prefix.as_str()).await?.1.found.pop();
     let before = before.and_then(|found| if let Found::Record(record) = found { Some(record) } else { None });
-    let (violations, _) =
-        reader.violations(prefix, SchemaSet::added(policy.clone(), annex.clone(), before.as_ref())).await?;
+    let (violations, _) = reader.violations(prefix, SchemaSet::added(policy.clone(), before.as_ref())).await?;
     if !violations.is_empty() {
         return Err(denial::violations(violations, "Correct these entries first").if_forced("makes the change anyway"));
     }
@@ -176,20 +165,15 @@ async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, re
     warnings
 }
 
-fn annex(SetPolicyRequest { check_formats, required, rollout, .. }: &SetPolicyRequest) -> Result<PolicyAnnex, Problem> {
+fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {
+    let SetPolicyRequest { approvals, self_approval, schemas, check_formats, required, rollout } = asked;
     if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
         return Err(Problem::invalid(format!("a policy has at most {} required keys", REQUIRED_MAX.get())));
     }
     let parse =
         |key: &String| Key::parse(key).map_err(|why| Problem::invalid(format!("invalid key in required: {why}")));
-    Ok(PolicyAnnex {
-        checks_formats: *check_formats,
-        rollout: rollout.clone().map(|plan| rollouts::plan(plan.unwrap_or_default())).transpose()?,
-        required: required.as_ref().map(|all| all.iter().map(parse).collect()).transpose()?,
-    })
-}
-
-fn policy(SetPolicyRequest { approvals, self_approval, schemas, .. }: SetPolicyRequest) -> Result<Policy, Problem> {
+    let rollout = rollout.map(|plan| rollouts::plan(plan.unwrap_or_default())).transpose()?;
+    let required = required.map(|all| all.iter().map(parse).collect()).transpose()?;
     let max = APPROVALS_MAX.get();
     let approvals = u32::try_from(approvals).ok().filter(|approvals| *approvals <= max);
     let approvals = approvals.ok_or_else(|| Problem::invalid(format!("approvals is a number from 0 to {max}")))?;
@@ -200,7 +184,7 @@ fn policy(SetPolicyRequest { approvals, self_approval, schemas, .. }: SetPolicyR
     }
     let schemas = BTreeMap::from_iter(schemas.into_iter().map(|(pattern, schema)| (pattern, schema.to_string())));
     Schemas::compile(&schemas).map_err(|why| Problem::invalid(format!("invalid schemas: {why}")))?;
-    Ok(Policy { approvals, self_approval, schemas })
+    Ok(Policy { approvals, self_approval, schemas, checks_formats: check_formats, required, rollout })
 }
 
 async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {

@@ -11,7 +11,8 @@ use crate::http::request::write::write;
 use crate::http::request::{body, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Grants, Limits, Namespace, Op, Outcome, QuotaState, Role};
+use crate::model::latest::{Op, Outcome};
+use crate::model::{Grants, Limits, Namespace, QuotaState, Role};
 use crate::wire::{Quota, QuotaList, SetQuotaRequest, Slug};
 
 const QUOTA: &str = "/api/v1/quotas/{namespace}";

@@ -5,7 +5,8 @@ use crate::api::{BrokenReference, Moment, Reader, Resolved};
 use crate::http::endpoint::{Parameter, in_query};
 use crate::http::openapi::forms;
 use crate::http::response::problem::Problem;
-use crate::model::{Entry, Namespace};
+use crate::model::Namespace;
+use crate::model::latest::Entry;
 use crate::wire::Slug;
 
 pub(super) const RESOLVE: Parameter = in_query(

@@ -4,7 +4,8 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
 
-use crate::api::{Found, Keys, ResourceFilter, WriteError};
+use crate::api::latest::Found;
+use crate::api::{Keys, ResourceFilter, WriteError};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::base::{GroupId, Level, LogId};
 use crate::http::HttpState;
@@ -13,7 +14,8 @@ use crate::http::request::session;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Applied, Grants, Namespace, Outcome, Record, Resource, ResourceOp};
+use crate::model::latest::{Applied, Op, Outcome};
+use crate::model::{Grants, Namespace, Record, Resource};
 use crate::wire::{ResourceList, Slug};
 
 /// How the API shows a kind of resource.
@@ -121,7 +123,7 @@ pub(crate) fn was_set<R: Served>(applied: Applied) -> Result<(StatusCode, Record
 }
 
 pub(crate) async fn delete<R: Served>(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let op = ResourceOp::delete::<R>(&R::name(&call)?);
+    let op = Op::delete_resource::<R>(&R::name(&call)?);
     let applied = write(&state, &call.headers, call.context, call.caller, call.query.hop()?, op).await?;
     match applied.outcome {
         Outcome::Deleted => Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision))),

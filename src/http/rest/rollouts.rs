@@ -4,7 +4,7 @@ use axum::response::Response;
 
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};
-use crate::api::Found;
+use crate::api::latest::Found;
 use crate::base::limits::limits;
 use crate::config::format_duration;
 use crate::http::HttpState;
@@ -14,7 +14,8 @@ use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::{Secrecy, note};
 use crate::http::response::problem::Problem;
-use crate::model::{ChangeRequest, ExtraOp, Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
+use crate::model::latest::{ChangeRequest, Op};
+use crate::model::{Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
 use crate::wire::instance::check_labels;
 use crate::wire::{AbortRequest, AdvanceRequest, InstanceList, Rollout, RolloutProgress, RolloutStage, Slug};
 
@@ -75,7 +76,7 @@ async fn abort(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn make(state: &HttpState, mut call: Call, step: RolloutStep) -> Result<Response, Problem> {
     let (home, change) = changes::locate(state, &mut call).await?;
-    changes::send(state, call, ExtraOp::Rollout { home, id: change.id, step }.into(), Secrecy::new()).await
+    changes::send(state, call, Op::Rollout { home, id: change.id, step }, Secrecy::new()).await
 }
 
 /// The plan of a draft.

@@ -18,7 +18,8 @@ use crate::http::request::write::{Secrecy, refused, write};
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Keyring, Outcome, ResourceOp, Role};
+use crate::model::latest::{Op, Outcome};
+use crate::model::{Keyring, Role};
 use crate::wire::{self, Slug};
 
 pub(crate) const REVEAL: Parameter = in_query(
@@ -166,7 +167,7 @@ async fn replace(
         );
         return Err(Problem::new(Slug::SecretConflict, detail).if_forced("makes the change anyway"));
     }
-    let op = ResourceOp::set(Keyring::NAME, None, &keyring);
+    let op = Op::set_resource(Keyring::NAME, None, &keyring);
     let applied = write(state, &call.headers, call.context, call.caller, hop, op).await?;
     match applied.outcome {
         Outcome::ResourceSet { record, .. } if record.body::<Keyring>() == keyring => {

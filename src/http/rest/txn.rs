@@ -16,7 +16,8 @@ use crate::http::request::query::Query;
 use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, write_values};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
+use crate::model::latest::{Op, Outcome, Txn, TxnOp};
+use crate::model::{Compare, FailedCompare, Key, Namespace, OpResult, Role};
 use crate::wire::{self, CheckValue, Slug, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, ValueType};
 
 pub(super) const DUPLICATES: Parameter = in_query(

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Budget, DEPTH_MAX};
 use crate::formats::{Dialect, json, keys};
 use crate::http::response::problem::Problem;
-use crate::model::Entry;
+use crate::model::latest::Entry;
 use crate::syntax::tree::{self, Builder, Kind, Node};
 use crate::wire::{Slug, ValueType};
 

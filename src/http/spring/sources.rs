@@ -8,7 +8,8 @@ use crate::api::latest::ReadError;
 use crate::api::{EntryQuery, Locator, Moment, Reader, Refusal};
 use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::response::problem::Problem;
-use crate::model::{Entry, Key, Namespace};
+use crate::model::latest::Entry;
+use crate::model::{Key, Namespace};
 
 pub(super) struct Environment {
     /// Strongest first.

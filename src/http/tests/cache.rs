@@ -3,7 +3,7 @@
 use super::Rest;
 use super::compression::{fetch, revalidate};
 use crate::base::{Level, RequestId};
-use crate::model::Op;
+use crate::model::latest::Op;
 use crate::secrets::{MasterKey, MasterKeys};
 
 #[test]

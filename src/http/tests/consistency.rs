@@ -7,7 +7,8 @@ use expect_test::expect;
 use super::{ADMIN, READER, Rest};
 use crate::api::{Age, ReadIndexError, Staleness};
 use crate::base::{LogId, RequestId};
-use crate::model::{Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 
 /// Sets a key of namespace `n` on a node, as if the leader had replicated it.
 fn apply(rest: &Rest, value: &str) {

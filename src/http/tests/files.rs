@@ -5,7 +5,8 @@ use expect_test::expect;
 use super::{ADMIN, JSON, READER, Rest};
 use crate::base::RequestId;
 use crate::base::limits::{FILE_BYTES_MAX, PAGE_ITEMS_MAX, TXN_OPS_MAX, VALUE_BYTES_MAX};
-use crate::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType};
+use crate::model::latest::{Content, Op, Txn, TxnOp};
+use crate::model::{Key, Namespace, ValueType};
 
 const TEXT: &str = "Content-Type: text/plain";
 

@@ -15,7 +15,8 @@ use crate::http::openapi::testing::body_of;
 use crate::http::request::auth::{NEW_KEY_WAITS_MAX, hash_of};
 use crate::http::routes::endpoints;
 use crate::model::grants_tests::grants;
-use crate::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
+use crate::model::latest::Op;
+use crate::model::{ApiKeyName, Grants, Namespace, NewApiKey, Role};
 use crate::secrets::{MasterKey, MasterKeys};
 
 /// Creates a key with these grants, and returns its header.

@@ -6,7 +6,8 @@ use expect_test::expect;
 
 use super::{ADMIN, Rest};
 use crate::base::{LogId, RequestId};
-use crate::model::{Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 
 fn filled() -> Rest {
     let rest = Rest::node(1);

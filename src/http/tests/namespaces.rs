@@ -10,7 +10,8 @@ use crate::api::{PeerError, ProposeError};
 use crate::base::RequestId;
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::config::FollowerWrites;
-use crate::model::{Namespace, Op};
+use crate::model::Namespace;
+use crate::model::latest::Op;
 
 const BODY: &str = r#"{"description":"money","owner":"pay@example.org"}"#;
 

@@ -178,7 +178,7 @@ fn a_moment_that_is_none_is_refused_and_one_to_come_is_waited_for() {
     assert_eq!(rest.world.elapsed().as_secs(), 5);
 
     let (state, host) = (rest.node.state.clone(), rest.node.host.clone());
-    let op = crate::model::Op::Delete {
+    let op = crate::model::latest::Op::Delete {
         namespace: crate::model::Namespace::parse("n").expect("a namespace"),
         key: crate::model::Key::parse("a").expect("a key"),
     };

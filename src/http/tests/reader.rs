@@ -12,9 +12,8 @@ use crate::config::{self, ApiKey, MonitoringConfig};
 use crate::http::Options;
 use crate::http::request::auth::hash_of;
 use crate::http::response::answer::Context;
-use crate::model::{
-    ApiKeyName, EventFilter, Grant, Hook, HookFormat, HookSecret, HookUrl, Key, Namespace, Op, ResourceOp,
-};
+use crate::model::latest::{Hook, Op};
+use crate::model::{ApiKeyName, EventFilter, Grant, HookFormat, HookSecret, HookUrl, Key, Namespace};
 use crate::secrets::{MasterKey, MasterKeys};
 
 fn apply(rest: &Rest, op: Op) {
@@ -43,7 +42,7 @@ fn seeded(rest: Rest) -> Rest {
             positions: [(GroupId::MAIN, LogId::new(5, 1))].into(),
             attempts: Vec::new(),
         };
-        apply(&rest, ResourceOp::set(&format!("of-{name}"), Some(namespace(name)), &hook));
+        apply(&rest, Op::set_resource(&format!("of-{name}"), Some(namespace(name)), &hook));
         rest.state.services().hooks.hook_failures().insert((format!("of-{name}"), GroupId::MAIN), failures);
     }
     rest

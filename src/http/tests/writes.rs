@@ -9,7 +9,8 @@ use crate::api::testing::{Scripted, World};
 use crate::api::{PeerError, ProposeError};
 use crate::base::RequestId;
 use crate::config::FollowerWrites;
-use crate::model::{Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 
 const BODY: &str = r#"{"value":"v"}"#;
 

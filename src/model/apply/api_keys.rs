@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use super::{ChangeDetails, Transition};
-use crate::model::{
-    Action, ApiKeyName, ApiKeyState, Change, Credential, Digest, Key, NewApiKey, Outcome, SecretHash, View,
-};
+use crate::model::latest::{Change, Outcome, View};
+use crate::model::{Action, ApiKeyName, ApiKeyState, Credential, Digest, Key, NewApiKey, SecretHash};
 
 impl<V: View> Transition<'_, V> {
     /// Whether the credential of the request is still valid, and allows the operation.
@@ -19,7 +18,7 @@ impl<V: View> Transition<'_, V> {
                 key.grants
             }
         };
-        Ok(self.grants.require_op(&self.command.write.op).is_ok())
+        Ok(self.grants.require_for(&self.command.write.op).is_ok())
     }
 
     pub(super) fn create_api_key(&mut self, new: &NewApiKey) -> Result<Outcome, V::Error> {

@@ -1,8 +1,9 @@
 //! Decides whether the earlier values of an entry are erased.
 
 use super::{ChangeDetails, Transition};
+use crate::model::latest::{Change, Denial, Outcome, View};
 use crate::model::resource::encode;
-use crate::model::{Change, Denial, Erasure, Key, Namespace, Outcome, Resource, ResourceId, View};
+use crate::model::{Erasure, Key, Namespace, Resource, ResourceId};
 
 impl<V: View> Transition<'_, V> {
     /// Without `has_entry`, another group has the entry and the audit event.

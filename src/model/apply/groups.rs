@@ -7,9 +7,9 @@ use bytes::Bytes;
 
 use super::{ChangeDetails, Transition, View};
 use crate::base::{GroupId, LogId, NodeId};
+use crate::model::latest::{Change, Effects, Outcome, obstacle_to_split};
 use crate::model::{
-    Action, AuditEvent, Birth, Change, Digest, Effects, GroupMembers, GroupOp, GroupState, Key, Namespace, Outcome,
-    Phase, Registry, Split, Take, obstacle_to_split,
+    Action, AuditEvent, Birth, Digest, GroupMembers, GroupOp, GroupState, Key, Namespace, Phase, Registry, Split, Take,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -25,7 +25,7 @@ impl<V: View> Transition<'_, V> {
                 return Some(Outcome::DifferentGroups(later));
             }
         }
-        let groups = registry.routes.groups_of(op);
+        let groups = registry.routes.groups_for(op);
         if groups.len() > 1 {
             return Some(Outcome::DifferentGroups(groups));
         }
@@ -37,7 +37,7 @@ impl<V: View> Transition<'_, V> {
     pub(super) fn separated(&self, namespaces: &BTreeSet<Namespace>) -> Option<Outcome> {
         let registry = self.view.registry();
         let routes = registry.split.as_ref().map_or(&registry.routes, |split| &split.routes);
-        let mut groups = routes.groups_of(&self.command.write.op);
+        let mut groups = routes.groups_for(&self.command.write.op);
         groups.extend(namespaces.iter().map(|namespace| routes.group_of(namespace)));
         (groups.len() > 1).then_some(Outcome::DifferentGroups(groups))
     }

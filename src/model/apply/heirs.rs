@@ -7,10 +7,10 @@ use bytes::Bytes;
 
 use super::{ChangeDetails, Transition};
 use crate::model::inheritance::{descendants_of, lineage};
-use crate::model::resource::{encode, encode_annexed};
+use crate::model::latest::{Change, HeirPolicies, Op, Policies, Policy, View};
+use crate::model::resource::encode;
 use crate::model::{
-    Action, Change, Connections, HeirPolicies, HeirRules, Inheritance, Namespace, Notes, Op, Policies, Policy, Record,
-    Resource, ResourceId, Role, Rule, View,
+    Action, Connections, HeirRules, Inheritance, Namespace, Notes, Record, Resource, ResourceId, Role, Rule,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -36,7 +36,7 @@ impl<V: View> Transition<'_, V> {
         }
         for former in former_ancestors {
             let children = |of: &Namespace| {
-                let all = Inheritance::children(self.view, of, usize::MAX)?;
+                let all = Inheritance::children_of(self.view, of, usize::MAX)?;
                 Ok(Vec::from_iter(all.into_iter().filter(|child| child != namespace)))
             };
             let left =
@@ -88,12 +88,14 @@ impl<V: View> Transition<'_, V> {
         with_rules: bool,
     ) -> Result<(), V::Error> {
         all.0.retain(|prefix, _| !ancestor.is_within(prefix));
-        let (prefixes, has_any) = (HeirPolicies(all.0.keys().cloned().collect()), !all.0.is_empty());
-        if !with_rules {
-            return self.store_if_changed::<HeirPolicies>(ancestor, has_any.then(|| encode(&prefixes)));
+        let has_any = !all.0.is_empty();
+        let prefixes = all.0.keys().cloned().collect();
+        let policies = HeirPolicies { prefixes, connections: if with_rules { all } else { Connections::default() } };
+        self.store_if_changed::<HeirPolicies>(ancestor, has_any.then(|| encode(&policies)))?;
+        if with_rules {
+            self.store_if_changed::<HeirRules>(ancestor, has_any.then(|| encode(&policies.connections.distinct())))?;
         }
-        self.store_if_changed::<HeirPolicies>(ancestor, has_any.then(|| encode_annexed(&prefixes, &all)))?;
-        self.store_if_changed::<HeirRules>(ancestor, has_any.then(|| encode(&all.distinct())))
+        Ok(())
     }
 
     /// A new revision would make the leader check writes again.

@@ -5,10 +5,9 @@ use std::slice::from_ref;
 
 use super::Transition;
 use crate::model::inheritance::{LEVELS_MAX, PARENTS_MAX, lineage_in, parents_of};
+use crate::model::latest::{Change, Denial, Outcome, Policies, Policy, View};
 use crate::model::resource::encode;
-use crate::model::{
-    Change, Denial, Inheritance, Missing, Namespace, NamespaceRecord, Outcome, Policies, Policy, Record, Role, View,
-};
+use crate::model::{Inheritance, Missing, Namespace, NamespaceRecord, Record, Role};
 
 pub(super) type Refusal<V> = Result<Option<Outcome>, <V as View>::Error>;
 
@@ -69,7 +68,7 @@ impl<V: View> Transition<'_, V> {
             }
         }
         let above = levels(parents, |it| parents_of(self.view, it))?;
-        let below = levels(from_ref(namespace), |it| Inheritance::children(self.view, it, usize::MAX))?;
+        let below = levels(from_ref(namespace), |it| Inheritance::children_of(self.view, it, usize::MAX))?;
         if above + below > LEVELS_MAX {
             return conflict(format!(
                 "inheritance has at most {LEVELS_MAX} levels, and this would make {}",
@@ -81,7 +80,7 @@ impl<V: View> Transition<'_, V> {
 
     /// The outcome of deleting a namespace that others inherit from.
     pub(super) fn refused_as_parent(&self, namespace: &Namespace) -> Refusal<V> {
-        let Some(child) = Inheritance::children(self.view, namespace, 1)?.pop() else { return Ok(None) };
+        let Some(child) = Inheritance::children_of(self.view, namespace, 1)?.pop() else { return Ok(None) };
         conflict(format!("{} inherits from {namespace}. Change its parents first", self.named(&child)))
     }
 
@@ -111,11 +110,13 @@ impl<V: View> Transition<'_, V> {
             let mut all = Policies::above(self.view, [namespace])?;
             all.0.remove(prefix);
             let new = policy.as_ref().filter(|_| namespace.is_within(prefix));
-            all.0.extend(new.map(|new| (prefix.clone(), (self.at, Policy { schemas: Default::default(), ..*new }))));
+            if let Some(&Policy { approvals, self_approval, .. }) = new {
+                all.0.insert(prefix.clone(), (self.at, Policy { approvals, self_approval, ..Policy::default() }));
+            }
             Ok(all)
         };
         let mut outside = BTreeSet::new();
-        for Inheritance { parent, child } in Inheritance::all(self.view)? {
+        for Inheritance { parent, child } in Inheritance::all_in(self.view)? {
             if !parent.is_within(prefix) && !child.is_within(prefix) {
                 continue;
             }

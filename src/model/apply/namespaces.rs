@@ -2,9 +2,8 @@
 
 use super::{ChangeDetails, NamespaceChange, Transition};
 use crate::base::LogId;
-use crate::model::{
-    Action, Denial, Digest, Missing, Namespace, NamespaceRecord, NamespaceState, Outcome, Role, Settings, View,
-};
+use crate::model::latest::{Denial, Outcome, View};
+use crate::model::{Action, Digest, Missing, Namespace, NamespaceRecord, NamespaceState, Role, Settings};
 
 impl<V: View> Transition<'_, V> {
     pub(super) fn set_namespace(&mut self, settings: &Settings) -> Result<Outcome, V::Error> {

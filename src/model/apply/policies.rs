@@ -7,10 +7,8 @@ use super::Transition;
 use super::inheritance::Refusal;
 use crate::base::LogId;
 use crate::model::inheritance::{descendants_of, lineage, parents_of};
-use crate::model::{
-    Connections, Denial, HeirRules, Key, KeyState, Missing, Namespace, NewChecks, Op, Outcome, Policies, Policy,
-    PolicyAnnex, Resource, Role, Rule, SchemaPolicies, TxnOp, View, Violation, lineage_in,
-};
+use crate::model::latest::{Denial, KeyState, Op, Outcome, Policies, Policy, SchemaPolicies, TxnOp, View, lineage_in};
+use crate::model::{Connections, HeirRules, Key, Missing, Namespace, NewChecks, Resource, Role, Rule, Violation};
 
 /// With more changes between the leader's check of a policy or of parents and their command, the check begins again.
 const CHANGES_SINCE_CHECK_MAX: usize = 20_000;
@@ -180,7 +178,7 @@ impl<V: View> Transition<'_, V> {
         let mut all = BTreeMap::new();
         for prefix in namespace.with_parents() {
             let policy = self.view.resource(Policy::KIND.byte, prefix.as_str())?;
-            let keys = policy.and_then(|policy| policy.annexed::<PolicyAnnex>().1.required).unwrap_or_default();
+            let keys = policy.and_then(|policy| policy.body::<Policy>().required).unwrap_or_default();
             all.insert(prefix, Vec::from_iter(keys.into_iter().filter(is_wanted)));
         }
         let wanted = |rule| if let Rule::Required(key) = rule { Some(key).filter(is_wanted) } else { None };

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::Transition;
+use crate::model::latest::{Change, Outcome, View};
 use crate::model::quota::Growth;
-use crate::model::{Action, Change, Digest, Limits, Namespace, Outcome, QuotaState, Usage, View};
+use crate::model::{Action, Digest, Limits, Namespace, QuotaState, Usage};
 
 /// Whether quotas can refuse a command.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{ChangeDetails, Transition};
+use crate::model::latest::{Change, Denial, Hook, Outcome, Policy, View};
 use crate::model::resource::{Declared, declaration, require_all};
-use crate::model::{
-    Action, Change, Denial, Hook, Key, Namespace, Outcome, Policy, Record, Resource, ResourceId, ResourceOp, Scope,
-    View,
-};
+use crate::model::{Action, Key, Namespace, Record, Resource, ResourceId, ResourceOp, Scope};
 
 /// The number of patterns in each list of an audit event.
 const PATTERNS_NAMED_MAX: usize = 100;

@@ -11,11 +11,14 @@ use super::Transition;
 use super::quotas::Quotas;
 use crate::base::{LogId, WallTime, sha256};
 use crate::model::change_view::moved;
+use crate::model::latest::{
+    ChangeRequest, Denial, Draft, Entry, KeyState, OpenChange, Outcome, Policies, Review, Step, Txn, TxnOp, View,
+};
 use crate::model::resource::require_all;
+use crate::model::rollout::Rollout;
 use crate::model::{
-    CHANGE_BYTES_MAX, ChangeAnnex, ChangeRequest, ChangeState, Comment, Compare, Denial, Digest, Draft, Edits, Entry,
-    Key, KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Qualifier, Record, Resource, ResourceId, Review,
-    Role, RolloutPlan, Step, Timer, Txn, TxnOp, View, Violation,
+    ApprovalTerms, CHANGE_BYTES_MAX, ChangeState, Comment, Compare, Digest, Edits, Key, Missing, Namespace, Qualifier,
+    Record, Resource, ResourceId, Role, RolloutPlan, Timer, Violation,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -68,7 +71,7 @@ struct Subject {
     /// The revision of its record, and whether that is open. `None` if it is new.
     stored: Option<(LogId, bool)>,
     change: ChangeRequest,
-    annex: ChangeAnnex,
+
     /// The namespaces that had canaries before the step.
     marked: BTreeSet<Namespace>,
 }
@@ -99,13 +102,13 @@ impl Subject {
 }
 
 impl<V: View> Transition<'_, V> {
-    pub(super) fn review(&mut self, review: &Review, qualifier: Option<Qualifier>) -> Result<Outcome, V::Error> {
-        self.step(review, qualifier).or_else(Stop::outcome)
+    pub(super) fn review(&mut self, review: &Review) -> Result<Outcome, V::Error> {
+        self.step(review).or_else(Stop::outcome)
     }
 
-    fn step(&mut self, Review { home, id, step }: &Review, qualifier: Option<Qualifier>) -> Stepped<Outcome, V> {
+    fn step(&mut self, Review { home, id, step, qualifier }: &Review) -> Stepped<Outcome, V> {
         use ChangeState as State;
-        let plan = if let Some(Qualifier::Plan(plan)) = &qualifier { Some(plan.clone()) } else { None };
+        let plan = if let Some(Qualifier::Plan(plan)) = qualifier { Some(plan.clone()) } else { None };
         if let Step::Create(draft) = step {
             return self.create(home, draft, plan.flatten(), None);
         }
@@ -126,11 +129,13 @@ impl<V: View> Transition<'_, V> {
                 subject.must_be(&[State::Draft, State::Scheduled])?;
                 let (base, change) = (self.base_of(draft, None)?, &mut subject.change);
                 change.edits += 1;
-                let plan = plan.unwrap_or(subject.annex.rollout.plan);
+                let plan = plan.unwrap_or(change.rollout.plan.take());
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits, plan.as_ref());
                 change.approvals.clear();
-                let edits = Edits::after(subject.annex.edits, [&change.draft, draft], actor.clone(), now);
-                subject.annex = ChangeAnnex { edits: self.has_teams().then_some(edits), ..ChangeAnnex::with(plan) };
+                let edits = Edits::after(change.last_edits.take(), [&change.draft, draft], actor.clone(), now);
+                change.last_edits = self.has_teams().then_some(edits);
+                change.terms = ApprovalTerms::default();
+                change.rollout = Rollout::planned(plan);
                 change.writers.insert(actor.clone());
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
@@ -141,7 +146,10 @@ impl<V: View> Transition<'_, V> {
             Step::Approve(digest) => {
                 subject.must_be(&[State::Draft])?;
                 subject.must_have(digest)?;
-                self.approve(&mut subject, if let Some(Qualifier::Key(key)) = qualifier { Some(key) } else { None })?;
+                self.approve(
+                    &mut subject,
+                    if let Some(Qualifier::Key(key)) = qualifier { Some(key.clone()) } else { None },
+                )?;
                 "change.approve"
             }
             Step::Publish(digest) => {
@@ -199,7 +207,7 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Fire(agreed) => self.fire(&mut subject, *agreed)?,
         };
-        if let (Step::Approve(_) | Step::Comment(_), Some(edits)) = (step, &mut subject.annex.edits) {
+        if let (Step::Approve(_) | Step::Comment(_), Some(edits)) = (step, &mut subject.change.last_edits) {
             edits.is_reviewed |= edits.by != self.command.actor;
         }
         let detail = match step {
@@ -207,7 +215,7 @@ impl<V: View> Transition<'_, V> {
             Step::Fire(_) if subject.change.notice.is_some() => subject.change.notice.clone(),
             _ => None,
         };
-        if matches!(step, Step::Publish(_)) && subject.annex.rollout.is_skipped {
+        if matches!(step, Step::Publish(_)) && subject.change.rollout.is_skipped {
             self.record_step(&subject, "change.no-rollout", None, &changed);
         }
         // Those who followed the old draft learn that it has changed.
@@ -223,9 +231,9 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn subject(&self, record: Record) -> Subject {
-        let (change, annex) = (ChangeRequest::of(&record, self.view.restored()), record.annexed::<ChangeAnnex>().1);
-        let marked = annex.rollout.attempt.iter().flat_map(|attempt| attempt.canaries.keys().cloned()).collect();
-        Subject { id: record.id, stored: Some((record.revision, change.state.is_open())), change, annex, marked }
+        let change = ChangeRequest::of(&record, self.view.restored());
+        let marked = change.rollout.attempt.iter().flat_map(|attempt| attempt.canaries.keys().cloned()).collect();
+        Subject { id: record.id, stored: Some((record.revision, change.state.is_open())), change, marked }
     }
 
     fn must_have_role(&self, role: Role, subject: &Subject) -> Stepped<(), V> {
@@ -270,9 +278,12 @@ impl<V: View> Transition<'_, V> {
             published: None,
             reverts,
             notice: None,
+            terms: ApprovalTerms::default(),
+            rollout: Rollout::planned(plan),
+            last_edits: None,
         };
         let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
-        let subject = Subject { id, stored: None, change, annex: ChangeAnnex::with(plan), marked: BTreeSet::new() };
+        let subject = Subject { id, stored: None, change, marked: BTreeSet::new() };
         Ok(self.conclude(&subject, "change.create", None, &draft.changed(), true)?)
     }
 
@@ -313,7 +324,7 @@ impl<V: View> Transition<'_, V> {
 
     fn may_publish(&self, subject: &Subject) -> Stepped<(), V> {
         let change = &subject.change;
-        let lacking = subject.annex.terms.shortfalls(self.view, change)?;
+        let lacking = change.terms.shortfalls(self.view, change)?;
         unless(lacking.first().map(|it| Denial::ApprovalMissing { has: it.has, needs: it.needs }))?;
         self.must_be_current(subject, change.recorded())?;
         unless(self.refused_ops(change.draft.txn.ops(), subject.source())?)
@@ -430,7 +441,7 @@ fn why_refused(outcome: &Outcome) -> String {
             Denial::Violations(all) if all.iter().any(|it| it.message == Violation::REQUIRED) => {
                 "it would delete a required key".to_owned()
             }
-            Denial::TooMany { what, max: 0 } => what.clone(),
+            Denial::ChangeConflict { why } => why.clone(),
             Denial::Violations(_) => "a schema refuses one of the values".to_owned(),
             _ => "an entry has changed in the meantime".to_owned(),
         },

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use super::Transition;
 use crate::base::{Level, LogId};
-use crate::model::{
-    ChangeRequest, Content, Denial, Key, KeyState, Missing, Namespace, NewValues, Op, Outcome, Resource, Role,
-    SchemaPolicies, TxnOp, View,
+use crate::model::latest::{
+    ChangeRequest, Content, Denial, KeyState, NewValues, Op, Outcome, SchemaPolicies, TxnOp, View,
 };
+use crate::model::{Key, Missing, Namespace, Resource, Role};
 
 impl<V: View> Transition<'_, V> {
     /// The content to write over `before`, or the outcome if it is refused. `source` is that of
@@ -56,12 +56,10 @@ impl<V: View> Transition<'_, V> {
     /// The values of the command that its client has not sent.
     fn stored_values(&self) -> Result<Vec<(Namespace, Key, Content)>, V::Error> {
         let op = &self.command.write.op;
-        let Some(review) = op.review() else {
-            return Ok(if matches!(op, Op::Rollback { .. }) {
-                NewValues::of(self.view, op)?.values
-            } else {
-                Vec::new()
-            });
+        let review = match op {
+            Op::Review(review) => review,
+            Op::Rollback { .. } | Op::Rollout { .. } => return Ok(NewValues::of(self.view, op)?.values),
+            _ => return Ok(Vec::new()),
         };
         let Some(draft) = review.draft() else { return Ok(NewValues::of(self.view, op)?.values) };
         // Each encryption is another text, so an edit has kept the secrets that are equal.

@@ -17,7 +17,8 @@ use expect_test::{Expect, expect};
 use super::*;
 use crate::base::{Level, LogIndex, RequestId};
 use crate::model::content_tests::labels;
-use crate::model::{CHAIN_START, Compare, Condition, Fingerprint, Labels, Once, Revisions, ValueType, Write};
+use crate::model::latest::Write;
+use crate::model::{CHAIN_START, Compare, Condition, Fingerprint, Labels, Once, Revisions, ValueType};
 
 /// The state as plain maps: a simple, independent [`View`].
 #[derive(Default)]
@@ -377,7 +378,7 @@ fn check(script: &str, expected: Expect) {
 }
 
 fn once(op: &Op, condition: &Condition, key: &str) -> Box<Once> {
-    Box::new(Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of(op, condition) })
+    Box::new(Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of_request(op, condition) })
 }
 
 fn txn(words: &str) -> Txn {

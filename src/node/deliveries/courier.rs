@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use super::{Deliveries, Served};
 use crate::api::{AuditRecord, Hooks};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::LogId;
 use crate::base::limits::limits;
 use crate::hooks::{self, Message};
 use crate::host::Work;
-use crate::model::{AuditEvent, Hook, HookAnnex, HookFormat, Record, Resource, View};
+use crate::model::latest::{Hook, View};
+use crate::model::{AuditEvent, HookFormat, Record, Resource};
 use crate::node::duties::{CHECK_INTERVAL, Duties};
 
 limits! {
@@ -62,7 +63,7 @@ impl Courier {
 
     async fn serve(&mut self) -> Option<()> {
         let Duties { api, services, .. } = self.deliveries.duties.clone();
-        let is_effective = self.record.annexed::<HookAnnex>().1.is_effective.is_some();
+        let is_effective = self.record.body::<Hook>().is_effective.is_some();
         loop {
             let new = Hooks::new_events(&api, self.position).await.ok()?;
             self.checkpoint().await?;

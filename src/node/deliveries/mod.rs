@@ -18,7 +18,8 @@ use super::duties::{CHECK_INTERVAL, Duties};
 use crate::api::Hooks;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, LogIndex};
-use crate::model::{ExtraOp, Hook, HookAnnex, HookProgress, Op, Record};
+use crate::model::latest::{Hook, Op};
+use crate::model::{HookProgress, Record};
 
 limits! {
     /// The time between two reports of the positions.
@@ -87,11 +88,11 @@ impl Deliveries {
         let (Duties { host, api, services, apply, .. }, mut is_all) = (&self.duties, true);
         let mut waiting = BTreeMap::<LogId, Vec<_>>::new();
         for record in hooks {
-            let (hook, annex): (_, HookAnnex) = record.annexed();
+            let hook: Hook = record.body();
             if hook.has_reached(apply.group(), &services.groups.registry())
                 && let Some(position) = self.position(&record.id.name, &hook)
             {
-                waiting.entry(position).or_default().push((record, hook.filter, annex.is_effective.is_some()));
+                waiting.entry(position).or_default().push((record, hook.filter, hook.is_effective.is_some()));
             }
         }
         let mut read = Vec::new();
@@ -163,7 +164,7 @@ impl Deliveries {
     async fn report(&self, all: &[HookProgress]) {
         let op = match all {
             [one] => Op::Delivered(Box::new(one.clone())),
-            _ => ExtraOp::Delivered(all.to_vec()).into(),
+            _ => Op::DeliveredMany(all.to_vec()),
         };
         if self.duties.write(self.duties.services.main(), op).await.is_ok() {
             for progress in all {

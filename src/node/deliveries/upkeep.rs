@@ -8,7 +8,8 @@ use crate::base::LogIndex;
 use crate::base::limits::limits;
 use crate::hooks::{self, Message};
 use crate::host::Work;
-use crate::model::{EndedHook, Hook, Record, ResourceOp};
+use crate::model::latest::{Hook, Op};
+use crate::model::{EndedHook, Record};
 use crate::node::duties::{CHECK_INTERVAL, Duties};
 
 limits! {
@@ -56,5 +57,5 @@ async fn end(duties: Duties, ended: Arc<Record>) {
         }
         host.sleep(BACKOFF_MIN.get() * (1 << number)).await;
     }
-    drop(duties.write(api, ResourceOp::delete::<EndedHook>(&ended.id.name)).await);
+    drop(duties.write(api, Op::delete_resource::<EndedHook>(&ended.id.name)).await);
 }

@@ -33,7 +33,8 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, RequestId};
 use crate::config::NodeConfig;
 use crate::host::{Host, Traces};
-use crate::model::{Applied, GroupOp, Op, Outcome, Write};
+use crate::model::GroupOp;
+use crate::model::latest::{Applied, Op, Outcome, Write};
 use crate::peer::PeerHandle;
 use crate::raft::RaftHandle;
 

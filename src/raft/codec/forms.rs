@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Coded, Plain, read, write};
 use crate::base::{Level, LogId, NodeId};
-use crate::model::Command;
+use crate::model::latest::Command;
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;

@@ -7,7 +7,8 @@ use openraft_rt_tokio::TokioRuntime;
 
 use super::*;
 use crate::base::{LogId, NodeId, RequestId, StorageId, WallTime};
-use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
+use crate::model::latest::{Command, Content, Op};
+use crate::model::{Key, Namespace, ValueType};
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;

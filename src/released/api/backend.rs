@@ -6,6 +6,7 @@ use futures_util::TryFutureExt;
 use tokio::sync::watch;
 
 use super::ReadError;
+use super::writes::AsLatest;
 use crate::api::{Consensus, OpenedBackup, Peers, RaftStatus, SentState, State, latest};
 use crate::audit::AuditHandle;
 use crate::base::WallTime;
@@ -40,6 +41,6 @@ impl Convert for Backend {
     fn convert(self) -> latest::Backend {
         let Backend { consensus, status, state, audit, open_backup, peers } = self;
         let open_backup: latest::OpenBackup = Arc::new(move || Box::pin(open_backup().map_err(Convert::convert)));
-        latest::Backend { consensus, status, state, audit, open_backup, peers }
+        latest::Backend { consensus: Arc::new(AsLatest(consensus)), status, state, audit, open_backup, peers }
     }
 }

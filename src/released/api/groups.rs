@@ -192,7 +192,7 @@ impl Groups {
 
     /// A page of entries, whoever asks. Protocols use a `Reader`.
     pub async fn entries(&self, query: &EntryQuery, wanted: &Wanted) -> Result<EntryPage, ReadError> {
-        self.services().entries.entries(query, wanted).await.map_err(Convert::convert)
+        self.services().entries.entries(query, wanted).await.convert()
     }
 
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
@@ -207,7 +207,7 @@ impl Groups {
         (at, is_effective): (Option<Moment>, bool),
         wanted: &Wanted,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        self.services().entries.entry((namespace, key), (at, is_effective), wanted).await.map_err(Convert::convert)
+        self.services().entries.entry((namespace, key), (at, is_effective), wanted).await.convert()
     }
 
     /// Serves a request of another node.
@@ -232,7 +232,8 @@ impl Groups {
         query: &ResourceQuery,
         wanted: &Wanted,
     ) -> Result<(VersionVector, ResourcePage), ReadError> {
-        self.services().resources.resources(query, wanted).await.map_err(Convert::convert)
+        let (versions, page) = self.services().resources.resources(query, wanted).await.map_err(Convert::convert)?;
+        Ok((versions, page.convert()))
     }
 
     pub fn vault(&self) -> &Arc<Vault> {
@@ -241,7 +242,7 @@ impl Groups {
 
     /// The keyring with the newest master key of this node, and one more data key. The caller writes it.
     pub async fn rotated_keyring(&self) -> Result<Keyring, SubmitError> {
-        self.services().secrets.rotated_keyring().await
+        self.services().secrets.rotated_keyring().await.map_err(Convert::convert)
     }
 
     /// Encrypts a response with secrets for its way to a gateway.
@@ -286,7 +287,7 @@ impl Groups {
 
     /// Fails unless all groups of the scope respond. Protocols use a `Reader`, which checks the grants.
     pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail, wanted: &Wanted) -> Result<Tree, ReadError> {
-        self.services().trees.tree(scope, detail, wanted).await.map_err(Convert::convert)
+        self.services().trees.tree(scope, detail, wanted).await.convert()
     }
 
     /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if the node
@@ -298,16 +299,12 @@ impl Groups {
         (deadline, is_linearizable): (Monotonic, bool),
         may_go_on: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<Tree>, ReadError> {
-        self.services()
-            .trees
-            .tree_after(seen, scope, (deadline, is_linearizable), may_go_on)
-            .await
-            .map_err(Convert::convert)
+        self.services().trees.tree_after(seen.convert(), scope, (deadline, is_linearizable), may_go_on).await.convert()
     }
 
     /// For a read that shows nothing older than this tree.
     pub fn not_before(&self, tree: &Tree) -> Wanted {
-        self.services().trees.not_before(tree)
+        self.services().trees.not_before(&tree.converted())
     }
 
     /// The current entries below a prefix that these schemas refuse, and whether there may be more.
@@ -356,7 +353,7 @@ impl Groups {
 
     /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never `Outcome::Moved`.
     pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
-        self.services().submissions.write(request).await
+        self.services().submissions.write(request.map(Convert::convert)).await.map(Convert::convert)
     }
 
     /// Waits until this node has applied everything that group 0 has committed.
@@ -384,7 +381,7 @@ impl Groups {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<DiffAnswer, ReadError> {
-        self.services().comparisons.compare(sides, is_effective, page, wanted).await.map_err(Convert::convert)
+        self.services().comparisons.compare(sides, is_effective, page, wanted).await.convert()
     }
 
     pub async fn disclosure(&self, audience: Audience) -> Result<Disclosure, ReadError> {
@@ -393,7 +390,12 @@ impl Groups {
 
     /// Like [`Groups::disclosure`], for a secret that was read. In another group, it can be newer than the keyring here.
     pub async fn disclosure_of(&self, audience: &Audience, secret: &Entry) -> Result<Disclosure, ReadError> {
-        self.services().disclosures.disclosure_of(audience, secret).await.map(Disclosure).map_err(Convert::convert)
+        self.services()
+            .disclosures
+            .disclosure_of(audience, &secret.converted())
+            .await
+            .map(Disclosure)
+            .map_err(Convert::convert)
     }
 
     /// Like [`Groups::watch`], for a client. With `is_effective`, the filter must name a namespace.
@@ -439,7 +441,7 @@ impl Groups {
 
     /// The number of revisions that a hook has not delivered yet.
     pub async fn hook_lag(&self, hook: &Hook) -> Result<u64, ReadError> {
-        self.services().hooks.lag_in_all_groups(hook, false).await.map_err(Convert::convert)
+        self.services().hooks.lag_in_all_groups(&hook.converted(), false).await.map_err(Convert::convert)
     }
 
     /// Adds the values to events of a replica, if they are kept and fit on a page.
@@ -461,6 +463,6 @@ impl Groups {
 
     /// Executes the write of a client. A refusal by the state, like a failed condition, is an outcome.
     pub async fn submit(&self, request: LeaderRequest<Submission>) -> Result<Applied, SubmitError> {
-        self.services().submissions.submit(request).await
+        self.services().submissions.submit(request).await.convert()
     }
 }

@@ -10,7 +10,7 @@ use crate::api::{
     Age, AuditAnswer, Backup, ChangeRequest, Changed, ClusterView, DiffAnswer, Filter, Formats, Freshness,
     HistoryAnswer, HistoryLimits, Hooks, Identity, LeaderRequest, ListAnswer, ListRequest, MemberView, Moment,
     NodeReport, PageRequest, RaftStatus, ReadAnswer, Readiness, ResourcePage, ResourceQuery, Resources, Selection,
-    Services, Steps, Tracer, UnreadEntries, Upgrade, Verification, VoterReports, Wanted, Watcher, WriteError, latest,
+    Services, Steps, Tracer, UnreadEntries, Upgrade, Verification, VoterReports, Wanted, WriteError, latest,
 };
 use crate::base::{GroupId, LogId, LogIndex, WallTime};
 use crate::config::RequestConfig;
@@ -22,6 +22,7 @@ use crate::model::{
     SecretHash, Write,
 };
 use crate::released::convert::Convert;
+use crate::released::watch::Watcher;
 
 /// The handle of the API actor. Cheap to clone.
 #[derive(Clone)]
@@ -76,7 +77,8 @@ impl ApiHandle {
 
     /// The resources in this replica, and its version.
     pub async fn resources(&self, query: ResourceQuery) -> Result<(Option<LogId>, ResourcePage), ReadError> {
-        Resources::of_replica(self.replica(), query).await.map_err(Convert::convert)
+        let (version, page) = Resources::of_replica(self.replica(), query).await.map_err(Convert::convert)?;
+        Ok((version, page.convert()))
     }
 
     /// Starts the actor.
@@ -92,7 +94,7 @@ impl ApiHandle {
     /// Executes a write. Returns `Ok` once the entry is committed and applied by this node. The write continues even
     /// if the caller drops the future.
     pub async fn write(&self, request: LeaderRequest<impl Into<Arc<Write>>>) -> Result<Applied, WriteError> {
-        self.replica().write(request).await
+        self.replica().write(request.map(|write| write.into().convert())).await.map(Convert::convert)
     }
 
     /// Changes the cluster's members, or transfers leadership. Any node accepts the request, as for a write.
@@ -239,7 +241,7 @@ impl ApiHandle {
         key: &Key,
         at: Option<Moment>,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        self.replica().read_effective(namespace, key, at).await.map_err(Convert::convert)
+        self.replica().read_effective(namespace, key, at).await.convert()
     }
 
     /// Like [`ApiHandle::last_change`], also of its ancestors and their parents.
@@ -269,7 +271,7 @@ impl ApiHandle {
         request: ListRequest<'_>,
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        self.replica().list(request, shape).await.map_err(Convert::convert)
+        self.replica().list(request, move |page| shape(page.convert())).await.map_err(Convert::convert)
     }
 
     /// The next part, converted by `shape`. Fails if history no longer has the revision of the first part.
@@ -278,7 +280,7 @@ impl ApiHandle {
         unread: UnreadEntries,
         shape: impl Fn(ListAnswer) -> T + Send + 'static,
     ) -> Result<T, ReadError> {
-        self.replica().next_part(unread, shape).await.map_err(Convert::convert)
+        self.replica().next_part(unread, move |page| shape(page.convert())).await.map_err(Convert::convert)
     }
 
     /// The revision that last changed an entry of a namespace, in this node's current state.
@@ -295,12 +297,15 @@ impl ApiHandle {
         begin: impl Fn() -> T + Send + 'static,
         take: impl Fn(&mut T, &ListAnswer) -> Result<(), E> + Send + 'static,
     ) -> Result<ReadAnswer<(Option<LogId>, Result<T, E>)>, ReadError> {
-        self.replica().fold(of, at, begin, take).await.map_err(Convert::convert)
+        self.replica()
+            .fold(of, at, begin, move |folded, part| take(folded, &part.converted()))
+            .await
+            .map_err(Convert::convert)
     }
 
     /// One entry in this node's current state.
     pub async fn read(&self, namespace: &Namespace, key: &Key) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        self.replica().read(namespace, key).await.map_err(Convert::convert)
+        self.replica().read(namespace, key).await.convert()
     }
 
     /// One namespace in this node's current state.
@@ -356,7 +361,7 @@ impl ApiHandle {
         key: &Key,
         at: Moment,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        self.replica().read_at(namespace, key, at).await.map_err(Convert::convert)
+        self.replica().read_at(namespace, key, at).await.convert()
     }
 
     /// A page of the history of a key, converted by `shape`. The newest state comes first, and deletes are included.
@@ -368,7 +373,7 @@ impl ApiHandle {
         page: PageRequest<'_>,
         shape: impl Fn(HistoryAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<Option<T>>, ReadError> {
-        self.replica().history(namespace, key, page, shape).await.map_err(Convert::convert)
+        self.replica().history(namespace, key, page, move |page| shape(page.convert())).await.map_err(Convert::convert)
     }
 
     /// A page of the keys of a namespace whose values differ between two moments, converted by `shape`. `to` defaults
@@ -380,7 +385,7 @@ impl ApiHandle {
         page: PageRequest<'_>,
         shape: impl Fn(DiffAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        self.replica().diff(namespace, moments, page, shape).await.map_err(Convert::convert)
+        self.replica().diff(namespace, moments, page, move |page| shape(page.convert())).await.map_err(Convert::convert)
     }
 
     /// Like [`ApiHandle::diff`]. With `is_effective`, of the entries that win at each moment.
@@ -391,7 +396,10 @@ impl ApiHandle {
         page: PageRequest<'_>,
         shape: impl Fn(DiffAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
-        self.replica().diff_of((namespace, is_effective), (from, to), page, shape).await.map_err(Convert::convert)
+        self.replica()
+            .diff_of((namespace, is_effective), (from, to), page, move |page| shape(page.convert()))
+            .await
+            .map_err(Convert::convert)
     }
 
     /// A function like `StateView::revision_at` that also finds revisions before the split of this group. Their audit
@@ -402,7 +410,8 @@ impl ApiHandle {
 
     /// Watches changes after `from`, once this node has applied that revision. `from` defaults to the newest revision.
     pub async fn watch(&self, from: Option<LogId>, filter: Filter) -> Result<ReadAnswer<Watcher>, ReadError> {
-        self.replica().watch(from, filter).await.map_err(Convert::convert)
+        let ReadAnswer { applied, value } = self.replica().watch(from, filter).await.map_err(Convert::convert)?;
+        Ok(ReadAnswer { applied, value: Watcher(value) })
     }
 
     /// Returns an error if this node no longer receives new changes. Watches check this periodically.

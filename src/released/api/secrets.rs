@@ -18,12 +18,12 @@ impl Disclosure {
 
     /// The plain text of a secret. `None` for another entry, and if the reader does not want it.
     pub fn plain(&self, entry: &Entry) -> Result<Option<String>, Hidden> {
-        self.0.plain(entry).map_err(Convert::convert)
+        self.0.plain(&entry.converted()).map_err(Convert::convert)
     }
 
     /// An entry as a client sees it in the namespace `heir`.
     pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
-        self.0.show(entry, heir).map_err(Convert::convert)
+        self.0.show(entry.convert(), heir).map_err(Convert::convert)
     }
 
     /// Both entries of a difference, each in its namespace. `None` if only their encrypted forms differ.
@@ -32,14 +32,14 @@ impl Disclosure {
         difference: Difference,
         (one, other): (&Namespace, &Namespace),
     ) -> Result<Option<[Option<wire::Entry>; 2]>, Hidden> {
-        self.0.show_both(difference, (one, other)).map_err(Convert::convert)
+        self.0.show_both(difference.convert(), (one, other)).map_err(Convert::convert)
     }
 }
 
 impl Keys {
     /// The plain text of a secret, whoever asks.
     pub fn open(&self, entry: &Entry) -> Result<String, Hidden> {
-        self.decrypt(entry).map_err(Convert::convert)
+        self.decrypt(&entry.converted()).map_err(Convert::convert)
     }
 }
 

@@ -28,13 +28,13 @@ impl GroupWatcher {
 
     /// See `Watcher::next`. Instead of waiting on a node that has stalled, it fails with [`ReadError::NoLeader`].
     pub async fn next(&mut self, deadline: Monotonic) -> Result<Option<Arc<Revision>>, ReadError> {
-        self.0.next(deadline).await.map_err(Convert::convert)
+        Ok(self.0.next(deadline).await.map_err(Convert::convert)?.map(Revision::of))
     }
 
     /// The next revision for a page that already has one. A client derives the positions within a page from the one
     /// that it sent, so there is none if that lacks a group.
     pub fn next_ready(&mut self) -> Option<Arc<Revision>> {
-        self.0.next_ready()
+        self.0.next_ready().map(Revision::of)
     }
 }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::model;
+use crate::released::convert::Convert;
 use crate::wire::{Labels, Pagination, ValueType, latest};
 
 /// A page of an entry's history, newest first.
@@ -64,7 +65,7 @@ pub struct HistoryExtras {
 
 impl From<model::KeyState> for HistoryItem {
     fn from(state: model::KeyState) -> HistoryItem {
-        let item = latest::HistoryItem::from(state);
+        let item = latest::HistoryItem::from(state.convert());
         HistoryItem {
             namespace: item.namespace,
             key: item.key,

@@ -1,6 +1,7 @@
 //! Closed JSON types, and the types that carry their later members. [`crate::wire::latest`] has the same JSON.
 
 pub(crate) mod change;
+pub(crate) mod entry;
 pub(crate) mod history;
 pub(crate) mod hook;
 pub(crate) mod policy;

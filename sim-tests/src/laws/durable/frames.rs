@@ -4,7 +4,8 @@ use std::sync::Mutex;
 use bytes::Bytes;
 use confman::base::LogId;
 use confman::peer::{Frame, FrameKind, FrameRole};
-use confman::raft::{Types, log_id_of};
+use confman::raft::latest::Types;
+use confman::raft::log_id_of;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 

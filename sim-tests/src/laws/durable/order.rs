@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::{Command, ExtraOp, GroupOp, Key, Keyring, Namespace, Op, Qualifier, Resource, RolloutStep, Step};
+use confman::model::latest::{Command, Op, Step};
+use confman::model::{GroupOp, Key, Keyring, Namespace, Qualifier, Resource, RolloutStep};
 use confman::wire;
 
 use super::log::Event;
@@ -48,7 +49,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     let Ok(Command { stamp, request_id, mut write, .. }) = postcard::from_bytes(command) else {
         return Logged::default();
     };
-    let lacks_instances = write.op.take_qualifier() == Some(Qualifier::NoInstances);
+    let lacks_instances = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoInstances));
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
@@ -63,17 +64,14 @@ pub fn logged(payload: &[u8]) -> Logged {
     let does = match write.op {
         Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
         Op::Resource(op) if op.id.noun() == "ended hook" => Does::Nothing,
-        Op::Resource(op) if let Some(extra) = ExtraOp::of(&op) => match extra {
-            ExtraOp::VoidApprovals { id, keys, .. } => {
-                let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
-                Does::Void { change: id, keys, request: request_id.to_string() }
-            }
-            ExtraOp::Rollout { id, step, .. } if !matches!(step, RolloutStep::Advance(_) | RolloutStep::Abort(_)) => {
-                Does::Roll { change: id, step, request: request_id.to_string(), seen: elapsed() }
-            }
-            ExtraOp::Delivered(_) | ExtraOp::SealHook { .. } => Does::Nothing,
-            _ => Does::Request(request_id.to_string()),
-        },
+        Op::VoidApprovals { id, keys, .. } => {
+            let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
+            Does::Void { change: id, keys, request: request_id.to_string() }
+        }
+        Op::Rollout { id, step, .. } if !matches!(step, RolloutStep::Advance(_) | RolloutStep::Abort(_)) => {
+            Does::Roll { change: id, step, request: request_id.to_string(), seen: elapsed() }
+        }
+        Op::DeliveredMany(_) | Op::SealHook { .. } => Does::Nothing,
         Op::Trim { floor } => Does::Trim(floor.index.0),
         Op::RaiseLevel { .. } => Does::RaiseLevel,
         Op::Group(op) => match *op {

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 use std::fmt;
 
 use confman::base::{GroupId, LogId};
-use confman::raft::{Types, Vote};
+use confman::raft::Vote;
+use confman::raft::latest::Types;
 use openraft::{EntryPayload, RaftTypeConfig};
 
 use crate::host::files::{Content, DurableFiles};

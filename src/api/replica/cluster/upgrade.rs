@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::MemberView;
 use crate::api::replica::actor::ApiHandle;
 use crate::base::{Level, NodeId};
-use crate::model::Op;
+use crate::model::latest::Op;
 
 /// The first version that reads each level. Older versions name it when they refuse the data.
 const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
@@ -88,7 +88,7 @@ impl Upgrade {
     }
 
     /// The operation that enables the next level.
-    pub fn finish(&self) -> Op {
+    pub(crate) fn raise_level(&self) -> Op {
         let first = (1..).map(Level).zip(FIRST_VERSIONS).find(|(level, _)| *level == self.newest);
         let by = first.map_or(env!("CARGO_PKG_VERSION"), |(_, version)| version);
         Op::RaiseLevel { level: self.newest, by: by.to_owned() }

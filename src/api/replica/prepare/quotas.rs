@@ -1,10 +1,11 @@
 //! Counts the usage of a new quota, before the leader proposes it.
 
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::{Level, Monotonic};
 use crate::host::{Host, Work};
 use crate::keys::StateView;
-use crate::model::{Counted, Namespace, View};
+use crate::model::latest::View;
+use crate::model::{Counted, Namespace};
 
 /// Counts the entries below a new quota, so that other writes need not wait while apply does. Without a result, apply
 /// counts them: for that, the write keeps half of its time.

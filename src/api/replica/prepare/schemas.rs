@@ -7,15 +7,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use super::sealing::Unsealed;
 use crate::api::latest::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::LogId;
 use crate::base::limits::limits;
 use crate::host::{Host, StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{
-    Checked, Content, Denial, Key, Namespace, NewChecks, NewValues, Policies, Policy, Resource, SchemaPolicies,
-    SchemaSet, View, Violation, Write,
-};
+use crate::model::latest::{Content, Denial, NewValues, Policies, Policy, SchemaPolicies, View, Write};
+use crate::model::{Checked, Key, Namespace, NewChecks, Resource, SchemaSet, Violation};
 use crate::schema::{Budget, Schemas};
 
 limits! {

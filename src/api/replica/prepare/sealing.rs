@@ -6,11 +6,12 @@ use std::sync::Arc;
 use crate::api::WriteError;
 use crate::api::latest::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::limits::BODY_BYTES_MAX;
 use crate::host::{Host, StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{Denial, Key, Namespace, NewValues, Op, SealedValues, View, Write};
+use crate::model::latest::{Denial, NewValues, Op, View, Write};
+use crate::model::{Key, Namespace, SealedValues};
 use crate::secrets::{DataKeys, SECRET_BYTES_MAX};
 
 /// Why a write is not proposed.
@@ -35,7 +36,9 @@ impl Vault {
         write: &Arc<Write>,
         is_asked: bool,
     ) -> Result<Arc<Write>, Unsealed> {
-        if !matches!(write.op, Op::Set { .. } | Op::Txn(_) | Op::Rollback { .. }) && write.op.review().is_none() {
+        if !matches!(write.op, Op::Set { .. } | Op::Txn(_) | Op::Rollback { .. } | Op::Review(_))
+            && write.op.written_change().is_none()
+        {
             return Ok(write.clone());
         }
         let keys = self.current_keys().await?;
@@ -94,14 +97,13 @@ impl Vault {
         write: &mut Write,
         is_chosen: impl Fn(&(Namespace, Key)) -> bool,
     ) -> Result<(), Denial> {
-        let (qualifier, mut bytes) = (write.op.take_qualifier(), 0);
+        let mut bytes = 0;
         for (namespace, key, content) in write.op.contents_mut() {
             if !content.is_sealed && is_chosen(&(namespace.clone(), key.clone())) {
                 content.seal(self.seal_value(keys, (namespace, key), &content.value)?);
             }
             bytes += content.value.len();
         }
-        write.op = std::mem::replace(&mut write.op, Op::Tick).qualified(qualifier);
         if let Some(once) = &mut write.once {
             once.fingerprint = keys.keyed(once.fingerprint);
         }
@@ -146,7 +148,7 @@ fn exposed(view: &StateView, write: &Write) -> Result<NewValues, StoreError> {
     let NewValues { values: all, source } = NewValues::of(&model_view(view), &write.op)?;
     let mut values = Vec::new();
     for (namespace, key, content) in all.into_iter().filter(|(.., content)| !content.is_sealed) {
-        if view.entry(&namespace, &key)?.is_some_and(|entry| entry.content.is_sealed) {
+        if view.read_entry(&namespace, &key)?.is_some_and(|entry| entry.content.is_sealed) {
             values.push((namespace, key, content));
         }
     }

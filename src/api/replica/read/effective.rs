@@ -3,12 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::past::Moment;
-use crate::api::latest::{ApiHandle, ReadError};
-use crate::api::{Difference, ReadAnswer};
+use crate::api::ReadAnswer;
+use crate::api::latest::{ApiHandle, Difference, ReadError};
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic};
-use crate::keys::{Lineage, ListPage, Selection, StateView};
-use crate::model::{Entry, Key, Namespace};
+use crate::keys::latest::ListPage;
+use crate::keys::{Lineage, Selection, StateView};
+use crate::model::latest::Entry;
+use crate::model::{Key, Namespace};
 
 limits! {
     /// The maximum size of what one revision changes for an effective watch. Beyond it, the watch must start again.
@@ -54,10 +56,10 @@ pub(in crate::api) fn page(
     (limit, bytes_max): (usize, usize),
 ) -> Result<(ListPage, Option<Lineage>), ReadError> {
     if !of.is_effective {
-        return Ok((view.list(of, after, limit, bytes_max, at)?, None));
+        return Ok((view.read_list(of, after, limit, bytes_max, at)?, None));
     }
     let lineage = lineage(view, of.namespace, at)?;
-    Ok((view.effective_list(&lineage, of, after, limit, bytes_max)?, Some(lineage)))
+    Ok((view.read_effective_list(&lineage, of, after, limit, bytes_max)?, Some(lineage)))
 }
 
 impl InheritedQuery {
@@ -75,11 +77,11 @@ impl InheritedQuery {
         loop {
             let found = if self.keys.is_some() {
                 let Some(key) = keys.next() else { break };
-                let (before, after) = (view.effective_entry(&from, key)?, view.effective_entry(&to, key)?);
+                let (before, after) = (view.read_effective_entry(&from, key)?, view.read_effective_entry(&to, key)?);
                 Vec::from_iter(Difference::between(before, after, differ))
             } else {
                 let limits = (usize::MAX, INHERITED_BYTES_MAX.get());
-                let page = view.effective_diff((&from, &to), (&self.prefix, after.as_ref()), limits, differ)?;
+                let page = view.read_effective_diff((&from, &to), (&self.prefix, after.as_ref()), limits, differ)?;
                 after = page.next;
                 page.differences
             };
@@ -106,8 +108,9 @@ impl ApiHandle {
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
         let ((view, at), namespace, key) =
             (self.view_at(at, self.read_deadline()).await?, namespace.clone(), key.clone());
-        let read =
-            move |view: &StateView| Ok(view.effective_entry(&lineage(view, &namespace, at.map(|at| at.index))?, &key)?);
+        let read = move |view: &StateView| {
+            Ok(view.read_effective_entry(&lineage(view, &namespace, at.map(|at| at.index))?, &key)?)
+        };
         Ok(ReadAnswer { applied: view.applied(), value: self.look(&view, read).await? })
     }
 

@@ -9,7 +9,8 @@ use crate::api::replica::actor::ApiHandle;
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
 use crate::base::{LogId, Monotonic};
 use crate::keys::{Selection, StateView};
-use crate::model::{ContentFilter, Entry, Key, Namespace};
+use crate::model::latest::Entry;
+use crate::model::{ContentFilter, Key, Namespace};
 
 /// The requested entries, and the requested page of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +25,7 @@ pub struct ListRequest<'a> {
 }
 
 /// A part of a page, or of a whole selection.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ListAnswer {
     pub entries: Vec<Entry>,
     /// The revision that all parts and all pages of one cursor show.

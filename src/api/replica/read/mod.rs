@@ -15,7 +15,8 @@ use crate::audit::{AuditError, AuditRecord, Verification};
 use crate::base::{GroupId, Level, LogId, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{Entry, Grants, Key, Namespace, NamespaceState, QuotaState};
+use crate::model::latest::Entry;
+use crate::model::{Grants, Key, Namespace, NamespaceState, QuotaState};
 use crate::raft::Standing;
 
 /// The result of a read, and the last revision that this node had applied.
@@ -132,7 +133,7 @@ impl ApiHandle {
     /// One entry in this node's current state.
     pub async fn read(&self, namespace: &Namespace, key: &Key) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
         let (view, namespace, key) = (self.view()?, namespace.clone(), key.clone());
-        let value = self.look(&view, move |view| Ok(view.entry(&namespace, &key)?)).await?;
+        let value = self.look(&view, move |view| Ok(view.read_entry(&namespace, &key)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
 

@@ -12,8 +12,10 @@ use crate::api::replica::actor::ApiHandle;
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{LogId, LogIndex, Monotonic, WallTime};
 use crate::host::StoreError;
-use crate::keys::{Difference, StateView};
-use crate::model::{Entry, Key, KeyState, Namespace};
+use crate::keys::StateView;
+use crate::keys::latest::Difference;
+use crate::model::latest::{Entry, KeyState};
+use crate::model::{Key, Namespace};
 
 /// A moment in the past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,7 +67,7 @@ impl ApiHandle {
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
         let (view, at) = self.as_of(at, self.read_deadline()).await?;
         let (namespace, key) = (namespace.clone(), key.clone());
-        let state = self.look(&view, move |view| Ok(view.key_state_at(&namespace, &key, at.index)?)).await?;
+        let state = self.look(&view, move |view| Ok(view.read_key_state_at(&namespace, &key, at.index)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value: state.and_then(KeyState::live) })
     }
 
@@ -93,7 +95,7 @@ impl ApiHandle {
         };
         let (namespace, key, limit) = (namespace.clone(), key.clone(), page.limit);
         let page = self.look(&view, move |view| {
-            let found = view.history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
+            let found = view.read_history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
             let last = found.states.last().filter(|_| found.more);
             let next = last.map(|last| Position::BeforeIndex(last.revision().index));
             let next_cursor = Cursor::of_next_page(view, revision, next, &query)?;
@@ -157,9 +159,9 @@ impl ApiHandle {
             let (after, bytes_max) = (after.as_ref(), PAGE_ITEMS_BYTES.get());
             let found = if is_effective {
                 let [from, to] = [from, to].map(|at| lineage(view, &namespace, Some(at.index)));
-                view.effective_diff((&from?, &to?), ("", after), (limit, bytes_max), Difference::in_content)?
+                view.read_effective_diff((&from?, &to?), ("", after), (limit, bytes_max), Difference::in_content)?
             } else {
-                view.diff(&namespace, (from.index, to.index), after, limit, bytes_max)?
+                view.read_diff(&namespace, (from.index, to.index), after, limit, bytes_max)?
             };
             let next = found.next.map(|key| Position::AfterDifference { key, from });
             let next_cursor = Cursor::of_next_page(view, Some(to), next, &query)?;

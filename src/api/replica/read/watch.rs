@@ -8,9 +8,12 @@ use crate::api::replica::actor::{ApiHandle, WeakApi};
 use crate::api::replica::backend::State;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError};
-use crate::keys::{KeyChange, StateView};
-use crate::model::{Key, KeyState, Namespace};
-use crate::watch::{Ended, Filter, Since, Source, Watcher};
+use crate::keys::StateView;
+use crate::keys::latest::KeyChange;
+use crate::model::latest::KeyState;
+use crate::model::{Key, Namespace};
+use crate::watch::latest::{Since, Source, Watcher};
+use crate::watch::{Ended, Filter};
 use crate::wire::{WatchAction, WatchEvent};
 
 impl ApiHandle {
@@ -55,7 +58,7 @@ impl Source for Changes {
                 Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() })
             }
             _ if swept_after(&view, after).next().is_some() => Ok(Since::Elsewhere),
-            _ => view.changed_with_parents(after, wanted, bytes_max).map(Since::Changed),
+            _ => view.read_changed_with_parents(after, wanted, bytes_max).map(Since::Changed),
         }
     }
 

@@ -92,7 +92,8 @@ mod tests {
 
     use super::*;
     use crate::base::LogId;
-    use crate::model::{Applied, Condition, Content, Key, Namespace, Op, Outcome, Revisions, ValueType, Write};
+    use crate::model::latest::{Applied, Content, Op, Outcome, Write};
+    use crate::model::{Condition, Key, Namespace, Revisions, ValueType};
     use crate::raft::{ChangeRequest, Changed, MemberChange};
 
     /// The previous and the next release must use the same encoding.

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::{LeaderRequest, OnFollower, Operation, Routing};
 use crate::base::limits::limits;
 use crate::base::{RequestId, WallTime};
-use crate::model::Op;
+use crate::model::latest::Op;
 
 limits! {
     /// The minimum time between two ticks, however many reads wait.

@@ -21,11 +21,12 @@ use super::prepare::quotas::count_ahead;
 use super::prepare::schemas::SchemaChecks;
 use super::prepare::sealing::Unsealed;
 use super::vault::Vault;
-use crate::apply::model_view;
+use crate::apply::latest::model_view;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
-use crate::model::{self, Applied, Checked, Command, Denial, Op, Outcome, Write};
+use crate::model::latest::{Applied, Command, Denial, Op, Outcome, Write};
+use crate::model::{self, Checked};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
 
@@ -337,8 +338,9 @@ impl Routing {
     /// What a command would do in the current state.
     async fn dry_run(&self, command: Command) -> Result<Done, WriteError> {
         let (view, stamp) = (self.backend.state.view(), self.host.clock.wall());
-        let run =
-            move || model::apply(&model_view(&view), view.applied().unwrap_or_default(), &Command { stamp, ..command });
+        let run = move || {
+            model::latest::apply(&model_view(&view), view.applied().unwrap_or_default(), &Command { stamp, ..command })
+        };
         let effects = self.host.offload(Work::Read, run).await.map_err(|_| WriteError::Overloaded)?;
         Ok(Done::Written(Applied { revision: effects.revision, outcome: effects.outcome }))
     }

@@ -3,9 +3,8 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::api::testing::{FakeNode, Scripted, World};
 use crate::base::LogId;
-use crate::model::{
-    Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, ResourceOp, ValueType,
-};
+use crate::model::latest::{Content, Op, Outcome};
+use crate::model::{Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, ValueType};
 use crate::peer::PeerError;
 use crate::raft::MemberChange;
 use crate::secrets::{DataKeys, MasterKey, MasterKeys};
@@ -26,7 +25,7 @@ fn set() -> LeaderRequest<Write> {
 
 fn set_with_key() -> LeaderRequest<Write> {
     let mut request = set();
-    let fingerprint = Fingerprint::of(&request.operation.op, &request.operation.condition);
+    let fingerprint = Fingerprint::of_request(&request.operation.op, &request.operation.condition);
     request.operation.once = Some(Box::new(Once { key: IdempotencyKey::parse("k").expect("a key"), fingerprint }));
     request
 }
@@ -278,7 +277,7 @@ fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyr
     let first = apply(&node, sealed);
     assert_eq!(write(&world, &node, set_with_key()).0, Err(WriteError::Overloaded));
 
-    apply(&main, ResourceOp::set(Keyring::NAME, None, &vault.with_rng(|rng| keys.wrap(&master, rng))).into());
+    apply(&main, Op::set_resource(Keyring::NAME, None, &vault.with_rng(|rng| keys.wrap(&master, rng))).into());
     assert_eq!(write(&world, &node, set_with_key()).0, Ok(first));
 }
 

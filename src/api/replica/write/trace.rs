@@ -8,7 +8,7 @@ use crate::api::replica::backend::Consensus;
 use crate::base::limits::limits;
 use crate::base::{LogIndex, Monotonic, NodeId, TraceContext};
 use crate::host::{Host, Rng, Span, SpanKind, Traces};
-use crate::model::Write;
+use crate::model::latest::Write;
 use crate::raft::Member;
 
 limits! {

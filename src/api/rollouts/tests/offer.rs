@@ -6,7 +6,8 @@ use std::convert::Infallible;
 use super::*;
 use crate::api::rollouts::delivery::{Body, Digests};
 use crate::api::rollouts::offer::Proposal;
-use crate::model::{Content, Entry, TxnOp, ValueType};
+use crate::model::ValueType;
+use crate::model::latest::{Content, Entry, TxnOp};
 use crate::wire::InstanceValues;
 
 fn entry(path: &str, name: &str, value: &str) -> Entry {

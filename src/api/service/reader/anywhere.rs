@@ -4,16 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Reader, Refusal};
-use crate::api::latest::Feed;
+use crate::api::latest::{DiffAnswer, EntryPage, Feed, Found, ResourcePage, Tree};
 use crate::api::{
-    AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Filter, Found, Match, Moment,
-    PageRequest, ReadAnswer, ResourcePage, ResourceQuery, Scope, Tree,
+    AuditAnswer, Backup, Detail, EntryQuery, EventFilter, Filter, Match, Moment, PageRequest, ReadAnswer,
+    ResourceQuery, Scope,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
-use crate::model::{
-    ChangeState, Entry, Grants, Key, Namespace, Policy, PolicyAnnex, QuotaState, Record, Resource, Role, SchemaSet,
-    Violation,
-};
+use crate::model::latest::{Entry, Policy};
+use crate::model::{ChangeState, Grants, Key, Namespace, QuotaState, Record, Resource, Role, SchemaSet, Violation};
 use crate::wire;
 
 /// Which state of a namespace to read. By default, the current entries that it stores.
@@ -212,7 +210,7 @@ impl Reader<'_> {
         policy: &Record,
     ) -> Result<(Vec<Violation>, bool), Refusal> {
         let (mut found, mut has_more) = self.violations(prefix, SchemaSet::of(policy)).await?;
-        if let Some(keys) = policy.annexed::<PolicyAnnex>().1.required {
+        if let Some(keys) = policy.body::<Policy>().required {
             has_more |= self.confirmed(self.services.violations.add_lacking(prefix, &keys, &mut found).await)?;
         }
         Ok((found, has_more))

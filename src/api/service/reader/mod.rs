@@ -21,10 +21,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::caller::{Caller, Credentials, Ended, Proof};
-use crate::api::latest::{ApiHandle, Disclosure, Hidden, ReadError};
-use crate::api::{Audience, Freshness, Keys, Services, Tree, Wanted};
+use crate::api::latest::{ApiHandle, Disclosure, Hidden, ReadError, Tree};
+use crate::api::{Audience, Freshness, Keys, Services, Wanted};
 use crate::base::GroupId;
-use crate::model::{Entry, Grants, Key, Missing, Namespace, Role};
+use crate::model::latest::Entry;
+use crate::model::{Grants, Key, Missing, Namespace, Role};
 use crate::wire;
 
 pub(crate) use self::anywhere::{ReadOptions, ResourceFilter};

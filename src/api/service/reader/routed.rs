@@ -3,13 +3,11 @@
 
 use super::{ReadOptions, Reader, Refusal};
 use crate::api::groups::references::resolve_at;
-use crate::api::latest::{ApiHandle, ReadError};
-use crate::api::{
-    BrokenReference, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer, Resolved,
-    Selection, UnreadEntries,
-};
+use crate::api::latest::{ApiHandle, DiffAnswer, HistoryAnswer, ListAnswer, ReadError};
+use crate::api::{BrokenReference, ListRequest, Moment, PageRequest, ReadAnswer, Resolved, Selection, UnreadEntries};
 use crate::base::LogId;
-use crate::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
+use crate::model::latest::Entry;
+use crate::model::{Key, Namespace, NamespaceState, QuotaState};
 
 /// Reads the rest of a list or a file. All parts are of the revision for which the reader has confirmed the credential.
 pub(crate) struct Parts(ApiHandle);

@@ -5,10 +5,8 @@ use std::collections::BTreeSet;
 use super::{COMMENTS_MAX, Stepped, Subject, too_many, unless};
 use crate::model::apply::Transition;
 use crate::model::approvals::Terms;
-use crate::model::{
-    ApiKeyState, ApprovingKey, ChangeRequest, ChangeState, Credential, Denial, Namespace, OpenChange, Policies,
-    Resource, Role, View,
-};
+use crate::model::latest::{ChangeRequest, Denial, OpenChange, Policies, View};
+use crate::model::{ApiKeyState, ApprovingKey, ChangeState, Credential, Namespace, Resource, Role};
 
 impl<V: View> Transition<'_, V> {
     /// The policies of each namespace that needs approvals, and on which the request has the role publisher.
@@ -35,7 +33,7 @@ impl<V: View> Transition<'_, V> {
                 _ => key,
             };
             namespaces.retain(|namespace| self.grants.allow(Role::Publisher, namespace));
-            subject.annex.terms.0.insert(actor.clone(), Terms { namespaces, key });
+            subject.change.terms.0.insert(actor.clone(), Terms { namespaces, key });
         }
         Ok(())
     }
@@ -59,7 +57,8 @@ impl<V: View> Transition<'_, V> {
     ) -> Result<(), V::Error> {
         let subject = self.view.resource(ChangeRequest::KIND.byte, id)?.map(|record| self.subject(record));
         let Some(mut subject) = subject.filter(|subject| subject.change.state.is_pending()) else { return Ok(()) };
-        let (change, terms) = (&mut subject.change, &mut subject.annex.terms);
+        let change = &mut subject.change;
+        let terms = &mut change.terms;
         let is_revoked = |terms: &Terms| keys.iter().any(|key| terms.key.as_ref().is_some_and(|used| used.is(key)));
         let is_void = |approver: &String| terms.0.get(approver).map_or(Some(approver) == principal, is_revoked);
         let void = Vec::from_iter(change.approvals.extract_if(.., |it| is_void(&it.0)).map(|it| it.0));
@@ -68,7 +67,7 @@ impl<V: View> Transition<'_, V> {
         }
         terms.0.retain(|approver, _| !void.contains(approver));
         let (mut action, mut detail) = ("change.approval-void", format!("the key of {} was revoked", void.join(", ")));
-        if change.state == ChangeState::Scheduled && !terms.shortfalls(self.view, change)?.is_empty() {
+        if change.state == ChangeState::Scheduled && !change.terms.shortfalls(self.view, change)?.is_empty() {
             (action, detail) =
                 ("change.publish-failed", format!("not published: it lacks an approval, because {detail}"));
             (change.state, change.timer, change.notice) = (ChangeState::Draft, None, Some(detail.clone()));

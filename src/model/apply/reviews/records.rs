@@ -5,11 +5,9 @@ use std::collections::BTreeSet;
 use super::Subject;
 use crate::base::LogId;
 use crate::model::apply::{ChangeDetails, Transition};
-use crate::model::resource::{encode, encode_annexed};
-use crate::model::{
-    ApprovingKeys, Change, ChangeAnnex, ChangeRequest, ChangeView, ClosedBytes, ClosedChange, Draft, FailedChange, Key,
-    Namespace, OpenChange, Outcome, Resource, ResourceId, View,
-};
+use crate::model::latest::{Change, ChangeRequest, ChangeView, ClosedChange, Draft, OpenChange, Outcome, View};
+use crate::model::resource::encode;
+use crate::model::{FailedChange, Key, Namespace, Resource, ResourceId};
 
 /// The number of closed change requests that one command removes. Each may have megabytes.
 const REMOVED_MAX: usize = 16;
@@ -62,9 +60,9 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn store(&mut self, subject: &Subject, created: bool) -> Result<Outcome, V::Error> {
-        let Subject { id, stored, change, annex, .. } = subject;
+        let Subject { id, stored, change, .. } = subject;
         self.remove_marks(subject);
-        let annex = &ChangeAnnex { edits: annex.edits.clone().filter(|_| change.state.is_pending()), ..annex.clone() };
+
         let open = ResourceId { kind: OpenChange::KIND.byte, ..id.clone() };
         let closed = |at: LogId| ResourceId {
             kind: ClosedChange::KIND.byte,
@@ -72,15 +70,21 @@ impl<V: View> Transition<'_, V> {
             home: id.home.clone(),
         };
         let earlier = stored.map(|(revision, was_open)| if was_open { open.clone() } else { closed(revision) });
-        let record = self.new_record(id.clone(), change.draft.namespaces(), encode_annexed(change, annex));
-        let index = if change.state.is_open() {
-            let keys =
-                annex.terms.0.values().filter_map(|terms| terms.key.clone()).filter(|_| change.state.is_pending());
-            let row = OpenChange { author: change.author.clone(), timer: change.timer };
-            self.new_record(open, change.draft.namespaces(), encode_annexed(&row, &ApprovingKeys(keys.collect())))
+        let body = if change.last_edits.is_some() && !change.state.is_pending() {
+            encode(&ChangeRequest { last_edits: None, ..change.clone() })
         } else {
-            let bytes = ClosedBytes(if self.has_teams() { record.body.len() as u64 } else { 0 });
-            self.new_record(closed(self.at), BTreeSet::new(), encode_annexed(&ClosedChange(id.name.clone()), &bytes))
+            encode(change)
+        };
+        let record = self.new_record(id.clone(), change.draft.namespaces(), body);
+        let index = if change.state.is_open() {
+            let mut row = OpenChange { author: change.author.clone(), timer: change.timer, approving_keys: Vec::new() };
+            if change.state.is_pending() {
+                row.approving_keys.extend(change.terms.0.values().filter_map(|terms| terms.key.clone()));
+            }
+            self.new_record(open, change.draft.namespaces(), encode(&row))
+        } else {
+            let bytes = if self.has_teams() { record.body.len() as u64 } else { 0 };
+            self.new_record(closed(self.at), BTreeSet::new(), encode(&ClosedChange { id: id.name.clone(), bytes }))
         };
         let shown = Box::new(ChangeView::during(self.view, &record, Some(self.at))?);
         self.effects.changes.extend(earlier.map(Change::DeleteResource));
@@ -112,8 +116,8 @@ impl<V: View> Transition<'_, V> {
     pub(in crate::model::apply) fn remove_closed_changes(&mut self, floor: LogId) -> Result<(), V::Error> {
         let oldest = self.view.resources(ClosedChange::KIND.byte, REMOVED_MAX)?.into_iter();
         for record in oldest.take_while(|record| record.revision.index <= floor.index) {
-            let (ClosedChange(name), home) = (record.body(), record.id.home.clone());
-            let change = ResourceId { kind: ChangeRequest::KIND.byte, name, home };
+            let closed: ClosedChange = record.body();
+            let change = ResourceId { kind: ChangeRequest::KIND.byte, name: closed.id, home: record.id.home.clone() };
             self.mark_failed(&change, false);
             self.effects.changes.extend([change, record.id].map(Change::DeleteResource));
         }

@@ -3,16 +3,16 @@
 use super::{Stepped, Stop, Subject, refuse, unless, why_refused};
 use crate::base::WallTime;
 use crate::model::apply::Transition;
+use crate::model::latest::{Change, ChangeRequest, Denial, OpenChange, Outcome, View};
 use crate::model::resource::encode;
 use crate::model::rollout::{NEVER, Progress, RolloutAttempt};
 use crate::model::{
-    Canaries, CanaryMark, Change, ChangeRequest, ChangeState, Denial, Namespace, OpenChange, Outcome, Qualifier,
-    Resource, Role, RolloutStep, StageId, Timer, View,
+    Canaries, CanaryMark, ChangeState, Namespace, Qualifier, Resource, Role, RolloutStep, StageId, Timer,
 };
 
 impl Subject {
     fn attempt(&mut self) -> &mut RolloutAttempt {
-        self.annex.rollout.attempt.as_mut().expect("a rolling change request has an attempt")
+        self.change.rollout.attempt.as_mut().expect("a rolling change request has an attempt")
     }
 
     /// Like `stage 1 of 2`.
@@ -32,7 +32,7 @@ impl Subject {
 impl<V: View> Transition<'_, V> {
     /// Decides whether this publishing goes through stages.
     pub(super) fn choose_rollout(&self, subject: &mut Subject, qualifier: Option<&Qualifier>) -> Stepped<(), V> {
-        let has_plan = subject.annex.rollout.plan_for(self.view, &subject.change)?.is_some();
+        let has_plan = subject.change.rollout.plan_for(self.view, &subject.change)?.is_some();
         let qualifier = qualifier.filter(|_| has_plan);
         if qualifier == Some(&Qualifier::NoInstances) {
             return refuse(Denial::change_conflict(
@@ -40,13 +40,13 @@ impl<V: View> Transition<'_, V> {
                  the first stage and an allowed principal, or publish with --no-rollout (\"noRollout\":true)",
             ));
         }
-        let rollout = &mut subject.annex.rollout;
+        let rollout = &mut subject.change.rollout;
         (rollout.is_skipped, rollout.attempt) = (qualifier == Some(&Qualifier::NoRollout), None);
         if rollout.is_skipped { self.must_have_role(Role::Publisher, subject) } else { Ok(()) }
     }
 
     pub(super) fn roll_or_publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
-        let rollout = &subject.annex.rollout;
+        let rollout = &subject.change.rollout;
         let Some(plan) = rollout.plan_for(self.view, &subject.change)?.filter(|_| !rollout.is_skipped) else {
             return self.publish(subject);
         };
@@ -55,7 +55,7 @@ impl<V: View> Transition<'_, V> {
         let (change, started_at) = (&mut subject.change, self.effects.log_time);
         (change.state, change.timer, change.notice) = (ChangeState::Scheduled, Some(self.timer(NEVER)), None);
         let progress = Progress::new(&plan, StageId { rollout: self.at, number: 1 }, started_at, false);
-        subject.annex.rollout.attempt = Some(RolloutAttempt { plan, started_at, progress, canaries: Canaries::new() });
+        subject.change.rollout.attempt = Some(RolloutAttempt { plan, started_at, progress, canaries: Canaries::new() });
         Ok("change.schedule")
     }
 
@@ -170,8 +170,8 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// Removes the marks of an attempt that has ended, in whichever way.
-    pub(super) fn remove_marks(&mut self, Subject { id, change, annex, marked, .. }: &Subject) {
-        let running = annex.rollout.attempt.as_ref().filter(|_| change.is_rolling());
+    pub(super) fn remove_marks(&mut self, Subject { id, change, marked, .. }: &Subject) {
+        let running = change.rollout.attempt.as_ref().filter(|_| change.is_rolling());
         let ended = marked.iter().filter(|namespace| running.is_none_or(|it| !it.canaries.contains_key(*namespace)));
         self.effects.changes.extend(ended.map(|namespace| Change::DeleteResource(CanaryMark::id(namespace, id))));
     }

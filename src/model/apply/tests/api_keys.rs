@@ -5,10 +5,8 @@ use expect_test::{Expect, expect};
 use super::{State, show, txn};
 use crate::base::{LogId, RequestId, WallTime};
 use crate::model::grants::tests::grants;
-use crate::model::{
-    ApiKeyName, Command, Content, Credential, Fingerprint, IdempotencyKey, Key, Namespace, NewApiKey, Once, Op,
-    Outcome, ValueType, Write, apply,
-};
+use crate::model::latest::{Command, Content, Op, Outcome, Write, apply};
+use crate::model::{ApiKeyName, Credential, Fingerprint, IdempotencyKey, Key, Namespace, NewApiKey, Once, ValueType};
 
 /// Applies lines, one log entry each, and prints their effects. They are separated by `; `:
 ///
@@ -39,7 +37,7 @@ fn check(script: &str, expected: Expect) {
         let (asked, once) = asked.split_once(" once ").map_or((asked, None), |(asked, key)| (asked, Some(key)));
         let op = op(asked);
         let once = once.map(|key| {
-            let fingerprint = Fingerprint::of(&op, &Default::default());
+            let fingerprint = Fingerprint::of_request(&op, &Default::default());
             Box::new(Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint })
         });
         let write = Write { once, credential, ..op.into() };

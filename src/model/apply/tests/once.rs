@@ -113,7 +113,7 @@ fn a_repeat_returns_an_identical_outcome() {
         assert_eq!((&state.keys, state.audit_head), (&keys, events), "a repeat changes nothing: {op:?}");
     }
     // A client with a false fingerprint does not learn the outcome of the other request.
-    let fingerprint = Fingerprint::of(&asked[0].0, &none);
+    let fingerprint = Fingerprint::of_request(&asked[0].0, &none);
     let write = Write {
         clearance: None,
         op: asked[10].0.clone(),

@@ -5,10 +5,8 @@ use proptest::prelude::*;
 
 use super::State;
 use crate::base::{LogId, RequestId, WallTime};
-use crate::model::{
-    Command, Content, Fingerprint, IdempotencyKey, Key, Limits, Namespace, Once, Op, Outcome, Txn, TxnOp, ValueType,
-    View, Write, apply,
-};
+use crate::model::latest::{Command, Content, Op, Outcome, Txn, TxnOp, View, Write, apply};
+use crate::model::{Fingerprint, IdempotencyKey, Key, Limits, Namespace, Once, ValueType};
 
 fn namespace(text: &str) -> Namespace {
     Namespace::parse(text).unwrap()
@@ -159,7 +157,7 @@ fn a_refused_write_stays_refused() {
     world.apply(op("quota a 0 -").into());
     let set = |key: &str| {
         let op = op("a/k=1");
-        let fingerprint = Fingerprint::of(&op, &Default::default());
+        let fingerprint = Fingerprint::of_request(&op, &Default::default());
         Write { once: Some(Box::new(Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint })), ..op.into() }
     };
     assert!(matches!(world.apply(set("x")), Outcome::QuotaExceeded { .. }));

@@ -12,9 +12,9 @@ use confman::inspect::{self, Report};
 use confman::keys::{self, Space, Superseded};
 use confman::log::snapshot;
 use confman::log::{LogError, SnapshotMeta, SnapshotStream, Snapshots};
+use confman::model::latest::{Content, Entry, KeyState, Receipt, StoredOutcome};
 use confman::model::{
-    Content, Entry, Fingerprint, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, NamespaceState, Receipt,
-    ReceiptPlace, StoredOutcome, Tombstone, ValueType,
+    Fingerprint, IdempotencyKey, Key, Namespace, NamespaceRecord, NamespaceState, ReceiptPlace, Tombstone, ValueType,
 };
 use confman::raft;
 use openraft_rt_tokio::TokioRuntime;
@@ -154,8 +154,8 @@ fn row_comes_back((key, value): &Row) {
         Some(Space::Config) => {
             let Ok((namespace, name)) = keys::config::decode_key(GROUP, key) else { return };
             assert_eq!(keys::config::key(GROUP, &namespace, &name), key);
-            let Ok(state) = keys::config::decode(namespace.clone(), name.clone(), value) else { return };
-            assert_eq!(keys::config::decode(namespace, name, &keys::config::encode(&state)), Ok(state));
+            let Ok(state) = keys::config::decode_state(namespace.clone(), name.clone(), value) else { return };
+            assert_eq!(keys::config::decode_state(namespace, name, &keys::config::encode_state(&state)), Ok(state));
         }
         Some(Space::Resources) => {
             let Ok((kind, name)) = keys::resources::decode_key(GROUP, key) else { return };
@@ -167,7 +167,7 @@ fn row_comes_back((key, value): &Row) {
             let Ok((namespace, name, index)) = keys::history::decode_key(GROUP, key) else { return };
             assert_eq!(keys::history::key(GROUP, &namespace, &name, index), key);
             // Any result is valid here. Readers of the history check the revision.
-            let _ = keys::history::decode(namespace, name, value);
+            let _ = keys::history::decode_state(namespace, name, value);
         }
         Some(Space::Changes) => {
             let Ok((index, n)) = keys::changes::decode_key(GROUP, key) else { return };
@@ -229,8 +229,8 @@ fn row_comes_back((key, value): &Row) {
         Some(Space::Dedup) => {
             let Ok((principal, name)) = keys::dedup::decode_key(GROUP, key) else { return };
             assert_eq!(keys::dedup::key(GROUP, &principal, &name), key);
-            let Ok(receipt) = keys::dedup::decode(value) else { return };
-            assert_eq!(keys::dedup::decode(&keys::dedup::encode(&receipt)), Ok(receipt));
+            let Ok(receipt) = keys::dedup::decode_receipt(value) else { return };
+            assert_eq!(keys::dedup::decode_receipt(&keys::dedup::encode_receipt(&receipt)), Ok(receipt));
         }
         Some(Space::DedupByTime) => {
             let Ok(place) = keys::dedup::decode_place(GROUP, key, value) else { return };
@@ -405,8 +405,8 @@ fn row(input: &mut Input<'_>) -> Row {
     let receipt = Receipt { fingerprint, revision, at, since, result: StoredOutcome::Deleted };
     let superseded = Superseded { replaced: Some(index), bytes: 9, is_tombstone: choice > 99 };
     let (key, value) = match choice % 14 {
-        0 => (keys::config::key(GROUP, &namespace, &name), keys::config::encode(&state)),
-        1 => (keys::history::key(GROUP, &namespace, &name, index), keys::config::encode(&state)),
+        0 => (keys::config::key(GROUP, &namespace, &name), keys::config::encode_state(&state)),
+        1 => (keys::history::key(GROUP, &namespace, &name, index), keys::config::encode_state(&state)),
         2 => (keys::changes::key(GROUP, index, 0), keys::changes::encode(&namespace, &name, superseded)),
         12 => (keys::namespace_changes::key(GROUP, index, &namespace), keys::namespace_changes::encode(superseded)),
         3 => (keys::namespaces::key(GROUP, &namespace), keys::namespaces::encode(&settings)),
@@ -416,7 +416,7 @@ fn row(input: &mut Input<'_>) -> Row {
         7 => (keys::audit::key(GROUP, (index, 0)), keys::audit::encode(&event(namespace, name, revision))),
         8 => (keys::meta::summary_key(GROUP), keys::meta::encode_summary(&Default::default())),
         9 => (keys::lists::key(GROUP, Some(&namespace)), keys::lists::encode(revision)),
-        10 => (keys::dedup::key(GROUP, &principal, &idempotency_key), keys::dedup::encode(&receipt)),
+        10 => (keys::dedup::key(GROUP, &principal, &idempotency_key), keys::dedup::encode_receipt(&receipt)),
         11 => {
             let place = ReceiptPlace { since, revision, principal, key: idempotency_key };
             (keys::dedup::place_key(GROUP, place.since, index), keys::dedup::encode_place(&place))

@@ -1,0 +1,143 @@
+//! The ways of a released command into the API, and from there to Raft.
+
+use std::sync::Arc;
+
+use crate::api::{Submission, Upgrade, WriteError, latest};
+use crate::base::{LogId, LogIndex, Monotonic};
+use crate::config::RaftConfig;
+use crate::host::BoxFuture;
+use crate::model;
+use crate::model::{Applied, Command, Credential, Denial, Grants, Missing, Op};
+use crate::raft::{
+    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, ReadIndexError, Replication, Steps,
+};
+use crate::released::convert::{Convert, twin_enums};
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SubmitError {
+    #[error("the time of the session is too far ahead of this cluster")]
+    SessionAhead,
+    #[error("a secret cannot be encrypted")]
+    Denied(Denial),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+twin_enums!(SubmitError { SessionAhead, Denied(it: convert), Write(it) });
+
+impl Submission {
+    pub fn new(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
+        Submission::checked(op.convert(), grants, credential)
+    }
+}
+
+impl Upgrade {
+    pub fn finish(&self) -> Op {
+        self.raise_level().convert()
+    }
+}
+
+pub trait Consensus: Send + Sync {
+    fn propose(&self, command: Command, deadline: Monotonic) -> BoxFuture<'static, Result<Applied, ProposeError>>;
+    fn change_members(
+        &self,
+        request: ChangeRequest,
+        deadline: Monotonic,
+    ) -> BoxFuture<'static, Result<Changed, ChangeError>>;
+    fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
+    fn committed(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
+    fn steps(&self, _index: LogIndex) -> Option<Steps> {
+        None
+    }
+
+    fn replications(&self, _index: LogIndex) -> Vec<Replication> {
+        Vec::new()
+    }
+
+    fn follow_replication(&self) {}
+
+    fn age(&self) -> Age {
+        Age::default()
+    }
+
+    fn may_serve(&self, is_caught_up: bool) -> bool {
+        is_caught_up
+    }
+
+    fn config(&self) -> Option<&RaftConfig> {
+        None
+    }
+}
+
+/// The methods of either trait, with its types. `$inner` returns the implementation of the other one.
+macro_rules! delegate_consensus {
+    ($inner:ident, $command:ty, $applied:ty) => {
+        fn propose(
+            &self,
+            command: $command,
+            deadline: Monotonic,
+        ) -> BoxFuture<'static, Result<$applied, ProposeError>> {
+            let proposed = $inner(self).propose(command.convert(), deadline);
+            Box::pin(async move { Ok(proposed.await?.convert()) })
+        }
+
+        fn change_members(
+            &self,
+            request: ChangeRequest,
+            deadline: Monotonic,
+        ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
+            $inner(self).change_members(request, deadline)
+        }
+
+        fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {
+            $inner(self).read_index(deadline)
+        }
+
+        fn committed(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {
+            $inner(self).committed(deadline)
+        }
+
+        fn steps(&self, index: LogIndex) -> Option<Steps> {
+            $inner(self).steps(index)
+        }
+
+        fn replications(&self, index: LogIndex) -> Vec<Replication> {
+            $inner(self).replications(index)
+        }
+
+        fn follow_replication(&self) {
+            $inner(self).follow_replication()
+        }
+
+        fn age(&self) -> Age {
+            $inner(self).age()
+        }
+
+        fn may_serve(&self, is_caught_up: bool) -> bool {
+            $inner(self).may_serve(is_caught_up)
+        }
+
+        fn config(&self) -> Option<&RaftConfig> {
+            $inner(self).config()
+        }
+    };
+}
+
+/// A released consensus as a current one.
+pub(super) struct AsLatest(pub Arc<dyn Consensus>);
+
+fn released(adapter: &AsLatest) -> &dyn Consensus {
+    &*adapter.0
+}
+
+impl latest::Consensus for AsLatest {
+    delegate_consensus!(released, model::latest::Command, model::latest::Applied);
+}
+
+fn current(raft: &RaftHandle) -> &dyn latest::Consensus {
+    raft
+}
+
+impl Consensus for RaftHandle {
+    delegate_consensus!(current, Command, Applied);
+}
