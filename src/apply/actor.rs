@@ -5,9 +5,9 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cuts::Cuts;
-use super::fork::{self, Feeder};
+use super::fork::Feeder;
 use super::install::{self, RowSource};
-use super::latest::{ApplyEntry, Fork};
+use super::latest::ApplyEntry;
 use super::machine::{Committed, Failed, Loaded, Machine};
 use super::open::{self, OpenStore, StoreSet, Unusable};
 use super::pointer::Pointer;
@@ -210,17 +210,9 @@ impl ApplyHandle {
         published.listener = Some(Box::new(listener));
     }
 
-    /// Begins to derive the group of a split from this one, and ends an earlier fork. `None` if that is not possible
-    /// now.
-    /// `wrap` makes an item of the feed from each batch.
-    pub(crate) async fn start_fork<T: Send + 'static>(
-        &self,
-        group: GroupId,
-        wrap: fn(Vec<ApplyEntry>) -> T,
-    ) -> Option<Fork<T>> {
-        let (feeder, feed) = fork::feed(wrap);
-        let base = self.ask(|reply| Msg::Fork { group, feeder, reply }).await.ok()??;
-        Some(Fork { base, feed })
+    /// See `Fork::start`.
+    pub(super) async fn fork_base(&self, group: GroupId, feeder: Feeder) -> Option<ForkBase> {
+        self.ask(|reply| Msg::Fork { group, feeder, reply }).await.ok()?
     }
 
     /// Closes the store and ends the actor. Returns when the store is no longer in use.

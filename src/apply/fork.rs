@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 
 use super::checked::CheckedView;
 use super::latest::ApplyEntry;
-use super::row_hash;
+use super::{ApplyHandle, row_hash};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
@@ -36,9 +36,14 @@ pub struct Fork<T> {
 /// Passes a batch to [`Fork::feed`]. Returns false if that is full or closed.
 pub(super) type Feeder = Box<dyn Fn(Vec<ApplyEntry>) -> bool + Send + Sync>;
 
-pub(super) fn feed<T: Send + 'static>(wrap: fn(Vec<ApplyEntry>) -> T) -> (Feeder, mpsc::Receiver<T>) {
-    let (sender, receiver) = mpsc::channel(FEED_BATCHES_MAX.get());
-    (Box::new(move |batch| sender.try_send(wrap(batch)).is_ok()), receiver)
+impl<T: Send + 'static> Fork<T> {
+    /// Begins to derive the group of a split from group 0, and ends an earlier fork. `None` if that is not possible now.
+    /// `wrap` makes an item of the feed from each batch.
+    pub(crate) async fn start(main: &ApplyHandle, group: GroupId, wrap: fn(Vec<ApplyEntry>) -> T) -> Option<Fork<T>> {
+        let (sender, feed) = mpsc::channel(FEED_BATCHES_MAX.get());
+        let feeder = Box::new(move |batch| sender.try_send(wrap(batch)).is_ok());
+        Some(Fork { base: main.fork_base(group, feeder).await?, feed })
+    }
 }
 
 /// What the first snapshot of a new group is made from.

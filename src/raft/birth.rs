@@ -39,7 +39,7 @@ pub async fn derive_replica<R: AsyncRuntime>(
     prepared: impl Fn(bool) + Send + Sync,
 ) -> io::Result<LogId> {
     let GroupStorage { wal, apply, snapshots } = storage;
-    let fork = main.start_fork(apply.group(), |batch| batch).await;
+    let fork = Fork::start(main, apply.group(), |batch| batch).await;
     let Fork { base, feed } = fork.ok_or_else(|| io::Error::other("the rows of group 0 cannot be copied now"))?;
     let (last, store, damage) = (base.last, base.store.clone(), base.damage.clone());
     wal.purge(last).await?;

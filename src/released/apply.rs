@@ -40,7 +40,7 @@ impl ApplyHandle {
     }
 
     pub async fn fork(&self, group: GroupId) -> Option<Fork> {
-        let latest::Fork { base, feed } = self.start_fork(group, Vec::convert).await?;
+        let latest::Fork { base, feed } = latest::Fork::start(self, group, Vec::convert).await?;
         Some(Fork { base, feed })
     }
 }

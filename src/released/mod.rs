@@ -20,6 +20,8 @@ pub(crate) mod model;
 pub(crate) mod raft;
 #[cfg(feature = "node")]
 mod schema;
+#[cfg(all(test, feature = "node"))]
+mod tests;
 #[cfg(feature = "node")]
 pub(crate) mod watch;
 pub(crate) mod wire;

@@ -55,10 +55,12 @@ pub fn paths(source: &Source) -> Vec<(usize, String)> {
     for (at, line) in source.lines.iter().enumerate() {
         for root in ["crate::", "super::"] {
             for rest in after_each(&line.code, root) {
-                let is_continued = line.code[..line.code.len() - rest.len() - root.len()].ends_with("::");
+                let before = &line.code[..line.code.len() - rest.len() - root.len()];
+                let is_continued = before.ends_with("::");
+                let is_visibility = before.ends_with("pub(in ");
                 let path = rest.split(|c| !is_word(c) && c != ':').next().unwrap_or_default();
                 let is_group = rest[path.len()..].starts_with('{');
-                if !is_continued && !is_group {
+                if !is_continued && !is_group && !is_visibility {
                     written.push((at, format!("{root}{path}")));
                 }
             }

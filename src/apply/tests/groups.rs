@@ -80,7 +80,7 @@ async fn a_new_group_inherits_nothing_from_late_commands_of_an_earlier_leader() 
     let host = fake::host();
     let apply = applied(&host, "bootstrap; a=1; a=2", 1).await;
     next(&apply, prepare()).await;
-    let mut feed = apply.start_fork(NEW, |batch| batch).await.unwrap().feed;
+    let mut feed = latest::Fork::start(&apply, NEW, |batch| batch).await.unwrap().feed;
     for late in [
         GroupOp::Sweep.into(),
         Op::Trim { floor: apply.view().applied().unwrap() },
@@ -140,7 +140,7 @@ async fn the_stored_bytes_of_a_split_stay_as_they_are() {
     let host = fake::host();
     let apply = applied(&host, "bootstrap", 1).await;
     next(&apply, prepare()).await;
-    let mut feed = apply.start_fork(NEW, |batch| batch).await.unwrap().feed;
+    let mut feed = latest::Fork::start(&apply, NEW, |batch| batch).await.unwrap().feed;
     let mut inherited = String::new();
     for op in [set("a", "1"), switch().into()] {
         next(&apply, op).await;

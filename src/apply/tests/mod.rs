@@ -14,6 +14,7 @@ mod views;
 
 use bytes::Bytes;
 
+use super::latest::{ApplyEntry, ApplyPayload};
 use super::*;
 use crate::base::{GroupId, LogId, RequestId, WallTime};
 use crate::host::fake::{self, FakeHost};

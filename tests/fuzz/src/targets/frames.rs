@@ -4,8 +4,7 @@ use bytes::Bytes;
 use confman::base::limits::HELLO_BYTES_MAX;
 use confman::base::{GroupId, LogId, NodeId, StorageId};
 use confman::config::Secret;
-use confman::model::latest::Op;
-use confman::model::{Key, Namespace};
+use confman::model::{Key, Namespace, Op};
 use confman::peer::{
     Acceptor, Addresses, Claims, Credentials, FRAME_FORMAT, Frame, FrameKind, FrameRole, Identity, Initiator, Lane,
     PeerClaim, PeerGuard, Refusal, Remote, Step, VERSIONS,

@@ -9,8 +9,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::api::latest::Consensus;
-use confman::api::{ApiHandle, Backend, Identity, Peers, State};
+use confman::api::{ApiHandle, Backend, Consensus, Identity, Peers, State};
 use confman::apply::ApplyStatus;
 use confman::audit::AuditHandle;
 use confman::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, StorageId, WallTime};
@@ -22,9 +21,9 @@ use confman::host::{
 use confman::http::HttpState;
 use confman::keys::meta::Summary;
 use confman::keys::{ApiKeys, Space, StateView, config, namespaces, space_of, terms};
-use confman::model::latest::{Applied, Command, Content, Entry, KeyState, Op, Outcome};
 use confman::model::{
-    CursorKey, Key, Namespace, NamespaceRecord, NamespaceState, OpResult, QuotaState, Usage, ValueType,
+    Applied, Command, Content, CursorKey, Entry, Key, KeyState, Namespace, NamespaceRecord, NamespaceState, Op,
+    OpResult, Outcome, QuotaState, Usage, ValueType,
 };
 use confman::peer::{FrameKind, PeerError, PeerTarget};
 use confman::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError};
@@ -405,7 +404,7 @@ impl StoreView for Layers {
             Some(Space::Config) => {
                 let (namespace, key) = config::decode_key(GroupId::MAIN, row_key).expect("a key of ours");
                 self.0.name(&namespace, Some(&key));
-                Some(config::encode_state(&KeyState::Live(entry(namespace, key))))
+                Some(config::encode(&KeyState::Live(entry(namespace, key))))
             }
             Some(Space::Namespaces) => {
                 let namespace = namespaces::decode_key(GroupId::MAIN, row_key).expect("a key of ours");
@@ -431,7 +430,7 @@ impl StoreView for Layers {
                 let row = |key| {
                     let key = Key::parse(key).expect("a key");
                     let row_key = config::key(GroupId::MAIN, &namespace, &key);
-                    (row_key, config::encode_state(&KeyState::Live(entry(namespace.clone(), key))))
+                    (row_key, config::encode(&KeyState::Live(entry(namespace.clone(), key))))
                 };
                 vec![row("k"), row("l")]
             }

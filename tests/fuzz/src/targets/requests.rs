@@ -5,8 +5,7 @@ use axum::http::{HeaderMap, Method, Request, StatusCode, Uri, header};
 use bytes::Bytes;
 use confman::base::RequestId;
 use confman::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
-use confman::model::latest::{Content, Op, TxnOp};
-use confman::model::{self, Key, Namespace};
+use confman::model::{self, Content, Key, Namespace, Op, TxnOp};
 use confman::wire::ValueType;
 use http_body_util::BodyExt;
 use tower::ServiceExt;
@@ -235,7 +234,7 @@ fn is_within_the_limits(op: &Op) {
         Op::Resource(_) => {}
         Op::Settings(settings) => assert!(settings.parents.iter().flatten().count() <= model::PARENTS_MAX),
         Op::Review(review) => {
-            if let model::latest::Step::Create(draft) | model::latest::Step::Edit(draft) = &review.step {
+            if let model::Step::Create(draft) | model::Step::Edit(draft) = &review.step {
                 is_within_the_limits(&Op::Txn(draft.txn.clone()));
             }
         }

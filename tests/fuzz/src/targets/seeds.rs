@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 use confman::base::{GroupId, LogId, RequestId};
-use confman::model::latest::{Content, Op, Txn, TxnOp, Write};
-use confman::model::{Key, Namespace, ValueType};
+use confman::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType, Write};
 use confman::peer::{Frame, FrameKind, FrameRole};
 
 use super::input::Input;
