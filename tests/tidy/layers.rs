@@ -19,7 +19,8 @@ pub fn check(sources: &[Source]) -> Vec<Finding> {
         };
         for (at, path) in paths(source) {
             let mut parts = path.split("::");
-            if parts.next() != Some("api") {
+            let is_visibility = path == "api" && source.lines[at].code.contains("pub(in crate::api)");
+            if parts.next() != Some("api") || is_visibility {
                 continue;
             }
             let name = parts.find(|part| *part != "latest").unwrap_or_default();

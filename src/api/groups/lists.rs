@@ -108,7 +108,7 @@ impl Lists {
         Ok((revisions, namespaces, next_cursor))
     }
 
-    /// Like [`ApiHandle::quotas`]. Quotas have no history, so each group shows its current ones.
+    /// The quotas that `grants` allow to read. Quotas have no history, so each group shows its current ones.
     pub async fn quotas(
         &self,
         grants: Arc<Grants>,

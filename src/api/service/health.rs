@@ -38,10 +38,8 @@ impl Services {
                 self.groups.split_or_stall().notify_waiters();
             }
             known = stalled;
-            let slow = self
-                .groups
-                .main()
-                .slow_link(&[(self.groups.main().identity().node, self.groups.main().health())].into());
+            let main = self.main();
+            let slow = main.slow_link(&[(main.identity().node, main.health())].into());
             if let (false, Some(warning)) = (std::mem::replace(&mut was_slow, slow.is_some()), slow) {
                 tracing::warn!("{}", warning.detail);
             }
