@@ -10,6 +10,7 @@ use proptest::test_runner::Config as ProptestConfig;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
+use super::latest::{Hub, Revision, Since, Source, Watcher};
 use super::*;
 use crate::base::{Monotonic, WallTime};
 use crate::host::fake::{self, FakeHost};

@@ -14,7 +14,7 @@ mod views;
 
 use bytes::Bytes;
 
-use super::latest::{ApplyEntry, ApplyPayload};
+use super::latest::{ApplyEntry, ApplyPayload, model_view};
 use super::*;
 use crate::base::{GroupId, LogId, RequestId, WallTime};
 use crate::host::fake::{self, FakeHost};
