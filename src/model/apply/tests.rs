@@ -5,6 +5,7 @@ mod conditions;
 mod log;
 mod once;
 mod quotas;
+mod reviews;
 mod txn;
 
 use std::collections::BTreeMap;
@@ -41,6 +42,9 @@ struct State {
     api_keys: BTreeMap<ApiKeyName, ApiKeyState>,
     quotas: BTreeMap<Namespace, QuotaState>,
     registry: Arc<Registry>,
+    /// The resources by their kind and name.
+    resources: BTreeMap<(u8, String), Record>,
+    restored: Option<LogIndex>,
 }
 
 impl View for State {
@@ -72,6 +76,16 @@ impl View for State {
             }
         }
         Ok(used)
+    }
+    fn resource(&self, kind: u8, name: &str) -> Result<Option<Record>, Infallible> {
+        Ok(self.resources.get(&(kind, name.to_owned())).cloned())
+    }
+    fn resources_named(&self, kind: u8, prefix: &str, limit: usize) -> Result<Vec<Record>, Infallible> {
+        let is_wanted = |record: &&Record| record.id.kind == kind && record.id.name.starts_with(prefix);
+        Ok(self.resources.values().filter(is_wanted).take(limit).cloned().collect())
+    }
+    fn restored(&self) -> Option<LogIndex> {
+        self.restored
     }
     fn group(&self) -> GroupId {
         GroupId::MAIN
@@ -141,7 +155,10 @@ impl State {
                 Change::Quota(quota) => drop(self.quotas.insert(quota.prefix.clone(), quota)),
                 Change::Registry(registry) => self.registry = registry.clone(),
                 Change::Sweep => {}
-                Change::Resource(_) | Change::DeleteResource(_) => unreachable!("these stories have no resources"),
+                Change::Resource(record) => {
+                    drop(self.resources.insert((record.id.kind, record.id.name.clone()), record))
+                }
+                Change::DeleteResource(id) => drop(self.resources.remove(&(id.kind, id.name))),
                 Change::DeleteQuota(prefix) => drop(self.quotas.remove(&prefix)),
                 Change::Forget(place) => {
                     self.receipts.remove(&(place.principal, place.key));

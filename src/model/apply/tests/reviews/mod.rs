@@ -1,0 +1,8 @@
+//! The transitions of change requests and their rollouts. `script` describes the language of these tests.
+
+mod approvals;
+mod drafts;
+mod rollouts;
+mod script;
+mod table;
+mod timers;
