@@ -173,7 +173,7 @@ impl Machine {
         Ok(Committed { applied, membership })
     }
 
-    /// See [`ApplyHandle::fork`](super::ApplyHandle::fork).
+    /// See `Fork::start`.
     pub fn fork(&mut self, group: GroupId, feed: Feeder) -> Option<ForkBase> {
         let state = self.state();
         let base = ForkBase::new(group, &state, state.membership().ok()??)?;

@@ -86,7 +86,7 @@ pub(super) mod tests {
     use super::*;
     use crate::base::{LogId, RequestId, WallTime};
     use crate::model::latest::Content;
-    use crate::model::{Action, Digest, Key, Namespace, ValueType};
+    use crate::model::{Action, Key, Namespace, ValueType};
 
     /// A valid chain, with two events in every third revision.
     pub fn chain(length: u64) -> Vec<AuditEvent> {

@@ -79,7 +79,7 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// Encodes a value at the end of `bytes`.
 pub(super) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
-    bytes.extend(postcard::to_stdvec(value).expect("plain data into memory always encodes"));
+    *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("plain data into memory always encodes");
 }
 
 /// Decodes a value from the start of `bytes`, and leaves the rest there.

@@ -10,12 +10,14 @@ use proptest::test_runner::Config as ProptestConfig;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
-use super::latest::{Hub, Revision, Since, Source, Watcher};
+use super::latest::{Hub, Since, Source, Watcher};
 use super::*;
+use crate::base::LogIndex;
 use crate::base::{Monotonic, WallTime};
+use crate::host::BoxFuture;
 use crate::host::fake::{self, FakeHost};
 use crate::host::{Rng, StoreError};
-use crate::keys::latest::Changed;
+use crate::keys::latest::{Changed, ChangedPage, KeyChange};
 use crate::model::Tombstone;
 use crate::model::latest::KeyState;
 

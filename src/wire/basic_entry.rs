@@ -65,8 +65,6 @@ impl From<latest::NewValue> for NewValue {
     }
 }
 
-/// Does not check whether the value parses as its type.
-
 /// The basic members of an entry. [`latest::Entry`] has all of them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "latest::Entry", into = "latest::Entry")]

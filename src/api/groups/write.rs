@@ -93,6 +93,7 @@ impl Writes {
             write.credential = Some(Box::new(Credential::Token(key.grants.clone())));
             if let Op::Review(review) = &write.op
                 && matches!(review.step, Step::Approve(_))
+                && review.qualifier.is_none()
                 && self.groups.main().level() >= Level::TEAMS
             {
                 let qualifier = Some(Qualifier::Key(ApprovingKey::of(&key)));

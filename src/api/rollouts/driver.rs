@@ -154,7 +154,7 @@ impl<L: Leader> Driver<'_, L> {
     /// After an error, the next round decides again.
     async fn propose(&self, rollout: &RolloutView, step: RolloutStep) -> Option<Denial> {
         let op = Op::Rollout { home: rollout.home.clone(), id: rollout.id.clone(), step };
-        match self.leader.propose(op.into()).await.map(|applied| applied.outcome) {
+        match self.leader.propose(op).await.map(|applied| applied.outcome) {
             Ok(Outcome::Denied(denial)) => return Some(*denial),
             Ok(Outcome::Reviewed { change, .. }) if change.change.state == ChangeState::Draft => {
                 tracing::warn!(change = rollout.id, "{}", change.change.notice.unwrap_or_default());

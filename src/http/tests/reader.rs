@@ -33,6 +33,10 @@ fn seeded(rest: Rest) -> Rest {
     assert_eq!(rest.put("/api/v1/namespaces/b", r#"{"parents":["a"]}"#).status, 201);
     for (name, failures) in [("a", 1), ("b", 2)] {
         let hook = Hook {
+            is_effective: None,
+            sealed_url: None,
+            secrets: Vec::new(),
+            overlap_until: None,
             url: HookUrl("https://receiver.invalid/".to_owned()),
             filter: EventFilter { namespace: Some(namespace(name)), actions: Default::default() },
             format: HookFormat::Slack,

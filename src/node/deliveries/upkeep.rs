@@ -35,7 +35,7 @@ pub(super) async fn run(duties: Duties) {
             if !Hook::is_paused(&record, services.hooks.restored())
                 && let Some(op) = services.hook_credentials.sealing(&record).await
             {
-                drop(duties.write(api, op.into()).await);
+                drop(duties.write(api, op).await);
             }
         }
     }

@@ -34,9 +34,9 @@ pub struct ApiHandle {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NamespacesAnswer {
     pub namespaces: Vec<NamespaceState>,
-    /// See [`ListAnswer`](crate::api::ListAnswer).
+    /// See [`ListAnswer`].
     pub revision: Option<LogId>,
-    /// See [`ListAnswer`](crate::api::ListAnswer).
+    /// See [`ListAnswer`].
     pub changed: Option<LogId>,
     /// Present if there are more namespaces.
     pub next_cursor: Option<String>,
@@ -323,7 +323,7 @@ impl ApiHandle {
         self.replica().quotas(grants).await.map_err(Convert::convert)
     }
 
-    /// An eventual read of [`Groups::namespaces`](crate::api::Groups::namespaces), converted by `shape`.
+    /// An eventual read of [`Groups::namespaces`], converted by `shape`.
     pub async fn namespaces<T: Send + 'static>(
         &self,
         prefix: &str,
