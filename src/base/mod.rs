@@ -5,6 +5,8 @@ mod json;
 mod level;
 pub mod limits;
 mod packed;
+#[cfg(test)]
+pub(crate) mod pins;
 mod session;
 mod sha256;
 mod text;

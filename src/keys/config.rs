@@ -20,7 +20,7 @@ const FORMAT: u8 = 1;
 
 /// A [`KeyState`] without its names.
 #[derive(Serialize, Deserialize)]
-enum Record<'a> {
+pub(super) enum Record<'a> {
     #[serde(borrow)]
     Live(LiveRecord<'a>),
     Deleted {
@@ -31,7 +31,7 @@ enum Record<'a> {
 }
 
 #[derive(Serialize, Deserialize)]
-struct LiveRecord<'a> {
+pub(super) struct LiveRecord<'a> {
     revision: LogId,
     version: u64,
     created_at: WallTime,

@@ -50,6 +50,8 @@ pub mod namespace_changes;
 pub mod namespace_history;
 pub mod namespaces;
 mod past;
+#[cfg(test)]
+mod pinned;
 pub mod quotas;
 mod record;
 pub mod resources;

@@ -372,3 +372,37 @@ mod tests {
         assert_eq!(zero_sectors_within(&[0; 3], 1), 0);
     }
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("log", |pins| {
+            // A sample has the kind in one byte, and the body.
+            for name in ["Append", "Truncate", "Vote", "Purge", "Committed", "Checkpoint"] {
+                pins.check_codec(name, &mut |bytes, observed| {
+                    let body = Bytes::from_static(&bytes[1..]);
+                    let record = Record::decode(bytes[0], body).ok_or("invalid record")?;
+                    let mut stored = BytesMut::new();
+                    record
+                        .encode(&mut stored, &Place { salt: salt(GroupId(1), 2), position: 500, link: 3, synced: 400 });
+                    observed.value(&record);
+                    observed.fact("stored as", &hex::encode(stored));
+                    // A new variant needs a sample, and a place in both lists.
+                    let (Record::Append { .. }
+                    | Record::Truncate(_)
+                    | Record::Vote(_)
+                    | Record::Purge(_)
+                    | Record::Committed(_)
+                    | Record::Checkpoint { .. }) = record;
+                    let mut encoded = BytesMut::from(&[record.kind()][..]);
+                    record.put_body(&mut encoded);
+                    Ok(encoded.to_vec())
+                });
+            }
+        });
+    }
+}

@@ -28,6 +28,8 @@ mod new_checks;
 mod once;
 mod op;
 mod outcome;
+#[cfg(test)]
+mod pinned;
 mod policy;
 mod quota;
 pub(crate) mod references;

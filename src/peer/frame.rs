@@ -295,3 +295,26 @@ mod tests {
         assert!(FrameKind::ALL.into_iter().all(|kind| FrameKind::from_wire(kind as u8) == Some(kind)));
     }
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("frames", |pins| {
+            let kinds = FrameKind::ALL.map(|kind| format!("{kind:?}"));
+            let roles = FrameRole::ALL.map(|role| format!("{role:?}"));
+            for name in kinds.iter().chain(&roles) {
+                pins.check_codec(name, &mut |bytes, observed| {
+                    let mut heard = WallTime(0);
+                    let frame =
+                        Frame::decode_with(bytes.into(), |time| heard = time).map_err(|error| error.to_string())?;
+                    observed.value(&(&frame, heard));
+                    Ok(frame.encode_at(heard).to_vec())
+                });
+            }
+        });
+    }
+}

@@ -554,3 +554,31 @@ impl Acceptor {
 
 #[cfg(test)]
 mod tests;
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("handshake", |pins| {
+            pins.check_with("Message", &mut |message: Message<'static>, observed| {
+                observed.fact("frame", &hex::encode(encode(&message)));
+            });
+            pins.check_with("Claims", &mut |(members_at, addresses), observed| {
+                observed.fact("sent as", &hex::encode(postcard::to_stdvec(&Claims { members_at, addresses }).unwrap()));
+            });
+            for byte in 0..=u8::MAX {
+                let code = RefusalCode::from_wire(byte);
+                if code as u8 == byte {
+                    pins.check_codec(&format!("RefusalCode.{code:?}"), &mut |_, _| Ok(vec![byte]));
+                }
+                if let Some(lane) = Lane::from_wire(byte) {
+                    pins.check_codec(&format!("Lane.{lane:?}"), &mut |_, _| Ok(vec![byte]));
+                }
+            }
+            pins.check::<RefusalExtension>("RefusalExtension");
+        });
+    }
+}

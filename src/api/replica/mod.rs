@@ -16,6 +16,8 @@ pub(super) mod backend;
 pub(super) mod backup;
 pub(super) mod cluster;
 mod metrics;
+#[cfg(test)]
+mod pinned;
 pub(super) mod prepare;
 pub(super) mod read;
 pub(super) mod siblings;

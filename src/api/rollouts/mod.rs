@@ -55,6 +55,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock};
 
 pub(crate) use self::cluster::Rollouts;
+#[cfg(test)]
+pub(super) use self::collected::NodeReports;
 pub(super) use self::delivery::PollError;
 pub(crate) use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};

@@ -181,3 +181,76 @@ impl Loopback for Services {
         Box::pin(async move { self.handle(group, body).await })
     }
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::api::groups::relay::Relays;
+    use crate::api::latest::ReadError;
+    use crate::api::rollouts::NodeReports;
+    use crate::api::service::hooks::Hooks;
+    use crate::api::service::search::Search;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn requests_to_nodes() {
+        Pins::verify("node-requests", |pins| {
+            pins.check::<GroupRequest>("Request");
+            pins.check::<<Ask<Box<Question>> as NodeRpc>::Response>("Response.Ask");
+            pins.check::<<NextPiece as NodeRpc>::Response>("Response.More");
+            pins.check::<<KeepStream as NodeRpc>::Response>("Response.Keep");
+            pins.check::<<DiscardStream as NodeRpc>::Response>("Response.Discard");
+            pins.check::<<GetReadied as NodeRpc>::Response>("Response.Readied");
+            pins.check::<<GetState as NodeRpc>::Response>("Response.State");
+            pins.check::<<ListMasterKeys as NodeRpc>::Response>("Response.MasterKeys");
+            pins.check::<<ReportQuery as NodeRpc>::Response>("Response.Reports");
+            pins.check::<NodeReports>("Reports");
+            pins.check_value::<ReadError>("ReadError");
+            for request in pins.variants_of("GroupRequest") {
+                pins.require(&format!("Response.{request}"));
+            }
+        });
+    }
+
+    #[test]
+    fn requests_to_replicas() {
+        Pins::verify("replica-requests", |pins| {
+            pins.check::<Question>("Request");
+            pins.check::<<Head as Rpc>::Response>("Response.Head");
+            pins.check::<<AwaitIndex as Rpc>::Response>("Response.Advanced");
+            pins.check::<<LastChange as Rpc>::Response>("Response.LastChange");
+            pins.check::<<RemoteWrite as Rpc>::Response>("Response.Write");
+            pins.check::<<Relay as Rpc<Relays>>::Response>("Response.Relay");
+            pins.check::<<ChangesAfter as Rpc>::Response>("Response.Changes");
+            pins.check::<<NamespaceQuery as Rpc>::Response>("Response.Namespaces");
+            pins.check::<<QuotaQuery as Rpc>::Response>("Response.Quotas");
+            pins.check::<<AuditQuery as Rpc>::Response>("Response.Audit");
+            pins.check::<<AuditValues as Rpc>::Response>("Response.Values");
+            pins.check::<<VerifyChain as Rpc>::Response>("Response.Verify");
+            pins.check::<<ResourceQuery as Rpc>::Response>("Response.Resources");
+            pins.check::<<CheckEntries as Rpc>::Response>("Response.Violations");
+            pins.check::<<HookLag as Rpc<Hooks>>::Response>("Response.Lag");
+            pins.check::<<EntryQuery as Rpc>::Response>("Response.Entries");
+            pins.check::<<Heirs as Rpc>::Response>("Response.Checks");
+            pins.check::<<LineageQuery as Rpc>::Response>("Response.Lineage");
+            pins.check::<<InheritedQuery as Rpc>::Response>("Response.Inherited");
+            pins.check::<<SearchQuery as Rpc<Search>>::Response>("Response.Search");
+            pins.check::<<BranchQuery as Rpc>::Response>("Response.Branch");
+            pins.check::<<AncestorsEver as Rpc>::Response>("Response.AncestorsEver");
+            pins.check::<<InheritedBy as Rpc>::Response>("Response.InheritedBy");
+            pins.check::<<EffectiveHookLag as Rpc<Hooks>>::Response>("Response.EffectiveLag");
+            pins.check::<<LackingKeys as Rpc>::Response>("Response.Lacking");
+            pins.check::<<Written as Rpc>::Response>("Response.Warnings");
+            pins.check::<<GetPosition as Rpc>::Response>("Response.Position");
+            pins.check::<<GetOffer as Rpc>::Response>("Response.Offer");
+            pins.check::<<GetRollout as Rpc>::Response>("Response.Rollout");
+            pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
+            for request in pins.variants_of("Question") {
+                // The response to a request for a backup is a snapshot file. `tests/released` has those.
+                if !matches!(request, "Backup" | "BackupAt") {
+                    pins.require(&format!("Response.{request}"));
+                }
+            }
+        });
+    }
+}

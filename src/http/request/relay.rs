@@ -145,3 +145,18 @@ fn encode(message: &impl Serialize) -> Bytes {
 fn failed(reason: impl ToString) -> ReadError {
     ReadError::Failed(reason.to_string())
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("relay", |pins| {
+            pins.check::<RelayedRequest>("RelayedRequest");
+            pins.check::<Audience>("Audience");
+            pins.check::<RelayedResponse>("RelayedResponse");
+        });
+    }
+}

@@ -118,3 +118,23 @@ impl Offer {
         Ok(last)
     }
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+    use crate::node::groups::record::ReplicaRecord;
+    use crate::node::served::Served;
+    use crate::secrets::DataKeys;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("node", |pins| {
+            pins.check::<Head>("StateHead");
+            pins.check::<ReplicaRecord>("ReplicaRecord");
+            pins.check::<Served>("Served");
+            pins.check::<LogId>("Erased");
+            pins.check::<DataKeys>("DataKeys");
+        });
+    }
+}

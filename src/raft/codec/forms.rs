@@ -342,3 +342,36 @@ impl<R: AsyncRuntime> Coded for TransferLeaderResponse<Types<R>> {
         }))
     }
 }
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::base::pins::Pins;
+    use crate::peer::Addresses;
+    use crate::raft::probe::ProbeResponse;
+
+    #[test]
+    fn bytes() {
+        Pins::verify("raft", |pins| {
+            pins.check::<VoteForm>("Vote");
+            pins.check::<StoredMembershipForm>("StoredMembership");
+            pins.check::<PayloadForm<Command>>("Payload");
+            pins.check::<AppendRequestForm<Command>>("AppendRequest");
+            pins.check::<AppendResponseForm>("AppendResponse");
+            pins.check::<VoteRequestForm>("VoteRequest");
+            pins.check::<VoteResponseForm>("VoteResponse");
+            pins.check::<TransferRequestForm>("TransferRequest");
+            pins.check::<SnapshotChunk>("SnapshotChunk");
+            pins.check::<ChunkResponse>("ChunkResponse");
+            pins.check::<ReadIndexRequest>("ReadIndexRequest");
+            pins.check::<ReadIndexResponse>("ReadIndexResponse");
+            pins.check::<Result<(), TransferRefusalForm>>("TransferResponse");
+            pins.check::<(ProbeResponse, BTreeMap<NodeId, Addresses>)>("ProbeResponse");
+            pins.check_codec("LogEntry", &mut |bytes, observed| {
+                let payload = <Payload as Coded>::decode(bytes).map_err(|error| error.to_string())?;
+                observed.fact("level", &PayloadForm::from(&payload).level());
+                Ok(payload.encode().to_vec())
+            });
+        });
+    }
+}

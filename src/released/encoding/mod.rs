@@ -10,6 +10,8 @@ mod refusals;
 pub(crate) mod schema_set;
 
 pub(crate) use change_view::ChangeViewForm;
+#[cfg(test)]
+pub(crate) use operations::ExtraOp;
 
 /// A type with variants that are stored and sent as otherwise unused values of an older variant.
 pub(crate) trait Sentinel: Sized {

@@ -78,7 +78,7 @@ impl ExtraOp {
         })
     }
 
-    fn into_op(self) -> Op {
+    pub(crate) fn into_op(self) -> Op {
         match self {
             ExtraOp::Erase(namespace, key) => Op::Erase { namespace, key },
             ExtraOp::EraseCopies(namespace, key) => Op::EraseCopies { namespace, key },

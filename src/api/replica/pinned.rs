@@ -1,0 +1,60 @@
+//! The pinned bytes of forwarded writes, status reports and cursors.
+
+use super::cluster::NodeReport;
+use super::cluster::health::Health;
+use super::cluster::upgrade::Reads;
+use super::read::cursor::{Cursor, Query};
+use super::read::past::Moment;
+use super::write::forward::{self, ForwardReply, ForwardRequest};
+use crate::base::TraceContext;
+use crate::base::pins::Pins;
+use crate::config::Unencrypted;
+use crate::model::{Key, LabelFilter, Namespace, ValueType};
+
+#[test]
+fn forwarded_writes_and_status() {
+    Pins::verify("forwarded", |pins| {
+        pins.check::<ForwardRequest>("Request");
+        pins.check::<TraceContext>("Trace");
+        pins.check::<ForwardReply>("Reply");
+        pins.check_with("Envelope", &mut |body: u64, observed| {
+            observed.fact("sent as", &hex::encode(forward::encode(&body)));
+        });
+        pins.check::<(NodeReport, Reads, Unencrypted, Health)>("Status");
+    });
+}
+
+#[test]
+fn cursors() {
+    Pins::verify("cursors", |pins| {
+        pins.check::<Cursor>("Cursor");
+        // A query is never decoded. The signature of a cursor covers its bytes.
+        pins.check_with("Query", &mut |(namespace, key, from): (Namespace, Key, Moment), observed| {
+            let namespace = &namespace;
+            let at = Some(from);
+            let value_type = Some(ValueType::Json);
+            let labels = &[LabelFilter::parse("tier:web")];
+            for query in [
+                Query::Entries { namespace, prefix: "db.", value_type, fields: "key", at, labels: &[] },
+                Query::Entries { namespace, prefix: "db.", value_type, fields: "key", at, labels },
+                Query::Audit { namespace: Some(namespace) },
+                Query::Namespaces { prefix: "app" },
+                Query::History { namespace, key: &key },
+                Query::Diff { namespace, from, to: None },
+                Query::Comparison([(namespace, at), (namespace, None)]),
+                Query::Search("text"),
+            ] {
+                let name = match query {
+                    Query::Entries { .. } => "entries",
+                    Query::Audit { .. } => "audit",
+                    Query::Namespaces { .. } => "namespaces",
+                    Query::History { .. } => "history",
+                    Query::Diff { .. } => "diff",
+                    Query::Comparison(_) => "comparison",
+                    Query::Search(_) => "search",
+                };
+                observed.fact(name, &hex::encode(query.encode()));
+            }
+        });
+    });
+}
