@@ -12,7 +12,7 @@ use crate::groups::{run, run_with};
 use crate::support::{ADMIN, Cluster, confman, printed};
 
 pub(super) fn its_commands_and_flags_are_all_there(release: &Release) {
-    for (command, flags) in members(&release.json("cli.json")) {
+    for (command, flags) in members(&release.record().json("cli.json")) {
         let arguments: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
         let help = printed(&confman(&arguments), 0);
         // Rows like `-o, --output <FORMAT>  Output format`.
@@ -109,6 +109,28 @@ const COMMANDS_OF_LEVEL_3: &[(&str, &str)] = &[
     ("hook delete quiet", "quiet"),
 ];
 
+/// Commands of the releases with format level 4.
+const COMMANDS_OF_LEVEL_4: &[(&str, &str)] = &[
+    ("set wide größe 7", "version 1"),
+    ("set wide url db://${größe}", "version 1"),
+    ("get wide url --resolve", "db://7"),
+    ("set wide leaked mistake", "version 1"),
+    ("set wide leaked --secret --file password.txt", "version 2"),
+    ("erase wide leaked --yes", "erased"),
+    ("history wide leaked", "erased"),
+    ("policy set wide --require url --rollout 10%:5m", "wide"),
+    ("policy update wide --check-formats", "wide"),
+    ("policy show wide", "10%"),
+    ("set wide url staged --propose third --rollout 50%:1m", "change"),
+    ("change edit CHANGE --keep --reason kept", "change"),
+    ("change show CHANGE", "50%"),
+    ("change publish CHANGE --no-rollout", "published"),
+    ("instances wide", ""),
+    ("audit heir --effective", "imported"),
+    ("hook set heirs NODE/health --namespace never --effective", "whsec_"),
+    ("hook rotate heirs", "whsec_"),
+];
+
 pub(super) fn its_commands_work(release: &Release) {
     let (old, cluster, folder) = (release.binary(), release.prepare(3, "").run_all(), release.scratch.path());
     let first = cluster.set("app", "url", "one").header("x-confman-version").to_owned();
@@ -128,7 +150,7 @@ pub(super) fn its_commands_work(release: &Release) {
         command.env("CONFMAN_ADDRESS", cluster.url(leader)).env("CONFMAN_KEY", ADMIN);
         command.output().expect("the program starts")
     };
-    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3];
+    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3, COMMANDS_OF_LEVEL_4];
     for (words, expected) in by_level[..usize::from(release.level.0)].concat() {
         let shown = printed(&output(words), 0);
         assert!(shown.contains(expected), "{words}: {shown}");

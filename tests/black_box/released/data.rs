@@ -1,11 +1,9 @@
 //! What a release stored opens, whole: its data directories and its backups.
 
-use std::process::Command;
-
 use confman::base::Level;
 use serde_json::{Value, json};
 
-use super::{Release, items, members, read_json, serve, serve_command};
+use super::{Record, Release, items, members, read_json, serve, serve_command};
 use crate::environments::give_keys;
 use crate::groups::run;
 use crate::support::{
@@ -13,17 +11,25 @@ use crate::support::{
     with_long_request_timeouts,
 };
 
+/// The records grow old, and their history must not expire.
+const LONG_HISTORY: &str = "[history]\nretention = \"3650d\"\n";
+
 pub(super) fn its_data_opens(release: &Release) {
-    let cluster = unpack(release).run_all();
-    let shown = release.json("shown.json");
+    release.records().iter().for_each(open);
+}
+
+fn open(record: &Record) {
+    eprintln!("opening {}", record.folder.display());
+    let cluster = unpack(record).run_all();
+    let shown = record.json("shown.json");
     let (bearer, body) = (format!("Bearer {ADMIN}"), json!({ "value": "one" }).to_string());
-    for id in [1, 2, 3] {
+    for id in 1..=record.nodes {
         let url = format!("{}/api/v1/config/payments/last", cluster.url(id));
         let headers = [("Authorization", bearer.as_str()), ("Idempotency-Key", "kept")];
         let retry = cluster.http.send("PUT", &url, &headers, Some(&body)).expect("an answer");
         assert_eq!(retry.expect(201).json(), shown["retry"], "node {id}");
     }
-    for id in [1, 2, 3] {
+    for id in 1..=record.nodes {
         check_shown(&cluster, id, &shown);
     }
     publish_drafts(&cluster, &shown);
@@ -31,25 +37,25 @@ pub(super) fn its_data_opens(release: &Release) {
 
 /// The cluster of the release, with its data and its configuration files. They contain the addresses and keys of this
 /// test. The nodes are not started.
-fn unpack(release: &Release) -> Cluster {
-    let mut cluster = Cluster::prepare(3, "");
+fn unpack(record: &Record) -> Cluster {
+    let mut cluster = Cluster::prepare(record.nodes, "");
     let folder = cluster.node(1).config.ancestors().nth(2).expect("the folder of all nodes").to_owned();
-    let mut tar = Command::new("tar");
-    tar.arg("-xJf").arg(release.folder.join("data.tar.xz")).arg("--strip-components=1").arg("-C").arg(&folder);
-    assert!(tar.status().expect("tar runs").success(), "the data cannot be unpacked");
+    record.unpack_data(&folder);
     let dev = read_json(&folder.join("dev.json"));
     let mut replacements = vec![
         (dev["adminKey"].as_str().expect("a key").to_owned(), ADMIN.to_owned()),
         (dev["readerKey"].as_str().expect("a key").to_owned(), READER.to_owned()),
+        // The receivers of the recorded hooks do not belong to this test.
+        ("127.0.0.0/8".to_owned(), "hooks.invalid".to_owned()),
     ];
-    for id in 1..=3 {
+    for id in 1..=record.nodes {
         replacements.push((format!("127.0.0.1:{}", 24_009 + id), cluster.url(id).replace("http://", "")));
         replacements.push((format!("127.0.0.1:{}", 24_109 + id), cluster.peer(id)));
     }
     for node in &cluster.nodes {
         node.edit(|text| {
             let text = replacements.iter().fold(text, |text, (from, to)| text.replace(from, to));
-            with_long_election_timeouts(&with_long_request_timeouts(&text))
+            with_long_election_timeouts(&with_long_request_timeouts(&format!("{text}\n{LONG_HISTORY}")))
         });
     }
     cluster
@@ -62,7 +68,7 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         cluster.http.get(&format!("{}{path}", cluster.url(id)), Some(ADMIN)).expect("an answer").expect(200).json()
     };
     let get = |path: &str| get_at(&format!("/api/v1{path}"));
-    // One node of the release lags, in each group.
+    // One node of a large record lags, in each group.
     for namespace in items(&shown["namespaces"]) {
         let name = namespace["path"].as_str().expect("a name").replace('/', "%2F");
         let url = format!("{}/api/v1/namespaces/{name}?consistency=linearizable", cluster.url(id));
@@ -71,15 +77,18 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         });
     }
     for (what, then) in shown.as_object().expect("an object") {
-        let escape = |text: String, c: char| text.replace(c, &format!("%{:02X}", c as u8));
-        let escaped = ['/', '[', ']', '+'].into_iter().fold(what.clone(), escape);
+        let escape = |byte: u8| match byte {
+            b'/' | b'[' | b']' | b'+' | b'%' | 0x80.. => format!("%{byte:02X}"),
+            _ => char::from(byte).to_string(),
+        };
+        let escaped = String::from_iter(what.bytes().map(escape));
         let path = match escaped.split(' ').collect::<Vec<_>>()[..] {
             [list @ ("namespaces" | "keys" | "quotas" | "policies" | "changes" | "hooks")] => format!("/{list}"),
             [list @ ("config" | "audit"), namespace] => format!("/{list}/{namespace}"),
             ["effective", namespace] => format!("/config/{namespace}?effective=true"),
             ["consul"] => "/v1/kv/shop/dev/?recurse".to_owned(),
             ["history", namespace, key] => format!("/config/{namespace}/{key}/history"),
-            ["retry" | "verify" | "groups" | "secrets"] => continue,
+            ["retry" | "verify" | "groups" | "secrets" | "resolved"] => continue,
             _ => panic!("nobody knows how {what:?} was read"),
         };
         let now = match what.as_str() {
@@ -98,6 +107,13 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
             }
         }
         assert_eq!(now.len(), then.len(), "{what} on node {id}");
+    }
+    if let Some(resolved) = shown.get("resolved") {
+        assert_eq!(
+            get("/config/wide%2Fprod?effective=true&resolve=true&format=json&nested=true"),
+            *resolved,
+            "node {id}"
+        );
     }
     let mut verified = get("/audit/verify");
     // The log also grows without events, so the revision may differ.
@@ -127,40 +143,56 @@ fn text(value: &Value) -> &str {
     value.as_str().expect("a text")
 }
 
-/// The approvals of the release still count, and the secrets in its drafts can be read after they are published.
+/// The approvals of the release still count, its rollouts go on, and the secrets in its drafts can be read after they
+/// are published.
 fn publish_drafts(cluster: &Cluster, shown: &Value) {
-    for draft in items(&shown["changes"]).filter(|change| change["state"] == "draft") {
-        run(cluster, &format!("change publish {} --digest {}", text(&draft["id"]), text(&draft["digest"])));
+    for draft in items(&shown["changes"]) {
+        let id = text(&draft["id"]);
+        if draft["progress"].is_object() {
+            run(cluster, &format!("change advance {id}"));
+        } else if draft["state"] == "draft" && draft["stale"] != true && draft["publishAt"].is_null() {
+            let option = if draft["rollout"].is_object() { " --no-rollout" } else { "" };
+            run(cluster, &format!("change publish {id} --digest {}{option}", text(&draft["digest"])));
+        } else {
+            continue;
+        }
         for diff in items(&draft["diff"]) {
             let url = entry_url(cluster.url(1), text(&diff["namespace"]), text(&diff["key"]));
             let answer = cluster.http.get(&format!("{url}?consistency=linearizable"), Some(ADMIN));
             let entry = answer.expect("an answer").expect(200).json();
-            assert!(includes(&entry, &diff["proposed"]) && entry["value"] == "v1", "{entry}");
+            let value = diff["proposed"]["value"].as_str().unwrap_or("v1");
+            assert!(includes(&entry, &diff["proposed"]) && entry["value"] == value, "{entry}");
         }
     }
 }
 
 pub(super) fn its_backup_restores(release: &Release) {
-    let mut cluster = release.prepare(1, "");
-    if release.level >= Level::ENVIRONMENTS {
-        let mut tar = Command::new("tar");
-        tar.arg("-xJOf").arg(release.folder.join("data.tar.xz")).arg("data/master.key");
-        give_keys(&mut cluster, 1, &printed(&tar.output().expect("tar runs"), 0));
+    for record in release.records() {
+        eprintln!("restoring {}", record.folder.display());
+        let mut cluster = release.prepare(1, LONG_HISTORY);
+        if release.level >= Level::ENVIRONMENTS {
+            give_keys(&mut cluster, 1, &record.master_key());
+        }
+        let file = release.scratch.path().join("cluster.backup");
+        std::fs::write(&file, record.read("cluster.backup")).expect("a file");
+        let data = cluster.node(1).data.to_str().expect("a plain path");
+        printed(&confman(&["restore", file.to_str().expect("a plain path"), "--data", data]), 0);
+        let cluster = cluster.run_all();
+        let shown = restored(record.json("shown.json"));
+        check_shown(&cluster, 1, &shown);
+        publish_drafts(&cluster, &shown);
     }
-    let (file, data) = (release.folder.join("cluster.backup"), cluster.node(1).data.clone());
-    let (file, data) = (file.to_str().expect("a plain path"), data.to_str().expect("a plain path"));
-    printed(&confman(&["restore", file, "--data", data]), 0);
-    let (cluster, shown) = (cluster.run_all(), release.json("shown.json"));
-    check_shown(&cluster, 1, &restored(shown.clone()));
-    publish_drafts(&cluster, &shown);
 }
 
-/// A restore cancels schedules, and gives all entries new indexes in Consul's API.
+/// A restore cancels schedules and rollouts, and gives all entries new indexes in Consul's API.
 fn restored(mut shown: Value) -> Value {
     let changes = shown.get_mut("changes").and_then(Value::as_array_mut).into_iter().flatten();
     for change in changes.filter(|change| change["state"] == "scheduled") {
         change["state"] = json!("draft");
         change["notice"] = json!("a backup was restored, which cancelled its schedule: publish it again");
+        if let Some(progress) = change.as_object_mut().expect("an object").remove("progress") {
+            change["lastProgress"] = progress;
+        }
     }
     for pair in shown.get_mut("consul").and_then(Value::as_array_mut).into_iter().flatten() {
         pair.as_object_mut().expect("an object").remove("ModifyIndex");

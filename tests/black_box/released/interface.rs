@@ -10,7 +10,7 @@ use crate::support::Cluster;
 pub(super) fn its_rest_interface_is_all_there(release: &Release) {
     let cluster = Cluster::start(1, "");
     let now = cluster.http.get(&format!("{}/openapi.json", cluster.url(1)), None).expect("an answer").expect(200);
-    let breaks = Comparison::of(&release.json("openapi.json"), &now.json());
+    let breaks = Comparison::of(&release.record().json("openapi.json"), &now.json());
     assert!(breaks.is_empty(), "programs written against the release may fail:\n{}", breaks.join("\n"));
 }
 

@@ -1,11 +1,13 @@
 //! The promises of a release: programs written for it keep working, its data can be opened, and its clusters can be
 //! upgraded node by node.
 //!
-//! The released versions are stored beside the repository. These tests are skipped if they are missing.
+//! `tests/released` has a small record of each release. Its program and a large record are stored beside the repository.
+//! Only the tests that run that program are skipped if its folder is missing.
 
 mod commands;
 mod data;
 mod interface;
+mod record;
 mod teams;
 mod upgrade;
 
@@ -17,6 +19,7 @@ use confman::base::Level;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use self::record::Record;
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::node::Node;
 use crate::support::{Cluster, skip};
@@ -28,22 +31,27 @@ macro_rules! releases {
     ($($name:ident: $commit:literal, $version:literal, $level:literal;)*) => {
         const LEVELS: &[(&str, Level)] = &[$(($version, Level($level))),*];
         $(mod $name {
-            releases!(@tests $commit, $version, $level:
+            fn release() -> super::Release {
+                super::Release::new($commit, $version, super::Level($level))
+            }
+            releases!(@tests Some(release()) =>
                 data::its_data_opens,
                 data::its_backup_restores,
+                interface::its_rest_interface_is_all_there,
+                commands::its_commands_and_flags_are_all_there
+            );
+            releases!(@tests release().with_program() =>
                 data::it_reads_new_data_of_its_level_and_refuses_other,
                 upgrade::its_cluster_is_upgraded_node_by_node_under_load,
-                interface::its_rest_interface_is_all_there,
-                commands::its_commands_and_flags_are_all_there,
                 commands::its_commands_work,
                 commands::its_commands_work_on_a_split_cluster
             );
         })*
     };
-    (@tests $commit:literal, $version:literal, $level:literal: $($module:ident::$test:ident),*) => {$(
+    (@tests $release:expr => $($module:ident::$test:ident),*) => {$(
         #[test]
         fn $test() {
-            if let Some(release) = super::Release::find($commit, $version, super::Level($level)) {
+            if let Some(release) = $release {
                 super::$module::$test(&release);
             }
         }
@@ -54,9 +62,12 @@ releases! {
     version_0_1: "17a4461", "0.1.0", 1;
     version_0_2: "97891c7", "0.2.0", 2;
     version_0_3: "4294e64", "0.3.0", 3;
+    version_0_4: "7dcd98b", "0.4.0", 4;
 }
 
 struct Release {
+    commit: &'static str,
+    /// The folder beside the repository. It may be missing.
     folder: PathBuf,
     version: &'static str,
     level: Level,
@@ -65,13 +76,34 @@ struct Release {
 }
 
 impl Release {
-    fn find(commit: &str, version: &'static str, level: Level) -> Option<Release> {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/released").join(commit);
-        if !folder.exists() {
-            skip(&format!("the tests against version {version}: ../shared/released/{commit} is missing"));
-            return None;
+    fn new(commit: &'static str, version: &'static str, level: Level) -> Release {
+        let folder = repository().join("../shared/released").join(commit);
+        Release { commit, folder, version, level, scratch: tempfile::tempdir().expect("a temporary folder") }
+    }
+
+    /// Returns `None`, and records that the test is skipped, if the folder of the program is missing.
+    fn with_program(self) -> Option<Release> {
+        if self.folder.exists() {
+            return Some(self);
         }
-        Some(Release { folder, version, level, scratch: tempfile::tempdir().expect("a temporary folder") })
+        let Release { version, commit, .. } = self;
+        // `scripts/test` allows this skip by its text.
+        skip(&format!("the tests that run the program of version {version}: ../shared/released/{commit} is missing"));
+        None
+    }
+
+    /// The small record, which the repository has.
+    fn record(&self) -> Record {
+        Record { folder: repository().join("tests/released").join(self.version), nodes: 1 }
+    }
+
+    /// The small record, and the large one if its folder exists.
+    fn records(&self) -> Vec<Record> {
+        let mut records = vec![self.record()];
+        if self.folder.exists() {
+            records.push(Record { folder: self.folder.clone(), nodes: 3 });
+        }
+        records
     }
 
     /// Unpacks the program.
@@ -104,10 +136,10 @@ impl Release {
         let said = String::from_utf8_lossy(&output.stderr) + String::from_utf8_lossy(&output.stdout);
         assert!(!output.status.success() && said.contains(&advice), "{said}");
     }
+}
 
-    fn json(&self, name: &str) -> Value {
-        read_json(&self.folder.join(name))
-    }
+fn repository() -> PathBuf {
+    std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says where the crate is").into()
 }
 
 fn serve_command(node: &Node, binary: &Path) -> Command {

@@ -12,7 +12,7 @@ use crate::user::{User, draft, refused, set, text};
 
 #[test]
 fn what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features() {
-    let Some(release) = Release::find("4294e64", "0.3.0", Level(3)) else { return };
+    let Some(release) = Release::new("4294e64", "0.3.0", Level(3)).with_program() else { return };
     let mut cluster = Cluster::prepare(1, &format!("{KEY_FILE}[hooks]\nallow = [\"127.0.0.0/8\"]\n"));
     give_keys(&mut cluster, 1, &master_key('1'));
     serve(cluster.node(1), &release.binary());

@@ -151,6 +151,7 @@ fn wait_purged(cluster: &Cluster) {
 struct Client<'a> {
     n: usize,
     writes_secrets: bool,
+    proposes_rollouts: bool,
     http: Http,
     urls: &'a [String],
     /// The node that received the last request.
@@ -160,7 +161,15 @@ struct Client<'a> {
 impl Client<'_> {
     fn new(n: usize, urls: &[String], level: Level) -> Client<'_> {
         let writes_secrets = n > 0 && level >= Level::ENVIRONMENTS;
-        Client { n, writes_secrets, http: Http::with_patience(Duration::from_secs(8)), urls, node: n }
+        let proposes_rollouts = n == 0 && level >= Level(4);
+        Client {
+            n,
+            writes_secrets,
+            proposes_rollouts,
+            http: Http::with_patience(Duration::from_secs(8)),
+            urls,
+            node: n,
+        }
     }
 
     /// By the path of each entry: its acknowledged values, oldest first, and the version of the last one.
@@ -182,9 +191,28 @@ impl Client<'_> {
             let read = self.ask("GET", &path, ("X-Confman-Min-Version", revision), None).expect(200);
             assert_eq!(read.value(), Some(value), "{key} at {revision}");
             revision.clone_into(last);
+            if self.proposes_rollouts {
+                self.propose_and_reject(&once);
+            }
             load.count();
         }
         written
+    }
+
+    /// The stages and the missing approvals of a change must pass between nodes of both versions.
+    fn propose_and_reject(&mut self, name: &str) {
+        let stages = json!([{ "percent": 50 }]);
+        let ops = json!([{ "set": { "namespace": "reviewed", "key": name, "value": "1" } }]);
+        let draft = json!({ "reason": name, "ops": ops, "rollout": { "stages": stages } }).to_string();
+        let created = self.ask("POST", "/api/v1/changes", ("Idempotency-Key", &format!("new-{name}")), Some(&draft));
+        let created = created.expect(201);
+        let change = created.json();
+        assert_eq!(change["rollout"]["stages"], stages, "{change}");
+        assert_eq!(change["comments"], json!([]), "{change}");
+        let path = format!("/api/v1/changes/{}", change["id"].as_str().expect("an id"));
+        let read = self.ask("GET", &path, ("X-Confman-Min-Version", created.header("x-confman-version")), None);
+        assert_eq!(read.expect(200).json(), change);
+        self.ask("POST", &format!("{path}/reject"), ("Idempotency-Key", &format!("reject-{name}")), None).expect(200);
     }
 
     /// Sends a request to one node after the other, until one responds with a result.
