@@ -183,7 +183,7 @@ impl Pins {
 }
 
 fn folder() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/formats")
+    PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says where the crate is")).join("tests/formats")
 }
 
 /// Each `Enum::Variant` that a sample of any file contains. The test of that file checks its renderings.
