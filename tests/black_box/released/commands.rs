@@ -126,7 +126,8 @@ const COMMANDS_OF_LEVEL_4: &[(&str, &str)] = &[
     ("change show CHANGE", "50%"),
     ("change publish CHANGE --no-rollout", "published"),
     ("instances wide", ""),
-    ("audit heir --effective", "imported"),
+    ("set app passed-down 1", "version 1"),
+    ("audit heir --effective", "passed-down"),
     ("hook set heirs NODE/health --namespace never --effective", "whsec_"),
     ("hook rotate heirs", "whsec_"),
 ];
