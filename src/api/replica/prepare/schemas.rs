@@ -253,7 +253,8 @@ pub(in crate::api) fn violations(
         Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
         _ => None,
     };
-    let (opened, mut all) = (opened.map(|value| Content { value, labels: None, ..*content }), Vec::new());
+    let opened = opened.map(|value| Content { is_sealed: true, ..Content::new(value, content.value_type) });
+    let mut all = Vec::new();
     for (n, (_, compiled)) in schemas.iter().enumerate() {
         let why = match &**compiled {
             Ok(schemas) if content.is_sealed && opened.is_none() && schemas.applies_to(key.as_str()) => {
