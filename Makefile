@@ -58,9 +58,9 @@ chaos: ## Real nodes under network faults and kills, by default with a fresh see
 	cargo build --release --locked
 	@scripts/chaos --binary "$(TARGET)/release/confman" --time $(TIME) $(if $(filter file,$(origin SEED)),,--seed $(SEED)) $(ARGS)
 
-dev: ## Three real nodes on this machine, with keys and a curl to copy
-	cargo build --release --locked
-	"$(TARGET)/release/confman" dev $(ARGS)
+dev: ## Three real nodes on this machine, with keys and a curl to copy; the program is not optimised
+	scripts/cargo dev build
+	target/dev/release/confman dev $(ARGS)
 
 bench: ## Confman beside etcd, and under a fleet of clients: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
 ifneq ($(findstring counts,$(ARGS)),)

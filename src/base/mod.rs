@@ -1,5 +1,7 @@
 //! Ids, limits, time and text: the types that all other modules share. It imports no other module.
 
+#[cfg(feature = "node")]
+mod build;
 mod ids;
 mod json;
 mod level;
@@ -14,6 +16,8 @@ mod time;
 mod trace;
 mod versioned;
 
+#[cfg(feature = "node")]
+pub(crate) use build::IS_OPTIMISED;
 pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};
 pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;

@@ -1,12 +1,14 @@
 //! `confman bench`: its measurements, and the data that it leaves behind.
 
-use std::process::Stdio;
+use std::path::Path;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::cli::{addresses, confman, expect_code, run};
 use crate::support::certificates::Certificates;
+use crate::support::dev::Dev;
 use crate::support::{self, ADMIN, Cluster, READER, SuchThat, binary, node, printed, wait_for};
 
 fn namespaces(cluster: &Cluster) -> String {
@@ -107,4 +109,21 @@ fn after_ctrl_c_it_deletes_its_entries() {
     node::signal(child.id(), libc::SIGINT);
     expect_code(&child.wait_with_output().expect("it ends"), 130);
     assert_eq!(namespaces(&cluster), "");
+}
+
+#[test]
+fn dev_and_bench_warn_of_unoptimised_programs() {
+    // Cargo builds this program like the tests. In `make test`, it is the program of `make dev`.
+    let program = Path::new(env!("CARGO_BIN_EXE_confman"));
+    let is_unoptimised = cfg!(debug_assertions);
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let mut dev = Dev::spawn_program(program, folder.path(), 27_800, &["--nodes", "1"]);
+    let screen = dev.lines_until("Ctrl-C");
+    assert_eq!(screen.contains("unoptimised build"), is_unoptimised, "{screen}");
+
+    let mut bench = Command::new(program);
+    bench.args(["bench", "--keys", "1", "--connections", "1", "--duration", "100ms", "--timeout", "1m"]);
+    let output = bench.env_clear().env("CONFMAN_DEV", folder.path()).output().expect("the binary runs");
+    let notes = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(notes.contains("unoptimised builds: node 1, this command."), is_unoptimised, "{notes}");
 }

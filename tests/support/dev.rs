@@ -21,7 +21,13 @@ impl Dev {
     /// `confman dev` has only 127.0.0.1. It reserves its ports while it runs, and so a test that starts it twice needs a
     /// first `port` of its own.
     pub fn spawn(data: &Path, port: u16, more: &[&str]) -> Dev {
-        let (machine, mut command) = (Share::take(), Command::new(binary()));
+        Dev::spawn_program(&binary(), data, port, more)
+    }
+
+    /// Like [`Dev::spawn`], with another build of Confman.
+    pub fn spawn_program(program: &Path, data: &Path, port: u16, more: &[&str]) -> Dev {
+        let machine = Share::take();
+        let mut command = Command::new(program);
         command.args(["dev", "--port", &port.to_string(), "--data"]).arg(data).args(more);
         let mut process = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().expect("the binary starts");
         let out = BufReader::new(process.stdout.take().expect("its output"));

@@ -104,8 +104,9 @@ impl ApiHandle {
     }
 
     fn report_node(&self, report: &mut Report<'_>, status: &RaftStatus, ready: bool, watchers: usize) -> fmt::Result {
-        let version = [("version", &*self.shared.identity.version)];
-        report.gauges("confman_build_info", "The version of this node, as a label.", [(version, 1.0)])?;
+        let optimised = if crate::base::IS_OPTIMISED { "true" } else { "false" };
+        let build = [("version", &*self.shared.identity.version), ("optimised", optimised)];
+        report.gauges("confman_build_info", "The version and the build of this node, as labels.", [(build, 1.0)])?;
         report.gauge("confman_ready", "1 if clients can use this node, like /health/ready.", flag(ready))?;
         report.durations(
             "confman_write_duration_seconds",

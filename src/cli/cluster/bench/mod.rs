@@ -10,7 +10,9 @@
 //! | `session.rs` | a client of the load |
 //! | `requests.rs`, `connection.rs` | prepared requests, and connections for them |
 //! | `namespace.rs` | the temporary namespace |
+//! | `builds.rs` | the warning of unoptimised programs |
 
+mod builds;
 mod connection;
 mod fanout;
 mod load;
@@ -27,6 +29,7 @@ use std::time::Duration;
 use clap::{ValueEnum, value_parser};
 use futures_util::future::{Either, select};
 
+use self::builds::Builds;
 use self::connection::Address;
 use self::load::{Mix, Operation, Summary};
 use self::measure::{Plan, Report, measure};
@@ -134,8 +137,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let endpoints = connection.endpoints(TIMEOUT_DEFAULT)?;
     let is_encrypted = endpoints.addresses.iter().any(|address| address.starts_with("https://"));
     let tls = endpoints.tls.load()?;
+    let builds = Builds { tls: tls.clone(), key: endpoints.key.clone(), timeout: endpoints.timeout };
     let credentials = endpoints.key.map(|key| format!("X-API-Key: {key}\r\n")).unwrap_or_default();
-    let report = connection.run_linearizable(async |client| {
+    let (report, warning) = connection.run_linearizable(async |client| {
         let cluster = client.cluster().await?;
         if is_encrypted {
             refuse_plain_nodes(&cluster)?;
@@ -146,7 +150,8 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let scratch = Scratch::create(client, target.namespace.clone(), keys).await?;
         let measured = async {
             scratch.fill(target.value_bytes).await?;
-            arguments.measure(Rc::new(target), endpoints.timeout).await.map_err(Failure::failed)
+            let report = arguments.measure(Rc::new(target), endpoints.timeout).await.map_err(Failure::failed)?;
+            Ok((report, builds.warning(&cluster).await))
         };
         let measured = match select(pin!(measured), pin!(signals.next_stop())).await {
             Either::Left((measured, _)) => measured,
@@ -163,6 +168,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         measured
     })?;
     output::print_painted_result(format, &report, &describe(&report, Screen::stdout()))?;
+    if let Some(warning) = warning {
+        output::note(&warning);
+    }
     if report.client_cpu_percent.is_some_and(|percent| percent > CLIENT_CPU_PERCENT_MAX) {
         output::note("this command used a whole processor core: the cluster can do more");
     }

@@ -82,6 +82,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if is_ready {
             cluster.mark_formed();
             let demo = arguments.demo.then(|| Demo::start(&cluster)).transpose()?;
+            if !crate::base::IS_OPTIMISED {
+                dev.screen.note("This is an unoptimised build. To measure or deploy, use `cargo build --release`.");
+            }
             dev.screen.ready(&cluster, &dev.children, dev.leader, started_at.elapsed());
             demo.iter().for_each(|demo| dev.screen.note(demo.note));
             dev.watch(&stops);
