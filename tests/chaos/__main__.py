@@ -37,7 +37,7 @@ def parse() -> argparse.Namespace:
     )
     add = parser.add_argument
     binary = os.environ.get("CONFMAN_BIN", Path(__file__).parents[2] / "target/release/confman")
-    add("--binary", type=Path, default=binary, help="default: CONFMAN_BIN, or the program of `make dev`")
+    add("--binary", type=Path, default=binary, help="default: CONFMAN_BIN, or target/release/confman")
     add("--seed", type=int, default=random.randrange(10**9), help="default: a fresh one")
     add("--time", type=duration, default="5m", help="no round begins after this time (default: 5m)")
     add("--kinds", nargs="+", choices=KINDS, default=list(KINDS), metavar="KIND", help="only these kinds of fault")
