@@ -38,7 +38,7 @@ pub use replica::read::past::Moment;
 pub use replica::read::{AuditAnswer, PageRequest, ReadAnswer};
 pub use replica::vault::{Keys, Vault};
 pub(crate) use replica::write::trace::Tracer;
-pub use replica::write::{LeaderRequest, OnFollower, WriteError};
+pub use replica::write::{LeaderRequest, OnFollower};
 pub(crate) use rollouts::{
     End, Followed, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Running, Unreadable,
 };
@@ -56,8 +56,8 @@ pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Match, Scope, Selection, TREE_BYTES_MAX};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
-    Staleness, Standing, Steps,
+    Age, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError, Staleness, Standing,
+    Steps,
 };
 pub use crate::released::api::{
     ApiHandle, Backend, Disclosure, Feed, GroupWatcher, Groups, Hidden, NamespacesAnswer, OpenBackup, OpenBackupAt,
@@ -66,9 +66,10 @@ pub use crate::released::api::{
 pub use crate::watch::Filter;
 
 pub use crate::released::api::{
-    Consensus, DiffAnswer, EntryPage, Found, HistoryAnswer, ListAnswer, ResourcePage, SubmitError, Tree,
+    Consensus, DiffAnswer, EntryPage, Found, HistoryAnswer, ListAnswer, ResourcePage, SubmitError, Tree, WriteError,
 };
 pub use crate::released::keys::Difference;
+pub use crate::released::raft::ChangeError;
 pub use crate::released::watch::Watcher;
 
 /// The current forms of the released types with the same names.
@@ -87,8 +88,10 @@ pub mod latest {
     pub use super::replica::read::ReadError;
     pub use super::replica::read::list::ListAnswer;
     pub use super::replica::read::past::{DiffAnswer, HistoryAnswer};
+    pub use super::replica::write::WriteError;
     pub use super::service::feed::Feed;
     pub use super::service::submit::SubmitError;
     pub use crate::keys::latest::Difference;
+    pub use crate::raft::latest::ChangeError;
     pub use crate::watch::latest::Watcher;
 }

@@ -23,9 +23,8 @@ use crate::config::{FollowerWrites, RequestConfig};
 use crate::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
 use crate::model::latest::{Applied, Command};
 use crate::peer::{FrameKind, PeerError, PeerTarget};
-use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
-};
+use crate::raft::latest::ChangeError;
+use crate::raft::{Age, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError};
 
 pub use self::state::FakeState;
 

@@ -1,29 +1,12 @@
 //! The bytes of the types that are not encoded as serde would derive it.
 //!
-//! Format level 4 put new operations, refusals and fields into the forms of level 3. `released/encoding` knows how. A type
-//! with `#[serde(remote = "Self")]` has its derived encoding as inherent functions, which the traits here call.
+//! Format level 4 put new operations, refusals and fields into the forms of level 3. `released/encoding` knows how.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::latest::{Applied, ChangeView, Denial, Op, Receipt};
-use crate::released::encoding::{ChangeViewForm, Sentinel};
-
-macro_rules! with_sentinels {
-    ($($name:ident),*) => {$(
-        impl Serialize for $name {
-            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                $name::serialize(self.to_sentinel().as_ref().unwrap_or(self), serializer)
-            }
-        }
-
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<$name, D::Error> {
-                $name::deserialize(deserializer).map($name::resolve_sentinel)
-            }
-        }
-    )*};
-}
+use crate::released::encoding::{ChangeViewForm, Sentinel, with_sentinels};
 
 with_sentinels!(Op, Denial, Applied, Receipt);
 

@@ -372,7 +372,7 @@ impl AddressUpdater {
             let change = MemberChange::Move { node: *node, peer, url };
             let deadline = self.host.clock.now().after(UPDATE_TIMEOUT.get());
             // This is repeated until both are the same.
-            if let Err(why) = self.raft.change_members(ChangeRequest { change, force: false }, deadline).await {
+            if let Err(why) = self.raft.change_membership(ChangeRequest { change, force: false }, deadline).await {
                 tracing::debug!(member = node.0, %why, "cannot update the address of a member yet");
             }
         }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::{deliveries, retention, timers, upgrade};
-use crate::api::latest::ApiHandle;
-use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError};
+use crate::api::latest::{ApiHandle, WriteError};
+use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services};
 use crate::apply::ApplyHandle;
 use crate::apply::latest::model_view;
 use crate::base::limits::limits;

@@ -138,7 +138,11 @@ impl RaftHandle {
 
     /// Changes the members or the leader, see [`MemberChange`]. Only the leader can, one change at a time. Returns when
     /// the change is committed, or at `deadline`.
-    pub async fn change_members(&self, request: ChangeRequest, deadline: Monotonic) -> Result<Changed, ChangeError> {
+    pub(crate) async fn change_membership(
+        &self,
+        request: ChangeRequest,
+        deadline: Monotonic,
+    ) -> Result<Changed, ChangeError> {
         let (response, outcome) = oneshot::channel();
         let waiter = Waiter { response: Some(response), deadline };
         if self.inbox.send(Msg::Change { request, waiter }).await.is_err() {

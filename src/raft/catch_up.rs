@@ -6,8 +6,9 @@ use futures_util::future::{Either, select};
 use openraft::AsyncRuntime;
 use openraft::async_runtime::WatchReceiver;
 
+use super::Changed;
+use super::latest::ChangeError;
 use super::membership_change::{MembershipChange, Waiter};
-use super::{ChangeError, Changed};
 use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic, NodeId};
 

@@ -78,7 +78,7 @@ pub struct Changed {
 }
 
 /// A change without a result.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
     /// Not executed: this node is not the leader, or has transferred its leadership so that another node can execute
     /// the change. Ask the leader.
@@ -93,6 +93,17 @@ pub enum ChangeError {
     /// It may or may not take effect, also later.
     #[error("the outcome of the change is unknown")]
     OutcomeUnknown,
+    /// Not executed, because it was not forced.
+    #[error("{}", .0.why)]
+    Forceable(Forceable),
+}
+
+/// The refusal of a change that an operator may force.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Forceable {
+    pub why: String,
+    /// What forcing it does. The text begins with a verb.
+    pub effect: String,
 }
 
 impl MemberChange {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use super::latest::ChangeError;
 use super::test_cluster::{TestCluster, TestNode, address, url};
-use super::{ChangeError, ChangeRequest, Changed, MemberChange, RaftRole};
+use super::{ChangeRequest, Changed, MemberChange, RaftRole};
 use crate::base::NodeId;
 
 /// The delay of a frame.
@@ -21,7 +22,7 @@ fn replace(old: NodeId, node: NodeId) -> MemberChange {
 }
 
 async fn change_by(node: &TestNode, change: MemberChange, force: bool, within_ms: u64) -> Result<Changed, ChangeError> {
-    node.raft.change_members(ChangeRequest { change, force }, node.deadline(within_ms)).await
+    node.raft.change_membership(ChangeRequest { change, force }, node.deadline(within_ms)).await
 }
 
 /// Asks the leader, and the next leader if the leadership was transferred.
@@ -37,6 +38,7 @@ async fn change(cluster: &TestCluster, change: MemberChange) -> Result<Changed, 
 fn refusal(outcome: Result<Changed, ChangeError>) -> String {
     match outcome {
         Err(ChangeError::Conflict(why)) => why,
+        Err(ChangeError::Forceable(refusal)) => format!("forceable: {}", refusal.why),
         other => panic!("not refused: {other:?}"),
     }
 }
@@ -124,7 +126,7 @@ async fn a_change_that_loses_the_quorum_is_refused_unless_it_is_forced() {
     cluster.net.cut_off(silent.id);
     let remove = MemberChange::Remove { node: alive.id };
     let why = refusal(change_by(leader, remove.clone(), false, 5_000).await);
-    assert!(why.contains(&format!("node {} is not responding", silent.id)) && why.contains("force"), "{why}");
+    assert!(why.contains(&format!("node {} is not responding", silent.id)) && why.starts_with("forceable"), "{why}");
     assert_eq!(leader.raft.status().voters.len(), 3, "nothing has changed");
     assert!(!leader.raft.status().joint);
 

@@ -11,7 +11,9 @@ use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, RaftMetrics, 
 use tokio::sync::{oneshot, watch};
 
 use super::catch_up::{CatchUpError, response_deadline};
-use super::members::{BaseMembership, ChangeError, ChangeRequest, Changed, MemberChange, conflict, unused_id};
+use super::members::{
+    BaseMembership, ChangeError, ChangeRequest, Changed, Forceable, MemberChange, conflict, unused_id,
+};
 use super::probe::{ProbeError, probe};
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
@@ -22,8 +24,7 @@ use crate::host::Host;
 use crate::peer::{PeerError, PeerHandle};
 
 /// Describes the risk of a forced change. Part of the message that refuses an unforced one.
-const FORCE: &str = "force=true makes the change anyway; the cluster then accepts no writes until enough voters \
-                     respond";
+const FORCE: &str = "makes the change anyway; the cluster then accepts no writes until enough voters respond";
 
 const MEMBERSHIP_CHANGED: &str = "the membership has changed in the meantime: check it, then try again";
 
@@ -335,7 +336,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         let concerned: BTreeSet<NodeId> = base.voters.iter().flatten().chain(target).copied().collect();
         let responding = self.responding(&concerned).await?;
         match base.check_quorum(target, &responding) {
-            Err(why) if !force => conflict(format!("{why}. {FORCE}")),
+            Err(why) if !force => Err(ChangeError::Forceable(Forceable { why, effect: FORCE.to_owned() })),
             Err(why) => {
                 tracing::warn!("membership: the change is forced although {why}");
                 Ok(responding)

@@ -74,7 +74,9 @@ mod vacate;
 pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
 pub use birth::derive_replica;
-pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};
+#[doc(hidden)]
+pub use members::Forceable;
+pub use members::{ChangeRequest, Changed, MemberChange};
 pub(crate) use ping::is_ping;
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
@@ -89,10 +91,11 @@ pub use types::{Vote, log_id_of};
 
 pub use crate::log::{Replication, Steps};
 
-pub use crate::released::raft::Types;
+pub use crate::released::raft::{ChangeError, Types};
 
 /// The current twins of the released items. They may change in any version.
 #[doc(hidden)]
 pub mod latest {
+    pub use super::members::ChangeError;
     pub use super::types::Types;
 }

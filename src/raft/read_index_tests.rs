@@ -61,7 +61,7 @@ async fn reads_go_on_while_the_last_other_voter_is_removed() {
             read(leader, 50).await.unwrap();
         }
     };
-    tokio::join!(leader.raft.change_members(request, leader.deadline(10_000)), reads).0.unwrap();
+    tokio::join!(leader.raft.change_membership(request, leader.deadline(10_000)), reads).0.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

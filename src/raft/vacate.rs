@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use openraft::AsyncRuntime;
 
+use super::Changed;
 use super::catch_up::response_deadline;
+use super::latest::ChangeError;
 use super::members::conflict;
 use super::membership_change::{MembershipChange, Waiter};
-use super::{ChangeError, Changed};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
 use crate::model::latest::{Command, Op, Outcome};

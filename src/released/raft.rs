@@ -1,13 +1,40 @@
-//! The calls and types of Raft that contain commands.
+//! The calls and types of Raft with released commands and errors.
 
-use crate::base::Monotonic;
+use serde::{Deserialize, Serialize};
+
+use crate::base::{Monotonic, NodeId};
 use crate::model::{Applied, Command};
-use crate::raft::{ProposeError, RaftHandle};
-use crate::released::convert::Convert;
+use crate::raft::{ChangeRequest, Changed, ProposeError, RaftHandle, latest};
+use crate::released::convert::{Convert, twin_enums};
+use crate::released::encoding::errors::{forceable_text, parse_forceable};
 
 crate::raft::type_config!(Command, Applied);
 
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum ChangeError {
+    #[error("this node is not the leader")]
+    NotLeader,
+    #[error("{0}")]
+    Conflict(String),
+    #[error("node {0} is not a member")]
+    NoSuchMember(NodeId),
+    #[error("the outcome of the change is unknown")]
+    OutcomeUnknown,
+}
+
+twin_enums!(ChangeError {
+    NotLeader, Conflict(it), NoSuchMember(it), OutcomeUnknown,
+} to_latest {
+    Self::Conflict(ref text) if let Some(refusal) = parse_forceable(text) => latest::ChangeError::Forceable(refusal),
+} to_released {
+    Self::Forceable(refusal) => ChangeError::Conflict(forceable_text(&refusal)),
+});
+
 impl RaftHandle {
+    pub async fn change_members(&self, request: ChangeRequest, deadline: Monotonic) -> Result<Changed, ChangeError> {
+        self.change_membership(request, deadline).await.map_err(Convert::convert)
+    }
+
     pub fn propose(
         &self,
         command: Command,

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use super::write::Writes;
-use crate::api::{LeaderRequest, OnFollower, WriteError};
+use crate::api::latest::WriteError;
+use crate::api::{LeaderRequest, OnFollower};
 use crate::model::latest::{Applied, Op, Outcome, Write};
 use crate::model::{Clearance, Key, Namespace};
 

@@ -260,6 +260,7 @@ impl ApiHandle {
                     Err(WriteError::StorageFull { free_bytes }) => ForwardReply::StorageFull { free_bytes },
                     Err(WriteError::Stopping) => ForwardReply::Stopping,
                     Err(WriteError::UpgradeInProgress) => ForwardReply::UpgradeInProgress,
+                    Err(WriteError::Forceable(refusal)) => ForwardReply::Forceable(refusal),
                     Err(WriteError::Conflict(why)) => ForwardReply::Conflict(why),
                     Err(WriteError::NoSuchMember(node)) => ForwardReply::NoSuchMember(node),
                 }

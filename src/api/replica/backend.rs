@@ -18,8 +18,9 @@ use crate::host::BoxFuture;
 use crate::keys::StateView;
 use crate::model::latest::{Applied, Command};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
+use crate::raft::latest::ChangeError;
 use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
+    Age, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
 };
 
 limits! {
@@ -86,7 +87,7 @@ impl Consensus for RaftHandle {
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         let raft = self.clone();
-        Box::pin(async move { raft.change_members(request, deadline).await })
+        Box::pin(async move { raft.change_membership(request, deadline).await })
     }
 
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {

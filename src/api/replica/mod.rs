@@ -15,6 +15,7 @@ mod api_keys;
 pub(super) mod backend;
 pub(super) mod backup;
 pub(super) mod cluster;
+mod codec;
 mod metrics;
 #[cfg(test)]
 mod pinned;

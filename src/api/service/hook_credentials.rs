@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use super::secrets::Secrets;
 use crate::api::groups::locator::Locator;
-use crate::api::latest::SubmitError;
-use crate::api::{Keys, Vault, WriteError};
+use crate::api::latest::{SubmitError, WriteError};
+use crate::api::{Keys, Vault};
 use crate::base::{Level, RequestId};
 use crate::model::latest::{Hook, Op};
 use crate::model::{HookSecret, HookUrl, Key, Namespace, Record, SigningSecret};

@@ -7,8 +7,9 @@ use super::secrets::Secrets;
 use crate::api::groups::erasure::erase;
 use crate::api::groups::locator::Locator;
 use crate::api::groups::write::Writes;
+use crate::api::latest::WriteError;
 use crate::api::rollouts::Rollouts;
-use crate::api::{LeaderRequest, Vault, WriteError};
+use crate::api::{LeaderRequest, Vault};
 use crate::base::{LogId, SessionToken};
 use crate::model::latest::{Applied, Denial, Op, Step, Write};
 use crate::model::{

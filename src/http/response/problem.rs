@@ -7,8 +7,8 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value};
 
 use super::shape;
-use crate::api::latest::ReadError;
-use crate::api::{Refusal, WriteError};
+use crate::api::Refusal;
+use crate::api::latest::{ReadError, WriteError};
 use crate::base::{LogId, with_short_quotes};
 use crate::http::endpoint::Header;
 use crate::http::rest::secrets;
@@ -80,7 +80,7 @@ impl Problem {
 
     /// Says what the same request does with `force=true`.
     pub(crate) fn if_forced(self, effect: &str) -> Problem {
-        self.rest_advice(&format!("{FORCE}{effect}")).member("ifForced", effect)
+        self.rest_advice(&format!(". force=true {effect}")).member("ifForced", effect)
     }
 
     /// Assigns the problem to an operation of a transaction.
@@ -115,7 +115,6 @@ impl Problem {
     }
 }
 
-const FORCE: &str = ". force=true ";
 const INTERNAL: &str = "internal error: see the log of the node for this request id, or try another node";
 
 impl IntoResponse for Problem {
@@ -164,11 +163,10 @@ impl From<WriteError> for Problem {
                 "nothing was written: this request uses features that need the new version on all nodes. See `confman \
                  status` for what the upgrade waits for",
             ),
-            // The frame from the leader has only a text.
-            WriteError::Conflict(why) => match why.rsplit_once(FORCE) {
-                Some((cause, effect)) => Problem::new(Slug::MembershipConflict, cause).if_forced(effect),
-                None => Problem::new(Slug::MembershipConflict, why),
-            },
+            WriteError::Conflict(why) => Problem::new(Slug::MembershipConflict, why),
+            WriteError::Forceable(refusal) => {
+                Problem::new(Slug::MembershipConflict, refusal.why).if_forced(&refusal.effect)
+            }
             WriteError::NoSuchMember(node) => {
                 Problem::new(Slug::NotFound, format!("node {node} is not a member of the cluster"))
                     .rest_advice(": see GET /api/v1/cluster/members")

@@ -3,9 +3,8 @@
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 
-use crate::api::{
-    ChangeRequest, Changed, Credentials, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
-};
+use crate::api::latest::WriteError;
+use crate::api::{ChangeRequest, Changed, Credentials, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness};
 use crate::base::NodeId;
 use crate::config::{is_base_url, is_peer_address};
 use crate::http::HttpState;

@@ -4,8 +4,8 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
 
-use crate::api::latest::Found;
-use crate::api::{Keys, ResourceFilter, WriteError};
+use crate::api::latest::{Found, WriteError};
+use crate::api::{Keys, ResourceFilter};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::base::{GroupId, Level, LogId};
 use crate::http::HttpState;

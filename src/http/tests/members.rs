@@ -5,7 +5,8 @@ use std::sync::Arc;
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
+use crate::api::latest::ChangeError;
+use crate::api::{ChangeRequest, Changed, MemberChange, Standing};
 use crate::base::{LogId, NodeId};
 
 const FOUR: &str = r#"{"id":4,"peer":"10.0.0.4:7500","url":"http://10.0.0.4:7400/"}"#;

@@ -33,7 +33,7 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
             }
             Some(Step::Change(change)) => {
                 // The change logs why it has failed.
-                raft.change_members(
+                raft.change_membership(
                     ChangeRequest { change, force: false },
                     host.clock.now().after(CHANGE_TIMEOUT.get()),
                 )

@@ -8,7 +8,7 @@ use crate::base::{GroupId, LogId, WallTime};
 use crate::host::StoreError;
 use crate::model::Namespace;
 use crate::released::convert::{Convert, twin_enums};
-use crate::released::encoding::read_error::{erased_text, parse_erased};
+use crate::released::encoding::errors::{erased_text, parse_erased};
 use crate::watch::Ended;
 
 /// The reason why a read failed. It is sent between nodes, so the order of variants is fixed.

@@ -353,18 +353,18 @@ impl Groups {
 
     /// Like [`write`](crate::api::ApiHandle::write), in any group. The outcome is never `Outcome::Moved`.
     pub async fn write(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
-        self.services().submissions.write(request.map(Convert::convert)).await.map(Convert::convert)
+        self.services().submissions.write(request.map(Convert::convert)).await.convert()
     }
 
     /// Waits until this node has applied everything that group 0 has committed.
     pub async fn catch_up(&self) -> Result<(), WriteError> {
-        self.services().main().catch_up().await
+        self.services().main().catch_up().await.map_err(Convert::convert)
     }
 
     /// Gives the next writes through this node a later log time than all that a session has seen. Returns false if the
     /// session's time is too far ahead to be true.
     pub async fn order_after(&self, session: &SessionToken) -> Result<bool, WriteError> {
-        self.services().writes.order_after(session).await
+        self.services().writes.order_after(session).await.map_err(Convert::convert)
     }
 
     /// A log time that is not before that of a version which this node has shown.

@@ -94,12 +94,12 @@ impl ApiHandle {
     /// Executes a write. Returns `Ok` once the entry is committed and applied by this node. The write continues even
     /// if the caller drops the future.
     pub async fn write(&self, request: LeaderRequest<impl Into<Arc<Write>>>) -> Result<Applied, WriteError> {
-        self.replica().write(request.map(|write| write.into().convert())).await.map(Convert::convert)
+        self.replica().write(request.map(|write| write.into().convert())).await.convert()
     }
 
     /// Changes the cluster's members, or transfers leadership. Any node accepts the request, as for a write.
     pub async fn change_members(&self, request: LeaderRequest<ChangeRequest>) -> Result<Changed, WriteError> {
-        self.replica().change_members(request).await
+        self.replica().change_members(request).await.map_err(Convert::convert)
     }
 
     /// Exports traces from now on. `sample_percent` applies to requests whose clients make no sampling decision.

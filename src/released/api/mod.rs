@@ -19,4 +19,4 @@ pub use handle::{ApiHandle, NamespacesAnswer, Pending};
 pub use pages::{DiffAnswer, EntryPage, Found, HistoryAnswer, ListAnswer, ResourcePage, Tree};
 pub use secrets::Disclosure;
 pub use watches::{Feed, GroupWatcher};
-pub use writes::{Consensus, SubmitError};
+pub use writes::{Consensus, SubmitError, WriteError};

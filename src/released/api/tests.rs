@@ -1,6 +1,6 @@
 use std::sync::Arc;
 
-use super::{ApiHandle, Hidden, ReadError};
+use super::{ApiHandle, Hidden, ReadError, WriteError};
 use crate::api::testing::World;
 use crate::api::{EntryQuery, LeaderRequest, OnFollower, PageRequest, Wanted, latest};
 use crate::base::{GroupId, RequestId};
@@ -64,4 +64,18 @@ fn a_lost_key_is_a_locked_one_in_the_released_type() {
     let released = Hidden::Locked("lost".to_owned());
     assert_eq!(latest::Hidden::Lost.convert(), released);
     assert_eq!(released.convert(), latest::Hidden::Lost);
+}
+
+#[test]
+fn a_change_that_may_be_forced_is_sent_as_the_released_conflict() {
+    let released = WriteError::Conflict("no quorum. force=true stops all writes".to_owned());
+    let current = latest::WriteError::Forceable(crate::raft::Forceable {
+        why: "no quorum".to_owned(),
+        effect: "stops all writes".to_owned(),
+    });
+    let bytes = postcard::to_stdvec(&released).unwrap();
+    assert_eq!(postcard::to_stdvec(&current).unwrap(), bytes);
+    assert_eq!(postcard::from_bytes::<latest::WriteError>(&bytes).unwrap(), current);
+    assert_eq!(released.converted(), current);
+    assert_eq!(current.convert(), released);
 }

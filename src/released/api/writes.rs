@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::api::{Submission, Upgrade, WriteError, latest};
-use crate::base::{LogId, LogIndex, Monotonic};
+use serde::{Deserialize, Serialize};
+
+use crate::api::{Submission, Upgrade, latest};
+use crate::base::{LogId, LogIndex, Monotonic, NodeId};
 use crate::config::RaftConfig;
 use crate::host::BoxFuture;
 use crate::model;
@@ -12,6 +14,7 @@ use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, ReadIndexError, Replication, Steps,
 };
 use crate::released::convert::{Convert, twin_enums};
+use crate::released::encoding::errors::{forceable_text, parse_forceable};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
@@ -23,7 +26,38 @@ pub enum SubmitError {
     Write(#[from] WriteError),
 }
 
-twin_enums!(SubmitError { SessionAhead, Denied(it: convert), Write(it) });
+twin_enums!(SubmitError { SessionAhead, Denied(it: convert), Write(it: convert) });
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum WriteError {
+    #[error("the leader is at {leader_url}")]
+    NotLeader { leader_url: String },
+    #[error("there is no leader")]
+    NoLeader,
+    #[error("whether the write takes effect is not known")]
+    OutcomeUnknown,
+    #[error("too many requests are waiting")]
+    Overloaded,
+    #[error("{free_bytes} bytes of disk are free, less than the reserve")]
+    StorageFull { free_bytes: u64 },
+    #[error("the node is stopping")]
+    Stopping,
+    #[error("the upgrade of the cluster is not finished")]
+    UpgradeInProgress,
+    #[error("{0}")]
+    Conflict(String),
+    #[error("node {0} is not a member")]
+    NoSuchMember(NodeId),
+}
+
+twin_enums!(WriteError {
+    NotLeader { leader_url }, NoLeader, OutcomeUnknown, Overloaded, StorageFull { free_bytes }, Stopping,
+    UpgradeInProgress, Conflict(it), NoSuchMember(it),
+} to_latest {
+    Self::Conflict(ref text) if let Some(refusal) = parse_forceable(text) => latest::WriteError::Forceable(refusal),
+} to_released {
+    Self::Forceable(refusal) => WriteError::Conflict(forceable_text(&refusal)),
+});
 
 impl Submission {
     pub fn new(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
@@ -71,7 +105,7 @@ pub trait Consensus: Send + Sync {
 
 /// The methods of either trait, with its types. `$inner` returns the implementation of the other one.
 macro_rules! delegate_consensus {
-    ($inner:ident, $command:ty, $applied:ty) => {
+    ($inner:ident, $command:ty, $applied:ty, $error:ty) => {
         fn propose(
             &self,
             command: $command,
@@ -85,8 +119,9 @@ macro_rules! delegate_consensus {
             &self,
             request: ChangeRequest,
             deadline: Monotonic,
-        ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
-            $inner(self).change_members(request, deadline)
+        ) -> BoxFuture<'static, Result<Changed, $error>> {
+            let changed = $inner(self).change_members(request, deadline);
+            Box::pin(async move { changed.await.map_err(Convert::convert) })
         }
 
         fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {
@@ -131,7 +166,7 @@ fn released(adapter: &AsLatest) -> &dyn Consensus {
 }
 
 impl latest::Consensus for AsLatest {
-    delegate_consensus!(released, model::latest::Command, model::latest::Applied);
+    delegate_consensus!(released, model::latest::Command, model::latest::Applied, latest::ChangeError);
 }
 
 fn current(raft: &RaftHandle) -> &dyn latest::Consensus {
@@ -139,5 +174,5 @@ fn current(raft: &RaftHandle) -> &dyn latest::Consensus {
 }
 
 impl Consensus for RaftHandle {
-    delegate_consensus!(current, Command, Applied);
+    delegate_consensus!(current, Command, Applied, ChangeError);
 }

@@ -1,10 +1,10 @@
-//! The encodings of format level 4 that put new content into the forms of level 3. They are frozen: later levels append
+//! The encodings up to format level 4 that put new content into older forms. They are frozen: later levels append
 //! variants and fields instead.
 
 mod change_view;
-mod operations;
 #[cfg(feature = "node")]
-pub(super) mod read_error;
+pub(crate) mod errors;
+mod operations;
 mod refusals;
 #[cfg(feature = "node")]
 pub(crate) mod schema_set;
@@ -21,3 +21,23 @@ pub(crate) trait Sentinel: Sized {
     /// The value that a decoded one stands for.
     fn resolve_sentinel(self) -> Self;
 }
+
+/// Implements the traits of serde for types with a [`Sentinel`]. They need `#[serde(remote = "Self")]`, which turns their
+/// derived encoding into inherent functions. Nothing else may call those.
+macro_rules! with_sentinels {
+    ($($name:ident),*) => {$(
+        impl serde::Serialize for $name {
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                $name::serialize(self.to_sentinel().as_ref().unwrap_or(self), serializer)
+            }
+        }
+
+        impl<'de> serde::Deserialize<'de> for $name {
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<$name, D::Error> {
+                $name::deserialize(deserializer).map($name::resolve_sentinel)
+            }
+        }
+    )*};
+}
+
+pub(crate) use with_sentinels;

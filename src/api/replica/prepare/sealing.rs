@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::api::WriteError;
-use crate::api::latest::ReadError;
+use crate::api::latest::{ReadError, WriteError};
 use crate::api::replica::vault::{Keys, Vault};
 use crate::apply::latest::model_view;
 use crate::base::limits::BODY_BYTES_MAX;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::ReadError;
 use super::cursor::Cursor;
 use super::past::Moment;
-use crate::api::WriteError;
+use crate::api::latest::WriteError;
 use crate::api::replica::actor::ApiHandle;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, Monotonic};

@@ -42,8 +42,9 @@ pub struct AuditAnswer {
     pub next_cursor: Option<String>,
 }
 
-/// The reason why a read failed. Nodes send it in its released form (`released/encoding/read_error.rs`).
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+/// The reason why a read failed. It is sent between nodes: add a new variant before the one that serde skips.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
+#[serde(remote = "Self")]
 pub enum ReadError {
     /// The node has not caught up since it started. Its state may be older than the state that it served before.
     #[error("the node has not caught up since it started")]
@@ -104,6 +105,7 @@ pub enum ReadError {
     UpgradeInProgress,
     /// The read needs the value that an entry got at a revision, and that value was erased.
     #[error("the value that {namespace}/-/{key} got at {revision} was erased")]
+    #[serde(skip)]
     Erased { namespace: Namespace, key: Key, revision: LogId },
 }
 

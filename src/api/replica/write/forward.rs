@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Done, Operation};
 use crate::base::{NodeId, RequestId, TraceContext};
+use crate::raft::Forceable;
 
 /// The format of both messages.
 const FORMAT: u8 = 4;
@@ -27,6 +28,7 @@ pub(in crate::api) struct ForwardRequest {
 
 /// The leader's reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub(in crate::api) enum ForwardReply {
     Done(Done),
     /// Not executed: the receiver is not the leader. A membership change may be partly done; the next leader finishes
@@ -43,11 +45,14 @@ pub(in crate::api) enum ForwardReply {
     Stopping,
     /// Not executed: the receiver does not understand the request.
     Refused(String),
-    /// See [`WriteError::Conflict`](crate::api::WriteError).
+    /// See [`WriteError::Conflict`](crate::api::latest::WriteError).
     Conflict(String),
     NoSuchMember(NodeId),
     /// Not executed. Sent only for requests that version 0.1.0 cannot make.
     UpgradeInProgress,
+    /// See `WriteError::Forceable`. New variants go before this one.
+    #[serde(skip)]
+    Forceable(Forceable),
 }
 
 /// Encodes a message.

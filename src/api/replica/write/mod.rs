@@ -28,7 +28,8 @@ use crate::host::{Host, Work};
 use crate::model::latest::{Applied, Command, Denial, Op, Outcome, Write};
 use crate::model::{self, Checked};
 use crate::peer::{FrameKind, PeerTarget};
-use crate::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftStatus};
+use crate::raft::latest::ChangeError;
+use crate::raft::{ChangeRequest, Changed, Forceable, Member, ProposeError, RaftStatus};
 
 limits! {
     /// How long a request waits for a leader. An election takes less than this.
@@ -112,8 +113,10 @@ pub(in crate::api) enum Done {
     MembersChanged(Changed),
 }
 
-/// The reason why a [`LeaderRequest`] failed. It is sent between nodes, so the order of variants is fixed.
+/// The reason why a [`LeaderRequest`] failed. It is sent between nodes: add a new variant before the one that serde
+/// skips.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub enum WriteError {
     /// Not executed. The client should send the request to the leader at `leader_url`.
     #[error("the leader is at {leader_url}")]
@@ -142,6 +145,10 @@ pub enum WriteError {
     /// Not executed. A membership change names a node that is not a member.
     #[error("node {0} is not a member")]
     NoSuchMember(NodeId),
+    /// Not executed. The leader makes the membership change only if it is forced.
+    #[error("{}", .0.why)]
+    #[serde(skip)]
+    Forceable(Forceable),
 }
 
 /// The result of one attempt.
@@ -407,6 +414,7 @@ impl Routing {
         Attempt::Ended(match self.host.until(deadline, changed).await {
             Some(Ok(changed)) => Ok(Done::MembersChanged(changed)),
             Some(Err(ChangeError::NotLeader)) => return Attempt::HandedOver,
+            Some(Err(ChangeError::Forceable(refusal))) => Err(WriteError::Forceable(refusal)),
             Some(Err(ChangeError::Conflict(why))) => Err(WriteError::Conflict(why)),
             Some(Err(ChangeError::NoSuchMember(node))) => Err(WriteError::NoSuchMember(node)),
             Some(Err(ChangeError::OutcomeUnknown)) | None => Err(WriteError::OutcomeUnknown),
@@ -469,6 +477,7 @@ impl Routing {
                 return Attempt::HandedOver;
             }
             ForwardReply::NotLeader | ForwardReply::Stopping => return Attempt::TryAgain,
+            ForwardReply::Forceable(refusal) => Err(WriteError::Forceable(refusal)),
             ForwardReply::Conflict(why) => Err(WriteError::Conflict(why)),
             ForwardReply::NoSuchMember(node) => Err(WriteError::NoSuchMember(node)),
             ForwardReply::Overloaded => Err(WriteError::Overloaded),

@@ -30,6 +30,10 @@ fn set_with_key() -> LeaderRequest<Write> {
     request
 }
 
+fn forceable() -> crate::raft::Forceable {
+    crate::raft::Forceable { why: "no quorum".to_owned(), effect: "stops all writes".to_owned() }
+}
+
 #[test]
 fn a_leader_counts_once_it_is_known_where_it_is() {
     let leader = NodeId(2);
@@ -226,6 +230,7 @@ fn a_change_of_members_goes_where_writes_go() {
     let not_leader = WriteError::NotLeader { leader_url: "http://n1:7400".to_owned() };
     assert_eq!(change(&world, &follower, redirect), (Err(not_leader), 0));
     for (from, to) in [
+        (ChangeError::Forceable(forceable()), WriteError::Forceable(forceable())),
         (ChangeError::Conflict("no".to_owned()), WriteError::Conflict("no".to_owned())),
         (ChangeError::NoSuchMember(NodeId(3)), WriteError::NoSuchMember(NodeId(3))),
         (ChangeError::OutcomeUnknown, WriteError::OutcomeUnknown),
