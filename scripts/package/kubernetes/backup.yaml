@@ -72,4 +72,4 @@ spec:
               persistentVolumeClaim: {claimName: confman-backup}
             - name: access
               secret: {secretName: confman-backup, defaultMode: 0440}
-# Digest: 755531055d3154cc
+# Digest: f0dabb23e92a8e45

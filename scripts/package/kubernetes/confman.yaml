@@ -127,4 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
-# Digest: 1c9ec3fb100a7b6f
+# Digest: 3b9ff5e440be7848
