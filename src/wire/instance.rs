@@ -13,6 +13,8 @@ pub(crate) const NAME_CHARS_MAX: usize = 253;
 pub(crate) const LABELS_MAX: usize = 16;
 /// The longest key and error of a rejection. Longer ones are cut.
 pub(crate) const ERROR_CHARS_MAX: usize = 512;
+/// The response to a poll has this header if all nodes take the members of a report that format level 5 has added.
+pub(crate) const REPORT_LEVEL: &str = "x-confman-report-level";
 
 /// All that one process has to say. Each poll repeats it, so that any node can continue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +52,31 @@ pub struct InstanceReport {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub crashed: bool,
+    /// The requests that the process has served since its start. Send this member and the next two only after a
+    /// response with `X-Confman-Report-Level`.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub outcomes: Option<Outcomes>,
+    /// The overlay of `applied` makes no difference to the process, so its health says nothing about the change.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub unaffected: bool,
+    /// The process checks nothing but that it has written a file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub unchecked: bool,
+}
+
+/// How many requests have succeeded and failed in an application.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Outcomes {
+    #[serde(deserialize_with = "whole")]
+    pub ok: u64,
+    #[serde(deserialize_with = "whole")]
+    pub failed: u64,
 }
 
 /// The values that a process runs.
@@ -183,6 +210,15 @@ pub struct Instance {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub healthy: Option<bool>,
+    /// Why a canary no longer takes part: `rejected`, `crashed`, `vanished`, `restarted`, `failed-requests`, `left` or
+    /// `unaffected`. Later versions may add more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub fate: Option<String>,
+    /// The requests that its live processes have recorded since they started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub outcomes: Option<Outcomes>,
 }
 
 /// A page of instances, in the order of their namespaces and names.
@@ -211,6 +247,11 @@ pub struct ReportingInstances {
     pub processes: u64,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["shop"]])))]
     pub principals: Vec<String>,
+    /// What the rollout would not see: labels that match no instance, a name that many processes share, and instances
+    /// that check nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub warnings: Vec<String>,
 }
 
 impl InstanceStatus {

@@ -56,7 +56,7 @@ pub use history::{DiffChange, DiffItem, DiffList, Erasure, RollbackRequest};
 pub use hook::{HookFormat, HookResponse, RotateHookRequest, SkipMessageRequest};
 pub use identity::{IdentityProvider, Me, SignIn};
 pub use instance::{
-    AppliedValues, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Rejection,
+    AppliedValues, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Outcomes, Rejection,
     ReportingInstances,
 };
 pub use keyring::{Keyring, NodeKeys};
