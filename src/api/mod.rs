@@ -40,7 +40,7 @@ pub use replica::vault::{Keys, Vault};
 pub(crate) use replica::write::trace::Tracer;
 pub use replica::write::{LeaderRequest, OnFollower};
 pub(crate) use rollouts::{
-    End, Followed, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Running, Unreadable,
+    Details, End, Followed, History, Requests, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Running, Unreadable,
 };
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::feed::Message;

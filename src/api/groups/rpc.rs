@@ -64,6 +64,8 @@ pub(in crate::api) enum RpcKind {
     Offer,
     Rollout,
     Affected,
+    /// This request needs format level 5.
+    RecordedRollout,
 }
 
 /// The place where an [`Rpc`] is executed.
@@ -132,6 +134,8 @@ pub(in crate::api) enum NodeRpcKind {
     MasterKeys,
     /// This request needs format level 4.
     Reports,
+    /// This request needs format level 5.
+    DetailedReports,
 }
 
 /// An encoded [`NodeRpc`] whose response is a `T`.

@@ -1,16 +1,15 @@
-//! Which instances can be canaries of a change request, and whether a canary is healthy.
+//! The canaries of a change request, and the instances that can become canaries.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::collected::{CollectedReports, Processes};
 use super::offer::Followed;
-use super::report::{InstanceKey, Report, Running};
+use super::report::InstanceKey;
 use super::status::Targets;
 use crate::base::WallTime;
-use crate::model::{Key, Namespace, RolloutAttempt, RolloutPlan};
+use crate::model::{CanaryRecord, CanaryRecords, Key, Namespace, RolloutAttempt, RolloutPlan};
 use crate::wire::InstanceStatus;
 
 /// A change request without its values. It is sent between nodes.
@@ -27,6 +26,9 @@ pub(crate) struct RolloutView {
     pub reached: BTreeMap<Namespace, BTreeSet<String>>,
     /// A notice may name an instance or a key only if the change has a single namespace.
     pub only: Option<OnlyNamespace>,
+    /// `GetRecordedRollout` encodes this field.
+    #[serde(skip)]
+    pub records: CanaryRecords,
 }
 
 /// The single namespace of a change request, and the keys that it changes.
@@ -48,16 +50,7 @@ pub(super) struct Canary {
     pub key: InstanceKey,
     /// When the leader recorded its goodbye.
     pub left_at: Option<WallTime>,
-}
-
-/// What a canary proves about its stage.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Health {
-    Healthy,
-    /// The canary is silent, has crashed, or has not run the change for long enough.
-    Unproven,
-    Left,
-    Rejects,
+    pub record: CanaryRecord,
 }
 
 impl RolloutView {
@@ -69,13 +62,26 @@ impl RolloutView {
 
     /// The canaries of the last attempt, in the order of their keys.
     pub(super) fn canaries(&self) -> impl Iterator<Item = Canary> {
-        let by_namespace = self.attempt.iter().flat_map(|attempt| &attempt.canaries);
-        by_namespace.flat_map(|(namespace, canaries)| {
-            canaries.iter().map(|(id, left_at)| Canary {
-                key: InstanceKey { namespace: namespace.clone(), id: id.clone() },
-                left_at: *left_at,
-            })
+        let namespaces = self.attempt.iter().flat_map(|attempt| attempt.canaries.keys());
+        namespaces.flat_map(|namespace| self.canaries_of(namespace))
+    }
+
+    pub(super) fn canaries_of(&self, namespace: &Namespace) -> impl Iterator<Item = Canary> {
+        let canaries = self.attempt.as_ref().and_then(|attempt| attempt.canaries.get(namespace));
+        canaries.into_iter().flatten().map(|(id, left_at)| {
+            let key = InstanceKey { namespace: namespace.clone(), id: id.clone() };
+            Canary { record: self.record(&key), key, left_at: *left_at }
         })
+    }
+
+    pub(super) fn record(&self, key: &InstanceKey) -> CanaryRecord {
+        self.records.get(&key.namespace).and_then(|records| records.get(&key.id)).copied().unwrap_or_default()
+    }
+
+    /// Whether an instance is or was a canary of the last attempt.
+    pub(super) fn has_picked(&self, key: &InstanceKey) -> bool {
+        let canaries = self.attempt.as_ref().and_then(|attempt| attempt.canaries.get(&key.namespace));
+        canaries.is_some_and(|canaries| canaries.contains_key(&key.id))
     }
 
     /// The instances that can be canaries if the change affects one of their selections.
@@ -91,41 +97,21 @@ impl RolloutView {
     }
 
     /// A draft can narrow the principals of a policy, and cannot add any.
-    fn admits(&self, key: &InstanceKey) -> bool {
+    pub(super) fn admits(&self, key: &InstanceKey) -> bool {
         let allows = |principals: &BTreeSet<String>| principals.is_empty() || principals.contains(&key.id.principal);
         self.reached.get(&key.namespace).is_some_and(allows) && self.plan.iter().all(|plan| allows(&plan.principals))
     }
 }
 
 impl Candidate<'_> {
+    /// Whether its processes check nothing but that they have written a file.
+    pub fn is_unchecked(&self) -> bool {
+        self.processes.alive().next().is_some() && self.processes.alive().all(|report| report.details.is_unchecked)
+    }
+
     /// The selections that its processes follow now.
     pub fn selections(&self) -> impl Iterator<Item = &Followed> {
         let current = self.processes.reports().filter(|report| report.is_fresh() && !report.is_goodbye());
         current.map(|report| &report.followed)
-    }
-}
-
-impl Canary {
-    /// `now` must not be later than the collection of the reports.
-    pub fn health(&self, processes: &Processes, attempt: &RolloutAttempt, now: WallTime) -> Health {
-        let progress = &attempt.progress;
-        let rollout = progress.stage.rollout;
-        let bake = attempt.plan.stage(progress.stage).and_then(|stage| stage.bake).unwrap_or(Duration::ZERO);
-        let arrived_after = |report: &Report, time: WallTime| time.after(report.age) <= now;
-        // The node that has heard the goodbye may be gone, and another one may have an older report.
-        let has_returned = |at| processes.reports().any(|report| !report.is_goodbye() && arrived_after(report, at));
-        let has_baked = |applied: &Running| applied.rollout == Some(rollout) && applied.time >= bake;
-        let proves = |report: &Report| {
-            report.applied.as_ref().is_some_and(has_baked) && arrived_after(report, progress.since.after(bake))
-        };
-        if processes.rejection_of(rollout).is_some() {
-            Health::Rejects
-        } else if processes.have_left() || self.left_at.is_some_and(|at| !has_returned(at)) {
-            Health::Left
-        } else if progress.is_picked && processes.alive().any(proves) {
-            Health::Healthy
-        } else {
-            Health::Unproven
-        }
     }
 }

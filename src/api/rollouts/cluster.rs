@@ -8,16 +8,16 @@ use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::canaries::RolloutView;
-use super::collected::NodeReports;
+use super::collected::{DetailedReports, NodeReports};
 use super::offer::{Followed, Offer, Position};
-use super::requests::{FindAffected, GetOffer, GetPosition, GetRollout};
+use super::requests::{FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout};
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
 use crate::api::groups::changes::AwaitIndex;
 use crate::api::groups::contacts::Contacts;
 use crate::api::groups::gateway::Gateway;
 use crate::api::groups::locator::Locator;
-use crate::api::groups::rpc::Rpc;
+use crate::api::groups::rpc::{NodeRpc, Rpc};
 use crate::api::groups::streams::Piece;
 use crate::api::groups::transport::Transport;
 use crate::api::latest::ReadError;
@@ -150,7 +150,12 @@ impl Rollouts {
         id: &str,
         wanted: &Wanted,
     ) -> Result<Option<RolloutView>, ReadError> {
-        self.ask_owner(home, wanted, GetRollout { id: id.to_owned() }).await
+        let id = id.to_owned();
+        if self.level() < Level::EVIDENCE {
+            return self.ask_owner(home, wanted, GetRollout { id }).await;
+        }
+        let found = self.ask_owner(home, wanted, GetRecordedRollout { id }).await?;
+        Ok(found.map(|(records, rollout)| RolloutView { records, ..rollout }))
     }
 
     /// The selections whose entries a change request would change.
@@ -164,9 +169,21 @@ impl Rollouts {
 
     /// Returns `None` if the node does not respond in time.
     pub(super) async fn fetch_reports(&self, node: NodeId, query: &ReportQuery) -> Option<NodeReports> {
+        if self.level() < Level::EVIDENCE {
+            return self.fetch_pieces(node, query.clone()).await;
+        }
+        let detailed: DetailedReports = self.fetch_pieces(node, GetDetailedReports { query: query.clone() }).await?;
+        Some(detailed.into())
+    }
+
+    async fn fetch_pieces<T: DeserializeOwned + Send + 'static>(
+        &self,
+        node: NodeId,
+        request: impl NodeRpc<Response = Result<Piece, ReadError>> + Clone,
+    ) -> Option<T> {
         let round_trip = self.groups.main().shared.backend.peers.round_trips().get(&node).copied().unwrap_or_default();
         let timeout = FIRST_PIECE_WAIT.get() + 4 * round_trip;
-        let ask = || self.transport.call(node, GroupId::MAIN, query.clone(), timeout);
+        let ask = || self.transport.call(node, GroupId::MAIN, request.clone(), timeout);
         let first = match ask().await {
             // An idle link to a node that has restarted fails only when it is used.
             Err(PeerError::Broken(_)) => ask().await.ok()?,
@@ -176,9 +193,9 @@ impl Rollouts {
         self.host().until(self.host().clock.now().after(REST_WAIT.get()), rest).await?
     }
 
-    /// Begins to send the reports of this node.
-    pub(in crate::api) async fn send_reports(&self, query: ReportQuery) -> Result<Piece, ReadError> {
-        let reports = self.encoded_reports(query).await;
+    /// Begins to send the reports of this node, in the form of a format level.
+    pub(in crate::api) async fn send_reports(&self, query: ReportQuery, level: Level) -> Result<Piece, ReadError> {
+        let reports = self.encoded_reports(query, level).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
     }
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::report::{InstanceKey, ProcessKey, Rejected, Report};
+use super::history::{History, Requests};
+use super::report::{Details, InstanceKey, ProcessKey, Rejected, Report};
 use crate::base::{LogId, NodeId};
 
 /// The reports that one node has for a query. It is sent between nodes.
@@ -14,6 +15,31 @@ pub(crate) struct NodeReports {
     /// How long the node has taken reports.
     pub uptime: Duration,
     pub reports: Vec<(ProcessKey, Report)>,
+}
+
+/// [`NodeReports`] with the fields of format level 5.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct DetailedReports {
+    basic: NodeReports,
+    /// One for each report.
+    details: Vec<(Details, History)>,
+}
+
+impl From<NodeReports> for DetailedReports {
+    fn from(basic: NodeReports) -> DetailedReports {
+        let details = basic.reports.iter().map(|(_, report)| (report.details, report.history)).collect();
+        DetailedReports { basic, details }
+    }
+}
+
+impl From<DetailedReports> for NodeReports {
+    fn from(DetailedReports { mut basic, details }: DetailedReports) -> NodeReports {
+        for ((_, report), (details, history)) in basic.reports.iter_mut().zip(details) {
+            report.details = details;
+            report.history = history;
+        }
+        basic
+    }
 }
 
 #[derive(Default)]
@@ -27,7 +53,8 @@ pub(super) struct CollectedReports {
 /// The last report of each process of an instance.
 #[derive(Default)]
 pub(super) struct Processes {
-    by_process: BTreeMap<String, Report>,
+    /// A node of the map has room for eleven values, and most instances have one process.
+    by_process: BTreeMap<String, Box<Report>>,
 }
 
 impl CollectedReports {
@@ -59,15 +86,52 @@ impl CollectedReports {
 
 impl Processes {
     /// A process may have polled several nodes. Its highest sequence number wins, and then the latest arrival.
-    pub fn add(&mut self, process: String, report: Report) {
-        let is_overtaken = |old: &Report| old.sequence.cmp(&report.sequence).then(report.age.cmp(&old.age)).is_lt();
-        if self.by_process.get(&process).is_none_or(is_overtaken) {
-            self.by_process.insert(process, report);
+    pub fn add(&mut self, process: String, mut report: Report) {
+        let Some(known) = self.by_process.get_mut(&process) else {
+            self.by_process.insert(process, Box::new(report));
+            return;
+        };
+        if known.sequence.cmp(&report.sequence).then(report.age.cmp(&known.age)).is_lt() {
+            std::mem::swap(&mut **known, &mut report);
         }
+        known.history = History::merge(known, &report);
+    }
+
+    pub fn named(&self) -> impl Iterator<Item = (&String, &Report)> {
+        self.by_process.iter().map(|(process, report)| (process, &**report))
     }
 
     pub fn reports(&self) -> impl Iterator<Item = &Report> {
-        self.by_process.values()
+        self.by_process.values().map(|report| &**report)
+    }
+
+    pub fn running(&self) -> impl Iterator<Item = &Report> {
+        self.reports().filter(|report| report.is_running())
+    }
+
+    /// How long ago the first known process started.
+    pub fn started_ago(&self) -> Duration {
+        self.reports().map(Report::started_ago).max().unwrap_or_default()
+    }
+
+    /// How long ago the first known process got an overlay.
+    pub fn exposed_ago(&self, rollout: LogId) -> Option<Duration> {
+        self.reports().filter(|report| report.overlay() == Some(rollout)).map(Report::exposed_ago).max()
+    }
+
+    /// The time since the last report, if no process runs any more.
+    pub fn gone_for(&self) -> Option<Duration> {
+        if self.running().next().is_some() { None } else { self.newest().map(|report| report.age) }
+    }
+
+    /// Whether the last process has ended without a report.
+    pub fn have_vanished(&self) -> bool {
+        self.running().next().is_none() && self.newest().is_some_and(Report::has_vanished)
+    }
+
+    /// The recent requests on published values.
+    pub fn past(&self) -> Requests {
+        self.reports().map(|report| report.history.past).sum()
     }
 
     pub fn newest(&self) -> Option<&Report> {

@@ -5,15 +5,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::canaries::RolloutView;
-use super::collected::CollectedReports;
 use super::pick::pick;
-use super::stage::{Decision, Disruptions, StageTracker};
+use super::stage::{Decision, Round, Tracker};
 use super::store::ReportQuery;
+use super::timing::Disruptions;
 use super::{Rollouts, serve};
 use crate::api::latest::{ApiHandle, WriteError};
 use crate::base::limits::limits;
+use crate::base::{Level, LogId};
 use crate::model::latest::{Applied, Denial, Op, OpenChange, Outcome};
-use crate::model::{ChangeState, Record, RolloutStep, StageId};
+use crate::model::{ChangeState, Record, RolloutStep};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -39,14 +40,7 @@ struct Driver<'a, L> {
     leader: &'a L,
     leadership: u64,
     disruptions: Disruptions,
-    trackers: BTreeMap<Phase, StageTracker>,
-}
-
-/// A stage, either before or after it got its canaries.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Phase {
-    stage: StageId,
-    is_picked: bool,
+    trackers: BTreeMap<LogId, Tracker>,
 }
 
 impl Rollouts {
@@ -86,15 +80,24 @@ impl<L: Leader> Driver<'_, L> {
         let now = host.clock.now();
         let waits = self.rollouts.table().start.get().map(|start| start.waits).unwrap_or_default();
         let namespaces = rolling.iter().flat_map(RolloutView::namespaces).collect();
+        let has_records = self.leader.replica().level() >= Level::EVIDENCE;
         let collected = self.rollouts.collect(ReportQuery::all(namespaces)).await;
         let timing = self.disruptions.observe(&collected, waits, now, agreed);
         for rollout in &rolling {
             let Some(attempt) = &rollout.attempt else { continue };
-            let phase = Phase { stage: attempt.progress.stage, is_picked: attempt.progress.is_picked };
-            let mut tracker = earlier.remove(&phase).unwrap_or_else(|| StageTracker::new(now));
-            let decision = tracker.decide(rollout, attempt, &collected, &timing);
-            self.execute(rollout, phase.stage, decision, &collected).await;
-            self.trackers.insert(phase, tracker);
+            let candidates = self.rollouts.candidates(rollout, &collected).await.ok();
+            let round = Round {
+                rollout,
+                attempt,
+                collected: &collected,
+                candidates: candidates.as_deref(),
+                timing: &timing,
+                has_records,
+            };
+            let id = attempt.progress.stage.rollout;
+            let mut tracker = earlier.remove(&id).unwrap_or_default();
+            self.execute(&round, tracker.decide(&round)).await;
+            self.trackers.insert(id, tracker);
         }
         let pause = PAUSE_PER_THOUSAND.get() * (collected.instances.len() / 1000) as u32;
         host.sleep(pause.min(PAUSE_MAX.get())).await;
@@ -122,21 +125,22 @@ impl<L: Leader> Driver<'_, L> {
             && open.id.group(&view.registry().routes) == replica.identity().group
     }
 
-    async fn execute(&self, rollout: &RolloutView, stage: StageId, decision: Decision, collected: &CollectedReports) {
-        let pick_for = |stage, is_patient| async move {
-            let candidates = self.rollouts.candidates(rollout, collected).await.ok()?;
-            pick(rollout, stage, &candidates, collected, is_patient)
-        };
+    async fn execute(&self, round: &Round<'_>, decision: Decision) {
+        let rollout = round.rollout;
+        let stage = round.attempt.progress.stage;
+        let pick_for = |stage, is_patient| pick(rollout, stage, round.candidates?, round.collected, is_patient);
         let step = match decision {
             Decision::Wait => return,
-            Decision::Abort { why } => RolloutStep::Fail(stage, why),
+            Decision::Abort { why, records } if records.is_empty() => RolloutStep::Fail(stage, why),
+            Decision::Abort { why, records } => RolloutStep::FailWith(stage, why, records),
+            Decision::Revise { deadline, records } => RolloutStep::Revise(stage, deadline, records),
             Decision::Amend { deadline, goodbyes } => RolloutStep::Amend(stage, deadline, goodbyes),
             Decision::Pick { at, is_patient } => {
-                let Some(canaries) = pick_for(stage, is_patient).await else { return };
+                let Some(canaries) = pick_for(stage, is_patient) else { return };
                 RolloutStep::Pick(stage, at, canaries)
             }
             Decision::Pass { at, may_pick } => {
-                let next_canaries = if may_pick { pick_for(stage.next(), true).await } else { None };
+                let next_canaries = if may_pick { pick_for(stage.next(), true) } else { None };
                 RolloutStep::Pass(stage, at, next_canaries)
             }
         };

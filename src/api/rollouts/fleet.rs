@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 
 use super::Rollouts;
 use super::canaries::{Candidate, RolloutView};
-use super::collected::{CollectedReports, NodeReports};
+use super::collected::{CollectedReports, DetailedReports, NodeReports};
 use super::pages::{self, InstancePage, Listing};
 use super::report::InstanceKey;
 use super::status::{CanaryTarget, Target, Targets};
@@ -18,7 +18,7 @@ use crate::api::latest::ReadError;
 use crate::api::replica::write::forward;
 use crate::base::{Level, LogId};
 use crate::host::Work;
-use crate::model::Namespace;
+use crate::model::{Fate, Namespace};
 
 impl Rollouts {
     /// The revision that was read, and a page of the instances of a namespace.
@@ -60,7 +60,7 @@ impl Rollouts {
         let listing = Listing { collected: &collected, targets: &targets, limit };
         let mut page = listing.canaries(&rollout, rollout.canaries().filter(|canary| is_listed(&canary.key)), now);
         if !rollout.reached.is_empty() {
-            page.reporting = Some(pages::summarize(&candidates));
+            page.reporting = Some(pages::summarize(&rollout, &candidates));
         }
         Ok(page)
     }
@@ -87,15 +87,31 @@ impl Rollouts {
         Ok(true)
     }
 
+    /// Whether it is certain that no instance could vouch for a change request, whichever labels its stages name.
+    pub(in crate::api) async fn lacks_evidence(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
+        let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
+        let candidates = self.candidates(&rollout, &collected).await?;
+        let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
+        // The last attempt may be the reason why no instance reports.
+        let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
+        Ok(collected.unreachable.is_empty() && !has_failed && candidates.iter().all(was_unaffected))
+    }
+
     /// The [`NodeReports`] of this node, encoded for the node that collects them.
-    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery) -> Bytes {
+    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery, level: Level) -> Bytes {
         let rollouts = self.clone();
         let now = self.host().clock.now();
         let encode = move || {
             let table = rollouts.table();
             let uptime = table.start.get().map_or(Duration::ZERO, |start| now.since(start.at));
-            let reports = table.reports().select(&query, now);
-            forward::encode(&NodeReports { uptime, reports })
+            let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
+            if level < Level::EVIDENCE {
+                forward::encode(&reports)
+            } else {
+                forward::encode(&DetailedReports::from(reports))
+            }
         };
         self.host().offload(Work::Compute, encode).await
     }
@@ -117,8 +133,8 @@ impl Rollouts {
     ) -> Result<Vec<Candidate<'a>>, ReadError> {
         let targets = self.targets(collected).await?;
         let mut candidates = rollout.candidates(collected, &targets);
-        let selections = BTreeSet::from_iter(candidates.iter().flat_map(Candidate::selections).cloned());
-        let affected = self.fetch_affected(rollout, selections).await?;
+        let selections = BTreeSet::from_iter(candidates.iter().flat_map(Candidate::selections));
+        let affected = self.fetch_affected(rollout, selections.into_iter().cloned().collect()).await?;
         candidates.retain(|candidate| candidate.selections().any(|followed| affected.contains(followed)));
         Ok(candidates)
     }

@@ -6,11 +6,18 @@
 //! | file | content |
 //! |---|---|
 //! | `report` | what a process says about itself |
+//! | `history` | what a node remembers of its earlier reports |
 //! | `store` | which reports a node keeps |
 //! | `collected` | merges the reports of all nodes |
 //! | `status` | whether an instance runs what it should |
-//! | `canaries` | which instances can be canaries, and whether a canary is healthy |
-//! | `pick` | chooses the canaries of a stage |
+//! | `canaries` | which instances are canaries, or can be |
+//! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
+//! | `turnover` | how the processes of an instance end and are replaced |
+//! | `health` | what one canary proves |
+//! | `cohort` | the canaries of a namespace, beside its other instances |
+//! | `traffic`, `windows` | count their requests, and judge the failures |
+//! | `tally` | counts the canaries, and words the notice of an abort |
+//! | `timing` | the waits and the deadline of a stage |
 //! | `stage` | whether a stage waits, passes or fails |
 //! | `offer` | which entries an instance gets, and their version |
 //! | `delivery` | an offer as one reader may see it |
@@ -31,24 +38,33 @@
 
 mod canaries;
 mod cluster;
+mod cohort;
 mod collected;
 mod delivery;
 mod driver;
 mod fleet;
+mod health;
+mod history;
 mod memo;
 mod offer;
 mod pages;
 mod pick;
 mod poll;
+mod refill;
 mod report;
 pub(super) mod requests;
 mod serve;
 mod stage;
 mod status;
 mod store;
+mod tally;
 #[cfg(test)]
 mod tests;
+mod timing;
+mod traffic;
+mod turnover;
 mod waits;
+mod windows;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -56,18 +72,19 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 pub(crate) use self::cluster::Rollouts;
 #[cfg(test)]
-pub(super) use self::collected::NodeReports;
+pub(super) use self::collected::{DetailedReports, NodeReports};
 pub(super) use self::delivery::PollError;
 pub(crate) use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};
 pub(crate) use self::driver::Leader;
+pub(crate) use self::history::{History, Requests};
 use self::memo::Memo;
 pub(crate) use self::offer::Followed;
 use self::offer::Offer;
 pub(crate) use self::pages::InstancePage;
 pub(super) use self::poll::Recipient;
 pub(crate) use self::poll::{News, Poll, Polled};
-pub(crate) use self::report::{End, InstanceKey, Rejected, Report, Running};
+pub(crate) use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub(super) use self::store::ReportQuery;
 use self::store::ReportStore;
 use self::waits::Waits;

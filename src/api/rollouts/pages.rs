@@ -2,12 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::canaries::{Canary, Candidate, Health, RolloutView};
+use super::canaries::{Canary, Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
+use super::health::{Examined, Examiner, Health};
+use super::history::Requests;
 use super::report::InstanceKey;
 use super::status::{Targets, Verdict};
 use crate::base::WallTime;
-use crate::wire::{Instance, InstanceStatus, Rejection, ReportingInstances};
+use crate::model::Fate;
+use crate::wire::{Instance, InstanceStatus, Outcomes, Rejection, ReportingInstances};
+
+/// More processes with one name are probably not the workers of one host.
+const WORKERS_MAX: usize = 8;
 
 #[derive(Default)]
 pub(crate) struct InstancePage {
@@ -45,17 +51,19 @@ impl Listing<'_> {
         self.page(canaries.filter_map(|canary| {
             let attempt = rollout.attempt.as_ref()?;
             let processes = self.collected.processes(&canary.key);
-            let health = canary.health(processes, attempt, now);
+            let Examined { canary, health, .. } = Examiner::new(attempt, now).examine(canary, processes);
             let verdict = match health {
-                Health::Rejects => Verdict {
+                Health::Retired(Fate::Rejected) => Verdict {
                     status: InstanceStatus::Rejected,
                     rejected: processes.rejection_of(attempt.progress.stage.rollout),
                 },
-                Health::Left => InstanceStatus::Left.into(),
-                Health::Healthy | Health::Unproven => self.targets.judge(&canary.key.id, processes),
+                Health::Away => InstanceStatus::Left.into(),
+                Health::Retired(Fate::Left) if processes.running().next().is_none() => InstanceStatus::Left.into(),
+                _ => self.targets.judge(&canary.key.id, processes),
             };
             let healthy = rollout.is_rolling.then_some(health == Health::Healthy);
-            let instance = Instance { healthy, ..show(&canary.key, processes, verdict) };
+            let fate = canary.record.fate().map(|fate| fate.as_str().to_owned());
+            let instance = Instance { healthy, fate, ..show(&canary.key, processes, verdict) };
             Some((canary.key, instance))
         }))
     }
@@ -72,13 +80,46 @@ impl Listing<'_> {
     }
 }
 
-pub(super) fn summarize(candidates: &[Candidate<'_>]) -> ReportingInstances {
+pub(super) fn summarize(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> ReportingInstances {
     let principals = BTreeSet::from_iter(candidates.iter().map(|candidate| candidate.key.id.principal.clone()));
     ReportingInstances {
         names: candidates.len() as u64,
         processes: candidates.iter().map(|candidate| candidate.processes.alive().count() as u64).sum(),
         principals: Vec::from_iter(principals),
+        warnings: warnings(rollout, candidates),
     }
+}
+
+/// What a rollout would not see with these instances.
+fn warnings(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    let Some(plan) = &rollout.plan else { return warnings };
+    for (number, stage) in (1..).zip(&plan.stages) {
+        if !stage.labels.is_empty() && !candidates.iter().any(|it| it.processes.have_labels(&stage.labels)) {
+            let labels = Vec::from_iter(stage.labels.iter().map(|(name, value)| format!("{name}={value}"))).join(",");
+            warnings.push(format!("the labels {labels} of stage {number} match no instance"));
+        }
+    }
+    let running = |candidate: &Candidate<'_>| candidate.processes.running().count();
+    let all: usize = candidates.iter().map(running).sum();
+    if let Some(largest) = candidates.iter().max_by_key(|candidate| running(candidate))
+        && let count = running(largest)
+        && (count > WORKERS_MAX || (count > 2 && 2 * count > all))
+    {
+        warnings.push(format!(
+            "{count} of {all} processes share the name {:?}, so they get the change at once. Set CONFMAN_INSTANCE to \
+             tell them apart",
+            largest.key.id.name
+        ));
+    }
+    let unchecked = candidates.iter().filter(|candidate| candidate.is_unchecked()).count();
+    if unchecked > 0 {
+        warnings.push(format!(
+            "{unchecked} of {} instances check nothing but that a file was written. Give them --health-url or --health",
+            candidates.len()
+        ));
+    }
+    warnings
 }
 
 fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Instance {
@@ -87,6 +128,7 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
     // An instance without a live process shows what it ran last.
     let fallback = if alive == 0 { newest } else { None };
     let applied = || processes.alive().chain(fallback).filter_map(|report| report.applied.as_ref());
+    let requests: Requests = processes.alive().map(|report| report.details.requests).sum();
     Instance {
         namespace: key.namespace.to_string(),
         name: key.id.name.clone(),
@@ -104,5 +146,7 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
             error: rejected.error.clone(),
         }),
         healthy: None,
+        fate: None,
+        outcomes: (requests.total() > 0).then_some(Outcomes { ok: requests.ok, failed: requests.failed }),
     }
 }

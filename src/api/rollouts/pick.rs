@@ -1,13 +1,15 @@
-//! Chooses the canaries of a stage.
+//! Chooses the first canaries of a stage.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::canaries::{Candidate, RolloutView};
 use super::collected::CollectedReports;
+use super::refill::{JOB_MAX, SETTLED_AFTER};
+use super::report::End;
 use crate::base::limits::limits;
 use crate::base::sha256;
-use crate::model::{CANARIES_MAX, Canaries, Namespace, StageId};
+use crate::model::{CANARIES_MAX, Canaries, Fate, Namespace, StageId};
 use crate::wire::InstanceStatus;
 
 limits! {
@@ -26,8 +28,7 @@ struct Pool<'a> {
 /// The new canaries of a stage. `None` if it would have none at all, not even earlier ones. With `is_patient`, also if
 /// it needs outdated instances for its share: they may just be restarting.
 ///
-/// A canary is never replaced, so those that are silent or have left count towards the share. Otherwise a fatal value
-/// would move through the fleet.
+/// Canaries that have failed or are silent count towards the share. Otherwise a fatal value would move through the fleet.
 pub(super) fn pick(
     rollout: &RolloutView,
     id: StageId,
@@ -36,7 +37,8 @@ pub(super) fn pick(
     is_patient: bool,
 ) -> Option<Canaries> {
     let stage = rollout.plan.as_ref()?.stage(id)?;
-    let earlier = BTreeSet::from_iter(rollout.canaries().map(|canary| canary.key));
+    let placed = rollout.canaries().filter(|canary| canary.record.fate().is_none_or(Fate::is_failure));
+    let earlier = Vec::from_iter(placed.map(|canary| canary.key));
     let mut pools = BTreeMap::<&Namespace, Pool<'_>>::new();
     for key in &earlier {
         if collected.processes(key).have_labels(&stage.labels) {
@@ -45,7 +47,7 @@ pub(super) fn pick(
     }
     let has_earlier = !pools.is_empty();
     for candidate in candidates {
-        if !earlier.contains(candidate.key) && candidate.processes.have_labels(&stage.labels) {
+        if !rollout.has_picked(candidate.key) && candidate.processes.have_labels(&stage.labels) {
             pools.entry(&candidate.key.namespace).or_default().others.push(candidate);
         }
     }
@@ -59,8 +61,7 @@ pub(super) fn pick(
             return None;
         }
         pool.others.sort_by_cached_key(|candidate| {
-            let is_late = candidate.processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());
-            (is_late, sha256(&[seed.as_bytes(), candidate.key.id.name.as_bytes()]))
+            (drawbacks(candidate), sha256(&[seed.as_bytes(), candidate.key.id.name.as_bytes()]))
         });
         let ranks = pool.earlier..share;
         ranked.extend(ranks.zip(pool.others.into_iter().map(|candidate| candidate.key)));
@@ -74,6 +75,15 @@ pub(super) fn pick(
         canaries.entry(key.namespace.clone()).or_default().insert(key.id.clone(), None);
     }
     (has_earlier || !canaries.is_empty()).then_some(canaries)
+}
+
+/// The reasons to prefer another instance, the weightiest first.
+fn drawbacks(candidate: &Candidate<'_>) -> [bool; 5] {
+    let processes = candidate.processes;
+    let is_late = processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());
+    let crashes_anyway = processes.reports().any(|report| report.end == Some(End::Crash) && report.overlay().is_none());
+    let age = processes.started_ago();
+    [is_late, candidate.is_unchecked(), crashes_anyway, age < SETTLED_AFTER, age < JOB_MAX]
 }
 
 impl Pool<'_> {

@@ -93,6 +93,7 @@ impl Rollouts {
             if position.stamp.canaries.is_some() || Some(tag_of(&position.stamp, None)) != poll.seen {
                 let offer = Box::pin(self.offer(followed, &mut position)).await?;
                 let rollout = if is_cut_off { None } else { offer.rollout_for(&poll.id) };
+                let rollout = rollout.filter(|rollout| self.table().reports().give(&poll.key(), *rollout));
                 let tag = tag_of(&position.stamp, rollout);
                 if Some(&tag) != poll.seen.as_ref() {
                     let delivery = Delivery {

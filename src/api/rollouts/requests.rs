@@ -11,7 +11,7 @@ use super::store::ReportQuery;
 use crate::api::groups::rpc::{Encoded, NodeRpc, NodeRpcKind, Rpc, RpcKind, Served, Serving};
 use crate::api::groups::streams::Piece;
 use crate::api::latest::ReadError;
-use crate::model::Namespace;
+use crate::model::{CanaryRecords, Namespace};
 
 /// Requests the current stamp of a namespace.
 #[derive(Clone, Serialize, Deserialize)]
@@ -59,6 +59,22 @@ impl Rpc for GetRollout {
     }
 }
 
+/// Requests the same with the records of its canaries.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetRecordedRollout {
+    pub id: String,
+}
+
+impl Rpc for GetRecordedRollout {
+    const KIND: RpcKind = RpcKind::RecordedRollout;
+    type Response = Option<(CanaryRecords, RolloutView)>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let rollout = serve::rollout(on.replica, self.id).await?;
+        Ok(Encoded::new(&rollout.map(|mut rollout| (std::mem::take(&mut rollout.records), rollout))))
+    }
+}
+
 /// Requests the selections whose entries a change request would change.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct FindAffected {
@@ -78,5 +94,16 @@ impl Rpc for FindAffected {
 /// The pieces make up the encoded reports of one node.
 impl NodeRpc for ReportQuery {
     const KIND: NodeRpcKind = NodeRpcKind::Reports;
+    type Response = Result<Piece, ReadError>;
+}
+
+/// Requests the same as `DetailedReports`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetDetailedReports {
+    pub query: ReportQuery,
+}
+
+impl NodeRpc for GetDetailedReports {
+    const KIND: NodeRpcKind = NodeRpcKind::DetailedReports;
     type Response = Result<Piece, ReadError>;
 }

@@ -149,7 +149,9 @@ fn read_overlay(view: &StateView, followed: &Followed) -> Result<Option<Overlay>
     if change.is_stale(&state)? {
         return Ok(None);
     }
-    let canaries = attempt.canaries.remove(&followed.namespace).unwrap_or_default().into_keys().collect();
+    let records = change.canary_records.remove(&followed.namespace).unwrap_or_default();
+    let picked = attempt.canaries.remove(&followed.namespace).unwrap_or_default().into_keys();
+    let canaries = picked.filter(|id| records.get(id).is_none_or(|record| record.retirement.is_none())).collect();
     let rollout = attempt.progress.stage.rollout;
     let effects = read_effects(view, followed, &proposal_of(&change, rollout, attempt.started_at))?;
     Ok(effects.map(|effects| Overlay { rollout, canaries, effects }))
@@ -183,5 +185,6 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
         is_stale: is_pending && change.is_stale(&state)?,
         reached,
         only,
+        records: change.canary_records,
     }))
 }

@@ -3,227 +3,334 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::canaries::{Health, RolloutView};
+use super::canaries::{Candidate, RolloutView};
+use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
+use super::health::{Examiner, Health};
 use super::pick::PUNCTUAL_WITHIN;
-use super::report::InstanceKey;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId, WallTime};
-use crate::config::RolloutWaits;
-use crate::model::{Canaries, Namespace, Progress, RolloutAttempt};
+use super::refill::{Refill, Share};
+use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
+use super::timing::{Deadline, Timing};
+use super::traffic::Traffic;
+use super::windows::{Finding, Sample};
+use crate::base::{Monotonic, WallTime};
+use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt};
 
-limits! {
-    /// A shorter extension of a deadline is not worth a log entry.
-    EXTENSION_MIN: Duration = Duration::from_millis(250);
-}
-
-/// The election and the failures of nodes that a leader has seen. After each, instances need time to reconnect.
-pub(super) struct Disruptions {
-    elected_at: Monotonic,
-    unreachable: BTreeSet<NodeId>,
-    /// Until this time, instances may be moving between nodes.
-    unsettled_until: Monotonic,
-}
-
-/// The times of one round of decisions.
-pub(super) struct Timing {
-    pub now: Monotonic,
-    /// The time that the clocks of a majority have passed. `None` without a quorum.
-    pub agreed: Option<WallTime>,
-    /// The rest of the wait after an election.
-    pub leader_wait: Duration,
-    /// The rest of the wait after a node has failed or started.
-    pub node_wait: Duration,
-    /// The limit of such waits for one stage. A node that keeps failing must not hold it for ever.
-    pub node_waits_max: Duration,
-}
+/// Records that change neither values nor times are written together, at most at this interval.
+const NOTES_INTERVAL: Duration = Duration::from_secs(5);
+/// How long a stage that could pass waits for a moment in which no canary changes.
+const CALM_WAIT: Duration = Duration::from_secs(35);
+/// The maximum number of canaries together with those that were replaced.
+const NAMES_MAX: usize = 2 * CANARIES_MAX;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     Wait,
-    Abort { why: String },
+    Abort { why: String, records: CanaryRecords },
     Amend { deadline: Option<WallTime>, goodbyes: Canaries },
+    Revise { deadline: Option<WallTime>, records: CanaryRecords },
     Pick { at: WallTime, is_patient: bool },
     Pass { at: WallTime, may_pick: bool },
 }
 
-/// What a leader has seen of a stage, either before or after the stage got its canaries.
-pub(super) struct StageTracker {
-    since: Monotonic,
-    /// The end of the waits so far.
-    held_until: Monotonic,
-    /// The part of the waits that nodes have caused.
-    node_waits: Duration,
-    /// The deadline of the stage, extended by the waits.
-    deadline: Option<WallTime>,
-    /// When each canary came back after its goodbye.
-    returned: BTreeMap<InstanceKey, Monotonic>,
+/// What a leader knows about a rollout in one round.
+pub(super) struct Round<'a> {
+    pub rollout: &'a RolloutView,
+    pub attempt: &'a RolloutAttempt,
+    pub collected: &'a CollectedReports,
+    /// In the order of their keys. `None` if they could not be determined.
+    pub candidates: Option<&'a [Candidate<'a>]>,
+    pub timing: &'a Timing,
+    /// Whether the format level has records of canaries.
+    pub has_records: bool,
 }
 
-/// The canaries of a stage by their health.
+/// What a leader has seen of an attempt.
 #[derive(Default)]
-struct Tally<'a> {
-    all: usize,
-    healthy: usize,
-    left: usize,
-    /// The namespaces that have a healthy canary.
-    namespaces: BTreeSet<&'a Namespace>,
+pub(super) struct Tracker {
+    traffic: BTreeMap<Namespace, Traffic>,
+    phase: Phase,
 }
 
-impl Disruptions {
-    pub fn new(elected_at: Monotonic) -> Disruptions {
-        Disruptions { elected_at, unreachable: BTreeSet::new(), unsettled_until: Monotonic::default() }
-    }
-
-    /// Records a round without rollouts. When the next one begins, the leader cannot know how long a node has been away.
-    pub fn skip_round(&mut self) {
-        self.unreachable.clear();
-    }
-
-    /// Records which nodes have responded in a round, and returns the times of that round.
-    pub fn observe(
-        &mut self,
-        collected: &CollectedReports,
-        waits: RolloutWaits,
-        now: Monotonic,
-        agreed: Option<WallTime>,
-    ) -> Timing {
-        let settled_for = if self.unreachable == collected.unreachable { collected.uptime_min } else { Duration::ZERO };
-        self.unreachable.clone_from(&collected.unreachable);
-        self.unsettled_until = self.unsettled_until.max(now.after(waits.node.saturating_sub(settled_for)));
-        Timing {
-            now,
-            agreed,
-            leader_wait: self.elected_at.after(waits.leader).since(now),
-            node_wait: self.unsettled_until.since(now),
-            node_waits_max: 4 * waits.node,
-        }
-    }
+/// What it has seen of a stage, either before or after the stage got its canaries.
+#[derive(Default)]
+struct Phase {
+    number: u32,
+    is_picked: bool,
+    since: Monotonic,
+    deadline: Deadline,
+    /// The requests that the canaries have recorded.
+    outcomes: u64,
+    /// The namespaces that other instances have left too.
+    shrinking: BTreeSet<Namespace>,
+    revised_at: Monotonic,
+    /// Since when the stage has had enough healthy canaries.
+    proven_since: Option<Monotonic>,
 }
 
-impl StageTracker {
-    pub fn new(now: Monotonic) -> StageTracker {
-        StageTracker {
-            since: now,
-            held_until: now,
-            node_waits: Duration::ZERO,
-            deadline: None,
-            returned: BTreeMap::new(),
-        }
-    }
+/// What the requests of the canaries show.
+#[derive(Default)]
+struct Evidence {
+    suspect: Option<Sample>,
+    harmful: Option<Sample>,
+}
 
-    pub fn decide(
-        &mut self,
-        rollout: &RolloutView,
-        attempt: &RolloutAttempt,
-        collected: &CollectedReports,
-        timing: &Timing,
-    ) -> Decision {
+/// What the shares of all namespaces need.
+#[derive(Default)]
+struct Vacancies {
+    added: CanaryRecords,
+    is_awaited: bool,
+    is_depleted: bool,
+    is_exhausted: bool,
+}
+
+impl Tracker {
+    pub fn decide(&mut self, round: &Round<'_>) -> Decision {
+        let Round { rollout, attempt, timing, .. } = *round;
         let progress = &attempt.progress;
-        let canaries = Vec::from_iter(rollout.canaries());
-        for canary in &canaries {
-            if let Some(rejected) = collected.processes(&canary.key).rejection_of(progress.stage.rollout) {
-                return Decision::Abort { why: describe_rejection(rollout, &canary.key, rejected.key.as_deref()) };
+        if self.phase.number != progress.stage.number || self.phase.is_picked != progress.is_picked {
+            let number = progress.stage.number;
+            self.phase = Phase { number, is_picked: progress.is_picked, since: timing.now, ..Phase::default() };
+        }
+        // Clocks that were set back must not hold the stage.
+        let now = progress.since.after(timing.now.since(self.phase.since)).max(timing.agreed.unwrap_or_default());
+        let examiner = Examiner { replaces: round.has_records, ..Examiner::new(attempt, now) };
+        let mut cohorts = cohort::examine(rollout, round.collected, &examiner, timing.node_wait.is_zero());
+        self.go_on(round, &examiner, &mut cohorts).unwrap_or_else(|why| {
+            for examined in cohorts.values_mut().flat_map(|cohort| &mut cohort.canaries) {
+                if let Some(fate) = last_fate(examined.health) {
+                    examiner.retire(examined, fate);
+                }
+            }
+            let records = if round.has_records { changed_records(&cohorts) } else { CanaryRecords::new() };
+            Decision::Abort { why, records }
+        })
+    }
+
+    /// The next step, or the reason for an abort.
+    fn go_on(
+        &mut self,
+        round: &Round<'_>,
+        examiner: &Examiner<'_>,
+        cohorts: &mut Cohorts<'_>,
+    ) -> Result<Decision, String> {
+        let Round { rollout, attempt, timing, .. } = *round;
+        let evidence = self.judge_requests(cohorts, examiner, timing.now);
+        let tally = Tally::of(cohorts, attempt.plan.tolerate_percent);
+        for examined in cohorts.values().flat_map(|cohort| &cohort.canaries) {
+            if let Some(rejected) = examined.processes.rejection_of(examiner.rollout()) {
+                return Err(tally.with_fates(describe_rejection(
+                    rollout,
+                    &examined.canary.key,
+                    rejected.key.as_deref(),
+                )));
             }
         }
         if rollout.is_stale {
-            return Decision::Abort { why: "an entry has changed in the meantime".to_owned() };
+            return Err("an entry has changed in the meantime".to_owned());
         }
-        let Some(at) = timing.agreed else { return Decision::Wait };
-        let tracked_for = timing.now.since(self.since);
-        // Clocks that were set back must not hold the stage.
-        let now = at.max(progress.since.after(tracked_for));
-        self.extend_deadline(progress, now, timing);
-
-        let bake = attempt.plan.stage(progress.stage).and_then(|stage| stage.bake);
-        let mut tally = Tally { all: canaries.len(), ..Tally::default() };
-        let mut goodbyes = Canaries::new();
-        for canary in &canaries {
-            let key = &canary.key;
-            let health = canary.health(collected.processes(key), attempt, now);
-            let has_left = health == Health::Left;
-            if has_left != canary.left_at.is_some() {
-                goodbyes.entry(key.namespace.clone()).or_default().insert(key.id.clone(), has_left.then_some(now));
-                if !has_left {
-                    self.returned.insert(key.clone(), timing.now);
-                }
-            }
-            let has_baked_again = |returned_at: &Monotonic| timing.now.since(*returned_at) >= bake.unwrap_or_default();
-            if has_left {
-                tally.left += 1;
-            } else if health == Health::Healthy && self.returned.get(key).is_none_or(has_baked_again) {
-                tally.healthy += 1;
-                tally.namespaces.insert(&key.namespace);
-            }
+        let Some(at) = timing.agreed else { return Ok(Decision::Wait) };
+        if tally.has_too_many_failures() {
+            return Err(tally.with_fates(evidence.harmful.map_or_else(|| tally.describe_failures(), describe_requests)));
         }
 
-        let may_pick = timing.now >= self.held_until;
-        if bake.is_some() && timing.leader_wait.is_zero() && tally.passes(attempt) && goodbyes.is_empty() {
-            Decision::Pass { at, may_pick }
-        } else if self.deadline.is_some_and(|deadline| now > deadline) && !tally.passes(attempt) {
-            Decision::Abort { why: tally.describe_failure(attempt) }
-        } else if self.deadline > progress.deadline || !goodbyes.is_empty() {
-            Decision::Amend { deadline: self.deadline, goodbyes }
-        } else if !progress.is_picked && may_pick {
+        let phase = &mut self.phase;
+        phase.deadline.add_waits(&attempt.progress, examiner.now, timing);
+        let may_pick = timing.now >= phase.deadline.held_until;
+        let vacancies = phase.refill(round, examiner, cohorts, &tally, may_pick);
+        if vacancies.is_exhausted {
+            return Err(tally.with_fates("the canaries left, and so did their replacements".to_owned()));
+        }
+        if tally.are_all_unaffected() && attempt.progress.is_picked && !vacancies.is_awaited && may_pick {
+            let why = "the change makes no difference to any instance, so none can vouch for it. Publish it with \
+                       --no-rollout";
+            return Err(tally.with_fates(why.to_owned()));
+        }
+        let suspect = evidence.harmful.or(evidence.suspect);
+        let obstacle = phase.obstacle(attempt, &tally, &vacancies, suspect);
+        let is_undecided = vacancies.is_awaited || suspect.is_some() || (round.has_records && tally.away > 0);
+        let revision = if round.has_records { phase.revise(round, cohorts, vacancies.added) } else { None };
+        if is_undecided {
+            phase.deadline.postpone(examiner.now);
+        }
+
+        let goodbyes = changed_goodbyes(cohorts, examiner.now);
+        if let Some(why) = obstacle {
+            phase.proven_since = None;
+            if phase.deadline.has_passed(examiner.now) {
+                return Err(tally.with_fates(why));
+            }
+        } else if attempt.bake().is_some() && timing.leader_wait.is_zero() {
+            // A canary that is away may be restarting because of the change. In a large fleet, one always is.
+            let is_calm = revision.is_none() && goodbyes.is_empty() && !is_undecided;
+            if is_calm || timing.now.since(*phase.proven_since.get_or_insert(timing.now)) > CALM_WAIT {
+                return Ok(Decision::Pass { at, may_pick });
+            }
+        }
+        let deadline = phase.deadline.at;
+        Ok(if let Some(records) = revision {
+            Decision::Revise { deadline, records }
+        } else if deadline > attempt.progress.deadline || !goodbyes.is_empty() {
+            Decision::Amend { deadline, goodbyes }
+        } else if !attempt.progress.is_picked && may_pick {
             let patience = PUNCTUAL_WITHIN.get().min(attempt.plan.timeout() / 2);
-            Decision::Pick { at, is_patient: tracked_for < patience }
+            Decision::Pick { at, is_patient: timing.now.since(phase.since) < patience }
         } else {
             Decision::Wait
-        }
+        })
     }
 
-    /// Adds the new waits to the deadline. A deadline that has passed during an outage counts from now.
-    fn extend_deadline(&mut self, progress: &Progress, now: WallTime, timing: &Timing) {
-        let held = self.held_until.since(timing.now);
-        let for_leader = timing.leader_wait.saturating_sub(held);
-        let for_nodes = timing.node_wait.saturating_sub(held + for_leader).min(timing.node_waits_max - self.node_waits);
-        let extension = for_leader + for_nodes;
-        self.deadline = self.deadline.max(progress.deadline);
-        if extension < EXTENSION_MIN.get() {
-            return;
+    /// Counts the requests of a round, and retires the canaries that fail too many.
+    fn judge_requests(&mut self, cohorts: &mut Cohorts<'_>, examiner: &Examiner<'_>, now: Monotonic) -> Evidence {
+        let mut evidence = Evidence::default();
+        // The first round of a new leader also has the requests of earlier stages.
+        let is_of_stage = self.phase.number == 1 || now > self.phase.since;
+        for (namespace, cohort) in cohorts {
+            let traffic = self.traffic.entry((*namespace).clone()).or_default();
+            let (finding, outcomes) = traffic.observe(cohort, examiner, now);
+            if is_of_stage {
+                self.phase.outcomes = self.phase.outcomes.saturating_add(outcomes);
+            }
+            match finding {
+                Finding::Normal => {}
+                Finding::Suspect(sample) => evidence.suspect = Some(sample),
+                Finding::Harmful { sample, culprits } => {
+                    evidence.harmful = Some(sample);
+                    let mut is_recorded = true;
+                    for examined in &mut cohort.canaries {
+                        let fate = examined.record.fate();
+                        let is_culprit =
+                            culprits.contains(&examined.canary.key.id) || (culprits.is_empty() && fate.is_none());
+                        if is_culprit && !fate.is_some_and(Fate::is_failure) {
+                            examiner.retire(examined, Fate::FailedRequests);
+                            is_recorded = false;
+                        }
+                    }
+                    if is_recorded {
+                        traffic.clear_windows();
+                    }
+                }
+            }
         }
-        self.held_until = timing.now.after(held + extension);
-        self.node_waits += for_nodes;
-        if let Some(deadline) = self.deadline {
-            // The round after the wait may still have to pick.
-            let from = if deadline < now { now.after(PUNCTUAL_WITHIN.get()) } else { deadline };
-            self.deadline = Some(from.after(extension));
-        }
+        evidence
     }
 }
 
-impl Tally<'_> {
-    fn passes(&self, attempt: &RolloutAttempt) -> bool {
-        let staying = self.all - self.left;
-        let has_majority = 2 * self.healthy > self.all;
-        let is_tolerated = 100 * (staying - self.healthy) <= usize::from(attempt.plan.tolerate_percent) * staying;
-        has_majority && is_tolerated && self.namespaces.len() == attempt.canaries.len()
+impl Phase {
+    fn refill(
+        &mut self,
+        round: &Round<'_>,
+        examiner: &Examiner<'_>,
+        cohorts: &Cohorts<'_>,
+        tally: &Tally,
+        may_pick: bool,
+    ) -> Vacancies {
+        let mut vacancies = Vacancies::default();
+        let Some(stage) = round.attempt.plan.stage(round.attempt.progress.stage) else { return vacancies };
+        if !self.is_picked || !round.has_records {
+            return vacancies;
+        }
+        let Some(all) = round.candidates else { return Vacancies { is_awaited: true, ..vacancies } };
+        let mut room = CANARIES_MAX.saturating_sub(tally.placed).min(NAMES_MAX.saturating_sub(tally.all));
+        for (&namespace, cohort) in cohorts {
+            let first = all.partition_point(|candidate| candidate.key.namespace < *namespace);
+            let end = all.partition_point(|candidate| candidate.key.namespace <= *namespace);
+            let refill = Refill { cohort, candidates: &all[first..end], examiner, stage };
+            if refill.others_leave() {
+                self.shrinking.insert(namespace.clone());
+            }
+            match refill.decide(self.shrinking.contains(namespace)) {
+                Share::Filled => {}
+                Share::Add(_) | Share::Awaited if room == 0 => {}
+                Share::Add(keys) if may_pick => {
+                    vacancies.is_awaited = true;
+                    for key in keys.into_iter().take(room) {
+                        let record = self.record_of_added(cohort.canary(key).map(|it| it.record), examiner.now);
+                        vacancies.added.entry(namespace.clone()).or_default().insert(key.id.clone(), record);
+                        room -= 1;
+                    }
+                }
+                Share::Add(_) | Share::Awaited => vacancies.is_awaited = true,
+                Share::Depleted => vacancies.is_depleted = true,
+                Share::Exhausted => vacancies.is_exhausted = true,
+            }
+        }
+        vacancies
     }
 
-    fn describe_failure(&self, attempt: &RolloutAttempt) -> String {
-        if !attempt.progress.is_picked {
-            return "no instance could be picked as a canary before the deadline".to_owned();
+    /// The record of a new canary, or of one that had left.
+    fn record_of_added(&self, before: Option<CanaryRecord>, now: WallTime) -> CanaryRecord {
+        let mut record = before.unwrap_or(CanaryRecord { added_in: Some(self.number), ..CanaryRecord::default() });
+        record.setbacks.restarted += u32::from(before.is_some());
+        CanaryRecord { since: Some(now), running_since: None, retirement: None, ..record }
+    }
+
+    /// Why the stage cannot pass, in the words for an abort at its deadline.
+    fn obstacle(
+        &self,
+        attempt: &RolloutAttempt,
+        tally: &Tally,
+        vacancies: &Vacancies,
+        suspect: Option<Sample>,
+    ) -> Option<String> {
+        let needed = attempt.plan.min_outcomes;
+        Some(if !self.is_picked {
+            "no instance could be picked as a canary before the deadline".to_owned()
+        } else if let Some(sample) = suspect {
+            describe_requests(sample)
+        } else if !tally.passes() || vacancies.is_depleted {
+            tally.describe_deadline()
+        } else if vacancies.is_awaited {
+            "the stage did not have its share of the instances at the deadline".to_owned()
+        } else if self.outcomes < needed {
+            format!("the canaries recorded {} of {needed} required outcomes before the deadline", self.outcomes)
+        } else {
+            return None;
+        })
+    }
+
+    /// The records that are due. A canary whose time begins now moves the deadline.
+    fn revise(&mut self, round: &Round<'_>, cohorts: &Cohorts<'_>, added: CanaryRecords) -> Option<CanaryRecords> {
+        let mut canaries = cohorts.values().flat_map(|cohort| &cohort.canaries);
+        let is_urgent = !added.is_empty()
+            || canaries
+                .any(|it| it.record.since != it.canary.record.since || it.record.fate() != it.canary.record.fate());
+        if !is_urgent && round.timing.now.since(self.revised_at.max(self.since)) < NOTES_INTERVAL {
+            return None;
         }
-        let mut why = format!("{} of {} canaries were healthy at the deadline", self.healthy, self.all);
-        if self.left > 0 {
-            why += &format!(", and {} had left", self.left);
+        let mut records = changed_records(cohorts);
+        for (namespace, mut added) in added {
+            records.entry(namespace).or_default().append(&mut added);
         }
-        if self.healthy > 0 && self.namespaces.len() < attempt.canaries.len() {
-            why += ". A namespace had none";
+        let latest = records.values().flat_map(BTreeMap::values).map(|record| record.since).max()?;
+        if let Some(since) = latest {
+            self.deadline.raise(since.after(round.attempt.bake().unwrap_or_default() + round.attempt.plan.timeout()));
         }
-        why
+        self.revised_at = round.timing.now;
+        Some(records)
     }
 }
 
-/// A notice goes to hooks and the audit log. So it has no free text of a client, and nothing of another namespace.
-fn describe_rejection(rollout: &RolloutView, canary: &InstanceKey, key: Option<&str>) -> String {
-    let Some(only) = &rollout.only else { return "a canary rejected it".to_owned() };
-    let name = &canary.id.name;
-    let is_plain = name.len() <= 64 && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
-    let what = key.filter(|key| only.keys.iter().any(|own| own.as_str() == *key)).unwrap_or("it");
-    if only.namespace == canary.namespace && is_plain {
-        format!("the canary {name} rejected {what}")
-    } else {
-        format!("a canary rejected {what}")
+fn changed_records(cohorts: &Cohorts<'_>) -> CanaryRecords {
+    let mut records = CanaryRecords::new();
+    for examined in cohorts.values().flat_map(|cohort| &cohort.canaries) {
+        if examined.record != examined.canary.record {
+            let key = &examined.canary.key;
+            records.entry(key.namespace.clone()).or_default().insert(key.id.clone(), examined.record);
+        }
     }
+    records
+}
+
+/// The canaries that have said goodbye or have returned, and whose log does not say so yet.
+fn changed_goodbyes(cohorts: &Cohorts<'_>, now: WallTime) -> Canaries {
+    let mut goodbyes = Canaries::new();
+    for examined in cohorts.values().flat_map(|cohort| &cohort.canaries) {
+        let is_away = examined.health == Health::Away;
+        if examined.record.retirement.is_none() && is_away != examined.canary.left_at.is_some() {
+            let key = &examined.canary.key;
+            goodbyes.entry(key.namespace.clone()).or_default().insert(key.id.clone(), is_away.then_some(now));
+        }
+    }
+    goodbyes
 }

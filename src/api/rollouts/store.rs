@@ -5,18 +5,19 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::history::History;
 use super::report::{FRESH_FOR, InstanceKey, ProcessKey, Report};
-use crate::base::Monotonic;
 use crate::base::limits::limits;
+use crate::base::{LogId, Monotonic};
 use crate::model::{InstanceId, Namespace};
 use crate::wire::InstanceStatus;
 
 limits! {
-    KEPT_FOR: Duration = Duration::from_secs(10 * 60);
+    pub(super) KEPT_FOR: Duration = Duration::from_secs(10 * 60);
     EXPIRY_INTERVAL: Duration = Duration::from_secs(5);
-    /// The memory for all reports, and for those of one principal. A usual report counts about 1 kB.
-    BYTES_MAX: usize = 256 << 20;
-    PRINCIPAL_BYTES_MAX: usize = 64 << 20;
+    /// The memory for all reports, and for those of one principal. A usual report counts about 1.3 kB.
+    BYTES_MAX: usize = 320 << 20;
+    PRINCIPAL_BYTES_MAX: usize = 80 << 20;
 }
 
 /// Selects the first `limit` instances of some namespaces after a key. It is sent between nodes.
@@ -30,6 +31,8 @@ pub(crate) struct ReportQuery {
 #[derive(Default)]
 pub(super) struct ReportStore {
     reports: BTreeMap<ProcessKey, Stored>,
+    /// The rollouts on whose overlay a process of `reports` has crashed.
+    crashes: BTreeMap<InstanceKey, LogId>,
     bytes: usize,
     bytes_by_principal: BTreeMap<String, usize>,
     dropped: u64,
@@ -57,18 +60,23 @@ impl ReportQuery {
 
 impl ReportStore {
     /// Keeps a report, unless it was overtaken or exceeds a limit.
-    pub fn add(&mut self, key: ProcessKey, report: Report, now: Monotonic) {
-        let old_bytes = match self.reports.get(&key) {
+    pub fn add(&mut self, key: ProcessKey, mut report: Report, now: Monotonic) {
+        let old = self.reports.get(&key);
+        report.history = match old {
             Some(old) if old.report.sequence > report.sequence => return,
-            Some(old) => estimate_bytes(&key, &old.report),
-            None => 0,
+            Some(old) => History::extend(&old.report, &report, now.since(old.arrived_at)),
+            None => History::begin(&report),
         };
+        let old_bytes = old.map_or(0, |old| estimate_bytes(&key, &old.report));
         let new_bytes = estimate_bytes(&key, &report);
         let principal = &key.instance.id.principal;
         // New processes must leave room for the rejections of the known ones.
         let usable_percent = if old_bytes == 0 { 90 } else { 100 };
         if self.has_room(principal, new_bytes.saturating_sub(old_bytes), usable_percent) {
             self.resize(principal, old_bytes, new_bytes);
+            if let Some(rollout) = report.crashed_on() {
+                self.crashes.insert(key.instance.clone(), rollout);
+            }
             self.reports.insert(key, Stored { report, arrived_at: now });
         } else {
             self.dropped += 1;
@@ -77,8 +85,23 @@ impl ReportStore {
         }
     }
 
+    /// Records that a process gets an overlay. Returns false instead if its instance has crashed on that, so that the
+    /// successor need not wait for the leader.
+    pub fn give(&mut self, key: &ProcessKey, rollout: LogId) -> bool {
+        if self.crashes.get(&key.instance) == Some(&rollout) {
+            return false;
+        }
+        if let Some(stored) = self.reports.get_mut(key).filter(|stored| stored.report.end.is_none()) {
+            stored.report.history.give(rollout);
+        }
+        true
+    }
+
     pub fn remove(&mut self, key: &ProcessKey) {
         if let Some(old) = self.reports.remove(key) {
+            if self.crashes.get(&key.instance).copied() == old.report.overlay() {
+                self.crashes.remove(&key.instance);
+            }
             self.resize(&key.instance.id.principal, estimate_bytes(key, &old.report), 0);
         }
     }

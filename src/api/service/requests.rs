@@ -27,9 +27,11 @@ use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
 use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
 use crate::api::rollouts::ReportQuery;
-use crate::api::rollouts::requests::{FindAffected, GetOffer, GetPosition, GetRollout};
+use crate::api::rollouts::requests::{
+    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout,
+};
 use crate::api::{EntryQuery, ResourceQuery, Written};
-use crate::base::GroupId;
+use crate::base::{GroupId, Level};
 use crate::host::BoxFuture;
 
 /// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
@@ -63,6 +65,7 @@ requests! {
         State(GetState),
         MasterKeys(ListMasterKeys),
         Reports(ReportQuery),
+        DetailedReports(GetDetailedReports),
     }
 }
 
@@ -100,6 +103,7 @@ requests! {
         Offer(GetOffer),
         Rollout(GetRollout),
         Affected(FindAffected),
+        RecordedRollout(GetRecordedRollout),
     }
 }
 
@@ -136,6 +140,7 @@ impl Question {
             Question::Position(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Offer(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -163,7 +168,12 @@ impl Services {
             GroupRequest::Readied(request) => request.respond(&self.transfers.own_readied(group)),
             GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
             GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
-            GroupRequest::Reports(request) => request.respond(&self.rollouts.send_reports(request.clone()).await),
+            GroupRequest::Reports(request) => {
+                request.respond(&self.rollouts.send_reports(request.clone(), Level::TEAMS).await)
+            }
+            GroupRequest::DetailedReports(request) => {
+                request.respond(&self.rollouts.send_reports(request.query.clone(), Level::EVIDENCE).await)
+            }
         })
     }
 
@@ -187,7 +197,7 @@ mod pinned {
     use super::*;
     use crate::api::groups::relay::Relays;
     use crate::api::latest::ReadError;
-    use crate::api::rollouts::NodeReports;
+    use crate::api::rollouts::{DetailedReports, NodeReports};
     use crate::api::service::hooks::Hooks;
     use crate::api::service::search::Search;
     use crate::base::pins::Pins;
@@ -205,6 +215,8 @@ mod pinned {
             pins.check::<<ListMasterKeys as NodeRpc>::Response>("Response.MasterKeys");
             pins.check::<<ReportQuery as NodeRpc>::Response>("Response.Reports");
             pins.check::<NodeReports>("Reports");
+            pins.check::<<GetDetailedReports as NodeRpc>::Response>("Response.DetailedReports");
+            pins.check::<DetailedReports>("DetailedReports");
             pins.check_value::<ReadError>("ReadError");
             for request in pins.variants_of("GroupRequest") {
                 pins.require(&format!("Response.{request}"));
@@ -245,6 +257,7 @@ mod pinned {
             pins.check::<<GetOffer as Rpc>::Response>("Response.Offer");
             pins.check::<<GetRollout as Rpc>::Response>("Response.Rollout");
             pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
+            pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

@@ -10,13 +10,14 @@ use super::references::{self, RESOLVE};
 use super::{list, watch};
 use crate::api::latest::ReadError;
 use crate::api::{
-    End, Followed, InstanceKey, InstancePage, News, Poll, Polled, Refusal, Rejected, Report, Running, Unreadable,
+    Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, Refusal, Rejected, Report,
+    Requests, Running, Unreadable,
 };
 use crate::base::limits::limits;
 use crate::base::{Level, LogId};
 use crate::config::parse_duration;
 use crate::http::HttpState;
-use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads};
+use crate::http::endpoint::{Access, Endpoint, Header, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
@@ -24,10 +25,17 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
 use crate::model::{InstanceId, Role};
-use crate::wire::instance::ERROR_CHARS_MAX;
+use crate::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL};
 use crate::wire::{AppliedValues, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
 
 const INSTANCES: &str = "/api/v1/instances/{namespace}";
+
+const REPORT_HEADERS: &[Header] = &[Header {
+    name: "X-Confman-Report-Level",
+    description: "Only if all nodes take `outcomes`, `unaffected` and `unchecked` in a report.",
+    example: "5",
+    required: false,
+}];
 
 limits! {
     WAIT: Duration = Duration::from_secs(5);
@@ -55,7 +63,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             in_query("delta", forms::flag, "Allows a response with only the changes since `seen`: see `removed`."),
         ],
         body: &[json::<InstanceReport>()],
-        answers: &[answer(200, "The entries.", &[json::<InstanceValues>()]), answer(204, "Nothing has changed.", &[])],
+        answers: &[
+            answer(200, "The entries.", &[json::<InstanceValues>()]).with(REPORT_HEADERS),
+            answer(204, "Nothing has changed.", &[]).with(REPORT_HEADERS),
+        ],
         problems: &[Slug::NotFound, Slug::InvalidValue, Slug::SecretUnavailable, Slug::UpgradeInProgress],
         spans_groups: true,
         discloses: true,
@@ -92,13 +103,18 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         Refusal::Failed(ReadError::NoLeader) if !call.wanted.linearizable => stale::stalled(),
         refusal => refusal.into(),
     })?;
-    let response = match news {
+    let mut response = match news {
         None => Ok(shape::empty(StatusCode::NO_CONTENT, Some(revision))),
         Some(News { json: Ok(json), .. }) => Ok(shape::json_bytes(StatusCode::OK, Some(revision), json)),
         Some(News { tag, json: Err(why) }) => {
             Err(unreadable(&poll.followed, &why).member("tag", tag).version(Some(revision)))
         }
     };
+    if let Ok(response) = &mut response
+        && state.main().level() >= Level::EVIDENCE
+    {
+        response.headers_mut().insert(REPORT_LEVEL, Level::EVIDENCE.0.into());
+    }
     stale::mark(response, age)
 }
 
@@ -115,7 +131,7 @@ fn unreadable(followed: &Followed, why: &Unreadable) -> Problem {
 
 fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, Report), Problem> {
     sent.check().map_err(Problem::invalid)?;
-    let InstanceReport { name, process, sequence, labels, seen, applied, rejected, leaving, crashed } = sent;
+    let InstanceReport { name, process, sequence, labels, seen, applied, rejected, leaving, crashed, .. } = sent;
     let wait = call.query.get("wait").map_or(Some(WAIT.get()), parse_duration);
     let wait = wait.ok_or_else(|| Problem::invalid("wait is a number and a unit: 500ms, 5s"))?.min(WAIT_MAX.get());
     let followed = Followed {
@@ -142,6 +158,13 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
         rejected: rejected.map(rejection).transpose()?,
         end: crashed.then_some(End::Crash).or(leaving.then_some(End::Goodbye)),
         age: Duration::ZERO,
+        details: Details {
+            requests: sent.outcomes.map(|it| Requests { ok: it.ok, failed: it.failed }).unwrap_or_default(),
+            is_unaffected: sent.unaffected,
+            is_unchecked: sent.unchecked,
+            wait_seconds: wait.as_secs() as u8,
+        },
+        history: History::default(),
     };
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));

@@ -1,0 +1,246 @@
+//! What the processes of one canary prove about its stage.
+
+use std::time::Duration;
+
+use super::canaries::Canary;
+use super::collected::Processes;
+use super::report::{End, Report};
+use super::store::KEPT_FOR;
+use super::turnover::{DAY, Ending, Turnover};
+use crate::base::{LogId, WallTime};
+use crate::model::{CanaryRecord, Endings, Fate, Retirement, RolloutAttempt};
+
+/// A canary has failed after this many unusual endings. Each one before that is a setback.
+const ENDINGS_MAX: Endings = Endings { vanished: 2, restarted: 3 };
+/// A canary keeps its place for this long after its goodbye, and longer if it has come back before.
+const RETURN_WAIT: Duration = Duration::from_secs(5);
+const RETURN_WAIT_LONG: Duration = Duration::from_secs(30);
+/// The time of a report differs by up to this much between two rounds.
+const JITTER: Duration = Duration::from_millis(1500);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Health {
+    Healthy,
+    /// The canary has not run the change for long enough.
+    Unproven,
+    /// It has lost all its processes, or one that nothing has replaced, without a report.
+    Silent,
+    /// It has said goodbye, and may come back.
+    Away,
+    Retired(Fate),
+}
+
+/// Judges the canaries of one namespace in one round.
+#[derive(Clone, Copy)]
+pub(super) struct Examiner<'a> {
+    pub attempt: &'a RolloutAttempt,
+    /// It must not be later than the collection of the reports.
+    pub now: WallTime,
+    /// The habit of the instances that are no canaries.
+    pub habit_of_others: Endings,
+    /// Whether many of those go silent, as in a deployment of processes that say no goodbye.
+    pub others_vanish: bool,
+    /// Below format level 5, no canary is replaced.
+    pub replaces: bool,
+}
+
+/// A canary after its examination.
+pub(super) struct Examined<'a> {
+    /// The canary as the log has it.
+    pub canary: Canary,
+    pub processes: &'a Processes,
+    pub health: Health,
+    /// The record that it should have.
+    pub record: CanaryRecord,
+}
+
+impl<'a> Examiner<'a> {
+    /// An examiner that knows nothing of other instances.
+    pub fn new(attempt: &'a RolloutAttempt, now: WallTime) -> Examiner<'a> {
+        Examiner { attempt, now, habit_of_others: Endings::default(), others_vanish: false, replaces: false }
+    }
+
+    pub fn rollout(&self) -> LogId {
+        self.attempt.progress.stage.rollout
+    }
+
+    pub fn ago(&self, time: WallTime) -> Duration {
+        Duration::from_millis(self.now.0.saturating_sub(time.0))
+    }
+
+    pub fn examine<'p>(&self, canary: Canary, processes: &'p Processes) -> Examined<'p> {
+        let mut record = canary.record;
+        let health = self.health(&canary, &mut record, processes);
+        let mut examined = Examined { canary, processes, health, record };
+        if let Health::Retired(fate) = health {
+            self.retire(&mut examined, fate);
+        }
+        examined
+    }
+
+    pub fn retire(&self, examined: &mut Examined<'_>, fate: Fate) {
+        examined.health = Health::Retired(fate);
+        if examined.record.fate() != Some(fate) {
+            let stage = self.attempt.progress.stage.number;
+            examined.record.retirement = Some(Retirement { fate, stage, at: self.now });
+        }
+    }
+
+    fn health(&self, canary: &Canary, record: &mut CanaryRecord, processes: &Processes) -> Health {
+        let rollout = self.rollout();
+        if processes.rejection_of(rollout).is_some() {
+            return Health::Retired(Fate::Rejected);
+        }
+        // A process can say goodbye, and then fail.
+        let has_crashed = |report: &Report| {
+            report.crashed_on() == Some(rollout) && (record.retirement.is_none() || report.rollout() == Some(rollout))
+        };
+        if !record.fate().is_some_and(Fate::is_failure) && processes.reports().any(has_crashed) {
+            return Health::Retired(Fate::Crashed);
+        }
+        if let Some(fate) = record.fate() {
+            return Health::Retired(fate);
+        }
+        let turnover = Turnover::of(processes);
+        if let Some(fate) = self.count_endings(record, processes, &turnover) {
+            return Health::Retired(fate);
+        }
+        if let Some(away_for) = self.away_for(canary, processes) {
+            let has_gaps = turnover.recycles || record.habit.restarted > 0;
+            let wait = if has_gaps || record.setbacks.restarted > 0 { RETURN_WAIT_LONG } else { RETURN_WAIT };
+            if self.replaces && away_for >= wait {
+                return Health::Retired(Fate::Left);
+            }
+            if !has_gaps || away_for >= RETURN_WAIT {
+                return Health::Away;
+            }
+        }
+        if processes.have_vanished() && self.others_vanish && self.replaces {
+            return Health::Retired(Fate::Left);
+        }
+        if processes.reports().next().is_none() || processes.have_vanished() {
+            return Health::Silent;
+        }
+        if self.is_unaffected(processes) {
+            return Health::Retired(Fate::Unaffected);
+        }
+        if record.habit.vanished == 0 && self.has_lost_process(processes) {
+            return Health::Silent;
+        }
+        if self.has_baked(record, processes) { Health::Healthy } else { Health::Unproven }
+    }
+
+    /// The time since the goodbye of the last process.
+    fn away_for(&self, canary: &Canary, processes: &Processes) -> Option<Duration> {
+        if processes.have_left() {
+            return processes.newest().map(|report| report.age);
+        }
+        // The node that has heard the goodbye may be gone, and another one may have an older report.
+        let recorded_ago = self.ago(canary.left_at?);
+        let has_returned = processes.reports().any(|report| !report.is_goodbye() && report.age <= recorded_ago);
+        (!has_returned).then_some(recorded_ago)
+    }
+
+    fn exposed<'p>(&self, processes: &'p Processes) -> impl Iterator<Item = &'p Report> + use<'p> {
+        let rollout = self.rollout();
+        processes.reports().filter(move |report| report.overlay() == Some(rollout))
+    }
+
+    /// Whether all processes that get the overlay say that it makes no difference to them.
+    fn is_unaffected(&self, processes: &Processes) -> bool {
+        let says_so = |report: &Report| report.details.is_unaffected && report.rollout() == Some(self.rollout());
+        let exposed_ago = processes.exposed_ago(self.rollout()).unwrap_or_default();
+        // Another process with the same name may get the overlay a moment later.
+        let all_have_heard = processes.running().all(says_so) || exposed_ago > RETURN_WAIT;
+        all_have_heard && self.exposed(processes).any(says_so) && self.exposed(processes).all(says_so)
+    }
+
+    /// Whether a process has vanished on the overlay, and none has started since it got that.
+    fn has_lost_process(&self, processes: &Processes) -> bool {
+        let last_start = processes.reports().map(Report::started_ago).min().unwrap_or_default();
+        self.exposed(processes).any(|report| report.has_vanished() && last_start >= report.exposed_ago())
+    }
+
+    /// Records the habit and the new setbacks. Returns the fate of a canary that has had too many.
+    fn count_endings(&self, record: &mut CanaryRecord, processes: &Processes, turnover: &Turnover<'_>) -> Option<Fate> {
+        let own = turnover.habit(processes, self.rollout());
+        raise(&mut record.habit.vanished, own.vanished.max(self.habit_of_others.vanished));
+        raise(&mut record.habit.restarted, own.restarted.max(self.habit_of_others.restarted));
+        let calm_for = record.since.map(|since| self.ago(since));
+        if calm_for > Some(self.attempt.bake().unwrap_or_default() + KEPT_FOR.get()) {
+            record.setbacks = Endings::default();
+        }
+
+        let CanaryRecord { since, running_since, setbacks, habit, .. } = record;
+        let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
+        let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
+            let on_overlay = || endings.iter().filter(|ending| ending.last.overlay() == Some(self.rollout()));
+            // One overdue process may be changing its node. A series of them is not.
+            let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
+            let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
+            let usual = f64::from(per_day) * exposed_for.as_secs_f64() / DAY.as_secs_f64();
+            if per_day > 0 && f64::from(count) <= 2.0 * usual + 1.0 {
+                return false;
+            }
+            if let Some(latest) = certain().next_back()
+                && since.is_none_or(|since| latest.replaced_ago + JITTER < self.ago(since))
+            {
+                *since = Some(self.now.before(latest.replaced_ago));
+                *running_since = None;
+                *setbacks += 1;
+            }
+            let count = count.max(*setbacks);
+            count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
+        };
+        if has_too_many(&turnover.vanished, habit.vanished, &mut setbacks.vanished, ENDINGS_MAX.vanished) {
+            return Some(Fate::Vanished);
+        }
+        has_too_many(&turnover.restarted, habit.restarted, &mut setbacks.restarted, ENDINGS_MAX.restarted)
+            .then_some(Fate::Restarted)
+    }
+
+    /// Whether the canary has run the overlay for the time of the stage, and its processes have reported since then.
+    fn has_baked(&self, record: &mut CanaryRecord, processes: &Processes) -> bool {
+        let progress = &self.attempt.progress;
+        let since_ago = record.since.map_or(Duration::MAX, |since| self.ago(since));
+        let is_witness = |report: &&Report| {
+            let is_recent = report.is_running() || report.age + JITTER < since_ago;
+            is_recent && report.rollout() == Some(self.rollout()) && !report.details.is_unaffected
+        };
+        let witnesses = || processes.reports().filter(is_witness);
+        let Some(mut began_ago) = witnesses().map(Report::exposed_ago).max() else { return false };
+        let of_survivors = witnesses().filter(|report| report.is_running()).map(Report::exposed_ago).max();
+        match record.running_since {
+            Some(recorded) => began_ago = began_ago.max(self.ago(recorded)),
+            // The nodes will forget the processes that have ended.
+            None if of_survivors.is_some_and(|ago| began_ago - ago > JITTER) => {
+                record.running_since = Some(self.now.before(began_ago));
+            }
+            None => {}
+        }
+
+        let began_ago = began_ago.min(since_ago).min(self.ago(progress.since));
+        let Some(ended_ago) = began_ago.checked_sub(self.attempt.bake().unwrap_or_default()) else { return false };
+        let proves = |report: &Report| report.is_fresh() && report.age <= ended_ago && report.end != Some(End::Crash);
+        // An idle parent must not vouch for a worker that may just have been killed.
+        let is_in_doubt = |report: &Report| {
+            let is_starting = report.rollout() != Some(self.rollout()) && report.started_ago() > ended_ago;
+            report.end.is_none() && !report.has_vanished() && (report.age > ended_ago || is_starting)
+        };
+        progress.is_picked && witnesses().any(proves) && !self.exposed(processes).any(is_in_doubt)
+    }
+}
+
+/// Each change of a record is a log entry, so a habit is raised only in large steps.
+fn raise(recorded: &mut u32, seen: u32) {
+    if seen > recorded.saturating_add(*recorded / 2) {
+        *recorded = seen;
+    }
+}
+
+impl Examined<'_> {
+    /// Whether it takes a place in the share of its stage.
+    pub fn has_place(&self) -> bool {
+        self.record.fate().is_none_or(Fate::is_failure)
+    }
+}

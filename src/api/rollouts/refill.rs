@@ -1,0 +1,190 @@
+//! Keeps the share of a stage filled in one namespace, while instances come and go.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::canaries::Candidate;
+use super::cohort::Cohort;
+use super::collected::Processes;
+use super::health::{Examined, Examiner};
+use super::report::InstanceKey;
+use crate::model::{Fate, Retirement, Stage};
+use crate::wire::InstanceStatus;
+
+/// A new instance is picked after this time. By then it has a past, and a short job has ended.
+pub(super) const SETTLED_AFTER: Duration = Duration::from_secs(10);
+/// An instance that comes and goes within this time is a job.
+pub(super) const JOB_MAX: Duration = Duration::from_secs(60);
+/// How long an instance that has ended may take to come back, or to get a successor.
+const RETURN_MAX: Duration = Duration::from_secs(30);
+/// How long a stage waits for an instance that reports, and does not run its values yet.
+const START_MAX: Duration = Duration::from_secs(90);
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Share<'a> {
+    /// The stage can pass with the canaries that it has.
+    Filled,
+    Add(Vec<&'a InstanceKey>),
+    /// Instances are about to become canaries.
+    Awaited,
+    /// Most canaries have left, nothing has come instead, and the other instances have stayed.
+    Depleted,
+    /// The replacements have left too.
+    Exhausted,
+}
+
+pub(super) struct Refill<'a> {
+    pub cohort: &'a Cohort<'a>,
+    /// Those of the cohort's namespace.
+    pub candidates: &'a [Candidate<'a>],
+    pub examiner: &'a Examiner<'a>,
+    pub stage: &'a Stage,
+}
+
+/// The instances with the labels of the stage that could take a place.
+#[derive(Default)]
+struct Reserve<'a> {
+    ready: Vec<&'a Candidate<'a>>,
+    /// The number that has just started.
+    starting: usize,
+    /// The number that has just ended, and may be restarting.
+    absent: usize,
+}
+
+impl<'a> Refill<'a> {
+    /// `is_shrinking` says whether [`Refill::others_leave`] has been true during this stage.
+    pub fn decide(&self, is_shrinking: bool) -> Share<'a> {
+        let number = self.examiner.attempt.progress.stage.number;
+        let placed = self.canaries().filter(|examined| examined.has_place()).count();
+        let left = self.departures().count();
+        let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
+        let at_first = self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count();
+        let mut reserve = self.reserve();
+        let share_with = |more: usize| ((placed + more) * usize::from(self.stage.percent)).div_ceil(100);
+        let share = share_with(reserve.ready.len());
+        let coming_share = share_with(reserve.ready.len() + reserve.starting + reserve.absent);
+        // A value that makes its processes leave must not walk through the fleet.
+        let room = (2 * at_first.max(share)).saturating_sub(placed + left);
+
+        let has_majority = 2 * placed > share;
+        if has_majority {
+            // Each new canary bakes in full. In a fleet that always changes, the stage must still end.
+            reserve.ready.retain(|candidate| self.is_in_time(candidate.processes));
+        }
+        let wanted = share.saturating_sub(placed).min(room).min(reserve.ready.len());
+        if wanted > 0 && self.awaits_successors(&reserve) {
+            Share::Awaited
+        } else if wanted > 0 {
+            // A canary that has returned has had the value already. A deployment ends the youngest instances last.
+            reserve.ready.sort_by_cached_key(|it| (self.cohort.canary(it.key).is_none(), it.processes.started_ago()));
+            Share::Add(reserve.ready[..wanted].iter().map(|candidate| candidate.key).collect())
+        } else if room == 0 && share > 0 && !has_majority {
+            Share::Exhausted
+        } else if coming_share > placed && (self.stage.percent == 100 || 2 * placed <= coming_share) {
+            if reserve.starting + reserve.absent > 0 { Share::Awaited } else { Share::Filled }
+        } else if 2 * placed < at_first && !is_shrinking {
+            Share::Depleted
+        } else {
+            Share::Filled
+        }
+    }
+
+    /// Whether instances leave although they never had the overlay: at least one for two canaries.
+    pub fn others_leave(&self) -> bool {
+        let has_gone = |processes: &&Processes| processes.gone_for().is_some_and(|ago| ago <= self.stage_age());
+        let left = self.departures().count();
+        left > 0 && 2 * self.cohort.other_processes().filter(has_gone).count() >= left
+    }
+
+    fn stage_age(&self) -> Duration {
+        self.examiner.ago(self.examiner.attempt.progress.since)
+    }
+
+    /// The stage takes the instances that arrive until this long after its start.
+    fn open_for(&self) -> Duration {
+        self.stage.bake.map_or(Duration::MAX, |bake| bake.max(RETURN_MAX))
+    }
+
+    fn was_open(&self, ago: Duration) -> bool {
+        self.stage_age().saturating_sub(ago) <= self.open_for()
+    }
+
+    /// Whether an instance is added although the stage has more than half of its share.
+    fn is_in_time(&self, processes: &Processes) -> bool {
+        if self.stage.percent == 100 { self.was_open(processes.started_ago()) } else { self.was_open(SETTLED_AFTER) }
+    }
+
+    /// The canaries that have the labels of the stage, or whose labels no node knows any more.
+    fn canaries(&self) -> impl Iterator<Item = &'a Examined<'a>> {
+        let labels: &BTreeMap<_, _> = &self.stage.labels;
+        self.cohort
+            .canaries
+            .iter()
+            .filter(move |it| it.processes.newest().is_none() || it.processes.have_labels(labels))
+    }
+
+    fn departure(&self, examined: &Examined<'_>) -> Option<Retirement> {
+        let number = self.examiner.attempt.progress.stage.number;
+        examined.record.retirement.filter(|it| it.fate == Fate::Left && it.stage == number)
+    }
+
+    /// The canaries that have left during this stage.
+    fn departures(&self) -> impl Iterator<Item = Retirement> {
+        self.canaries().filter_map(|examined| self.departure(examined))
+    }
+
+    /// The processes of each instance that has no place, and could get one.
+    fn unplaced(&self) -> impl Iterator<Item = &'a Processes> {
+        let left = self.cohort.canaries.iter().filter(|examined| examined.record.fate() == Some(Fate::Left));
+        self.cohort.other_processes().chain(left.map(|examined| examined.processes))
+    }
+
+    fn reserve(&self) -> Reserve<'a> {
+        let mut reserve = Reserve::default();
+        let settled_after = self.settled_after();
+        for candidate in self.candidates {
+            let processes = candidate.processes;
+            let has_returned = |it: Retirement| {
+                it.fate == Fate::Left && processes.running().any(|report| report.age < self.examiner.ago(it.at))
+            };
+            let is_free =
+                self.cohort.canary(candidate.key).is_none_or(|it| it.record.retirement.is_some_and(has_returned));
+            if !is_free || !processes.have_labels(&self.stage.labels) || processes.running().next().is_none() {
+                continue;
+            }
+            let age = processes.started_ago();
+            let is_settled = age >= settled_after.min(self.stage_age());
+            if is_settled && candidate.status != InstanceStatus::Outdated {
+                reserve.ready.push(candidate);
+            } else if self.was_open(age) && age.min(self.stage_age()) < START_MAX {
+                reserve.starting += 1;
+            }
+        }
+        let may_return = |processes: &&Processes| {
+            let has_just_gone = processes.gone_for().is_some_and(|ago| ago < RETURN_MAX && self.was_open(ago));
+            has_just_gone && processes.started_ago() >= self.stage_age() && processes.have_labels(&self.stage.labels)
+        };
+        if !self.cohort.canaries.is_empty() {
+            reserve.absent = self.unplaced().filter(may_return).count();
+        }
+        reserve
+    }
+
+    /// An instance must outlive the jobs that have come and gone during the rollout.
+    fn settled_after(&self) -> Duration {
+        let rollout_age = self.examiner.ago(self.examiner.attempt.started_at);
+        let newcomers = self.unplaced().filter(|processes| processes.started_ago() < rollout_age);
+        let lives = newcomers.filter_map(|processes| Some(processes.started_ago() - processes.gone_for()?));
+        let longest_job = lives.filter(|life| *life < JOB_MAX).max().unwrap_or_default();
+        SETTLED_AFTER.max(2 * longest_job)
+    }
+
+    /// Whether a deployment may be under way. An old instance would be the next one to leave.
+    fn awaits_successors(&self, reserve: &Reserve<'_>) -> bool {
+        let is_successor = |candidate: &&&Candidate<'_>| {
+            candidate.processes.started_ago() < self.stage_age() || self.cohort.canary(candidate.key).is_some()
+        };
+        let just_left = self.departures().filter(|departure| self.examiner.ago(departure.at) < RETURN_MAX).count();
+        just_left > 0 && (reserve.starting > 0 || reserve.ready.iter().filter(is_successor).count() < just_left)
+    }
+}

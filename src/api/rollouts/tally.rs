@@ -1,0 +1,115 @@
+//! Counts the canaries of a stage, and words the notice of an abort.
+//!
+//! A notice goes to hooks and the audit log. So it has no free text of a client, and no name from another namespace.
+
+use std::collections::BTreeMap;
+
+use super::canaries::RolloutView;
+use super::cohort::Cohorts;
+use super::health::Health;
+use super::report::InstanceKey;
+use super::windows::Sample;
+use crate::model::Fate;
+
+#[derive(Default)]
+pub(super) struct Tally {
+    pub all: usize,
+    /// The canaries that have a place in the share. The next three numbers are parts of it.
+    pub placed: usize,
+    healthy: usize,
+    pub away: usize,
+    failed: usize,
+    fates: BTreeMap<Fate, usize>,
+    /// Whether a namespace has canaries, and no healthy one.
+    lacks_namespace: bool,
+    tolerate_percent: usize,
+}
+
+impl Tally {
+    pub fn of(cohorts: &Cohorts<'_>, tolerate_percent: u8) -> Tally {
+        let mut tally = Tally { tolerate_percent: tolerate_percent.into(), ..Tally::default() };
+        for cohort in cohorts.values() {
+            let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
+            let healthy = cohort.canaries.iter().filter(|examined| examined.health == Health::Healthy).count();
+            tally.all += cohort.canaries.len();
+            tally.placed += placed;
+            tally.healthy += healthy;
+            tally.lacks_namespace |= placed > 0 && healthy == 0;
+            for examined in &cohort.canaries {
+                tally.away += usize::from(examined.health == Health::Away);
+                tally.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));
+                if let Some(fate) = last_fate(examined.health) {
+                    *tally.fates.entry(fate).or_default() += 1;
+                }
+            }
+        }
+        tally
+    }
+
+    pub fn passes(&self) -> bool {
+        let staying = self.placed - self.away;
+        let has_majority = 2 * self.healthy > self.placed;
+        let is_tolerated = 100 * (staying - self.healthy) <= self.tolerate_percent * staying;
+        has_majority && is_tolerated && !self.lacks_namespace
+    }
+
+    pub fn has_too_many_failures(&self) -> bool {
+        100 * self.failed > self.tolerate_percent * self.placed
+    }
+
+    pub fn are_all_unaffected(&self) -> bool {
+        self.fates.get(&Fate::Unaffected) == Some(&self.all)
+    }
+
+    pub fn describe_failures(&self) -> String {
+        format!("{} of {} canaries failed", self.failed, self.placed)
+    }
+
+    pub fn describe_deadline(&self) -> String {
+        let lacking = if self.healthy > 0 && self.lacks_namespace { ", and a namespace had none" } else { "" };
+        format!("{} of {} canaries were healthy at the deadline{lacking}", self.healthy, self.all)
+    }
+
+    /// Appends what the canaries did, like `(2 crashed, 1 left)`.
+    pub fn with_fates(&self, why: String) -> String {
+        let describe = |(fate, count): (&Fate, &usize)| match fate {
+            Fate::Restarted => format!("{count} left and restarted repeatedly"),
+            Fate::FailedRequests => format!("{count} failed requests"),
+            _ => format!("{count} {}", fate.as_str()),
+        };
+        let fates = Vec::from_iter(self.fates.iter().map(describe));
+        if fates.is_empty() { why } else { format!("{why} ({})", fates.join(", ")) }
+    }
+}
+
+/// The fate of a canary if its rollout ends now.
+pub(super) fn last_fate(health: Health) -> Option<Fate> {
+    match health {
+        Health::Healthy | Health::Unproven => None,
+        Health::Silent => Some(Fate::Vanished),
+        Health::Away => Some(Fate::Left),
+        Health::Retired(fate) => Some(fate),
+    }
+}
+
+pub(super) fn describe_requests(sample: Sample) -> String {
+    format!(
+        "{} of {} requests of the canaries failed, which is {:.1}%. Their past and the other instances explain {:.1}%",
+        sample.requests.failed,
+        sample.requests.total(),
+        100.0 * sample.requests.rate(),
+        100.0 * sample.expected_rate(),
+    )
+}
+
+pub(super) fn describe_rejection(rollout: &RolloutView, canary: &InstanceKey, key: Option<&str>) -> String {
+    let Some(only) = &rollout.only else { return "a canary rejected it".to_owned() };
+    let name = &canary.id.name;
+    let is_plain = name.len() <= 64 && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+    let what = key.filter(|key| only.keys.iter().any(|own| own.as_str() == *key)).unwrap_or("it");
+    if only.namespace == canary.namespace && is_plain {
+        format!("the canary {name} rejected {what}")
+    } else {
+        format!("a canary rejected {what}")
+    }
+}

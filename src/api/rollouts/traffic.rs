@@ -1,0 +1,96 @@
+//! Turns the counters in the reports of one namespace into the requests of each round.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::cohort::Cohort;
+use super::collected::Processes;
+use super::health::Examiner;
+use super::history::Requests;
+use super::report::Report;
+use super::store::KEPT_FOR;
+use super::windows::{self, Finding, Windows};
+use crate::base::{LogId, Monotonic};
+use crate::model::InstanceId;
+
+/// All requests of a process that is this young belong to the open window.
+const YOUNG: Duration = Duration::from_secs(10);
+
+/// What a leader has counted during one attempt.
+#[derive(Default)]
+pub(super) struct Traffic {
+    counted: BTreeMap<InstanceId, BTreeMap<String, Counted>>,
+    windows: Windows,
+}
+
+/// The counters of a process at an earlier round.
+struct Counted {
+    requests: Requests,
+    was_on_overlay: bool,
+    at: Monotonic,
+}
+
+impl Traffic {
+    /// Counts a round, and records the past of new canaries. Also returns the number of new requests on the overlay.
+    pub fn observe(&mut self, cohort: &mut Cohort<'_>, examiner: &Examiner<'_>, now: Monotonic) -> (Finding, u64) {
+        let rollout = examiner.rollout();
+        let mut usual = windows::typical(cohort.other_processes().map(Processes::past));
+        if usual.total() == 0 {
+            usual = windows::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
+        }
+        for (key, processes) in &cohort.others {
+            let requests = self.count(&key.id, processes, None, now);
+            if requests.total() > 0 {
+                self.windows.add_other(&key.id, requests);
+            }
+        }
+        let mut total = Requests::default();
+        for examined in &mut cohort.canaries {
+            let id = &examined.canary.key.id;
+            let requests = self.count(id, examined.processes, Some(rollout), now);
+            if requests.total() > 0 && examined.canary.record.retirement.is_none() {
+                let record = &mut examined.record;
+                record.past = record.past.or_else(|| windows::past(examined.processes.past(), usual));
+                self.windows.add_canary(id, requests, record.past);
+                total += requests;
+            }
+        }
+        self.counted.retain(|_, processes| {
+            processes.retain(|_, counted| now.since(counted.at) <= KEPT_FOR.get());
+            !processes.is_empty()
+        });
+        (self.windows.judge(now, windows::length(examiner.attempt.bake()), usual), total.total())
+    }
+
+    /// Begins again, after the canaries that failed have got the published values.
+    pub fn clear_windows(&mut self) {
+        self.windows = Windows::default();
+    }
+
+    /// The requests of an instance since the last round. For a canary, only those on the overlay.
+    fn count(&mut self, id: &InstanceId, processes: &Processes, overlay: Option<LogId>, now: Monotonic) -> Requests {
+        let mut sum = Requests::default();
+        for (process, report) in processes.named().filter(|(_, report)| report.details.requests.total() > 0) {
+            let before = self.counted.get_mut(id).and_then(|processes| processes.get_mut(process));
+            sum += new_requests(report, before.as_deref(), overlay);
+            let is_on_overlay = overlay.is_some() && report.rollout() == overlay;
+            let after = Counted { requests: report.details.requests, was_on_overlay: is_on_overlay, at: now };
+            match before {
+                // An older report shows while the node with the newest one is away.
+                Some(before) if before.requests.total() > after.requests.total() => {}
+                Some(before) => *before = after,
+                None => drop(self.counted.entry(id.clone()).or_default().insert(process.clone(), after)),
+            }
+        }
+        sum
+    }
+}
+
+fn new_requests(report: &Report, before: Option<&Counted>, overlay: Option<LogId>) -> Requests {
+    match before {
+        Some(before) if overlay.is_none() || before.was_on_overlay => report.details.requests.since(before.requests),
+        _ if overlay.is_some() && report.rollout() == overlay => report.history.on_overlay,
+        None if overlay.is_none() && report.started_ago() < YOUNG => report.details.requests,
+        _ => Requests::default(),
+    }
+}

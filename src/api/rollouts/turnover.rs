@@ -1,0 +1,100 @@
+//! How the processes of an instance end and are replaced. All times count back from the collection of the reports.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use super::collected::Processes;
+use super::report::Report;
+use super::store::KEPT_FOR;
+use crate::base::LogId;
+use crate::model::Endings;
+
+/// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.
+const OVERLAP_MIN: Duration = Duration::from_millis(250);
+/// Workers that are replaced one by one sometimes end together. Such a gap is no restart.
+const HANDOVER_MAX: Duration = Duration::from_secs(3);
+pub(super) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A process that has ended, and has a successor.
+#[derive(Clone, Copy)]
+pub(super) struct Ending<'a> {
+    pub last: &'a Report,
+    pub replaced_ago: Duration,
+}
+
+/// The lists begin with the oldest ending. Processes that have ended together count once.
+#[derive(Default)]
+pub(super) struct Turnover<'a> {
+    pub vanished: Vec<Ending<'a>>,
+    pub restarted: Vec<Ending<'a>>,
+    /// Whether a worker has said goodbye, and its successor has started while another one ran.
+    pub recycles: bool,
+}
+
+impl<'a> Turnover<'a> {
+    pub fn of(processes: &'a Processes) -> Turnover<'a> {
+        let mut turnover = Turnover::default();
+        if processes.reports().nth(1).is_some() {
+            let mut by_start = Vec::from_iter(processes.reports());
+            by_start.sort_by_key(|report| Reverse(report.started_ago()));
+            turnover.find_vanished(&by_start);
+            turnover.find_restarted(&by_start);
+        }
+        turnover
+    }
+
+    fn find_vanished(&mut self, by_start: &[&'a Report]) {
+        let mut overdue = Vec::from_iter(by_start.iter().copied().filter(|report| report.is_overdue()));
+        overdue.sort_by_key(|report| Reverse(report.age));
+        for last in overdue {
+            // A worker of the same generation still counts if it is the first one that had the overlay.
+            let ran_beside = |it: &Ending<'_>| last.started_ago() >= it.last.age && last.overlay() == it.last.overlay();
+            let successor = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age));
+            if let Some(successor) = successor
+                && !self.vanished.last().is_some_and(ran_beside)
+            {
+                self.vanished.push(Ending { last, replaced_ago: successor.started_ago() });
+            }
+        }
+    }
+
+    fn find_restarted(&mut self, by_start: &[&'a Report]) {
+        let mut last = by_start[0];
+        // The first goodbye since the last gap.
+        let mut goodbye_ago = None;
+        for &next in by_start {
+            let started_ago = next.started_ago();
+            let follows_gap = !last.is_running() && started_ago < last.age.saturating_add(OVERLAP_MIN);
+            if follows_gap && !std::ptr::eq(last, next) {
+                goodbye_ago = None;
+                if last.is_goodbye() {
+                    self.restarted.push(Ending { last, replaced_ago: started_ago });
+                }
+            }
+            self.recycles |= goodbye_ago > Some(started_ago);
+            if next.is_goodbye() {
+                goodbye_ago = goodbye_ago.max(Some(next.age));
+            }
+            if next.is_running() || (!last.is_running() && next.age <= last.age) {
+                last = next;
+            }
+        }
+        if self.recycles {
+            self.restarted.retain(|ending| ending.last.age.saturating_sub(ending.replaced_ago) > HANDOVER_MAX);
+        }
+    }
+
+    /// The endings per day on published values. A single one is no habit.
+    pub fn habit(&self, processes: &Processes, rollout: LogId) -> Endings {
+        let until = processes.exposed_ago(rollout).unwrap_or_default();
+        let per_day = |endings: &[Ending<'_>]| {
+            // What the overlay of an earlier attempt has caused must not excuse this one.
+            let earlier_attempt = endings.iter().rfind(|it| it.last.overlay().is_some_and(|other| other != rollout));
+            let from = earlier_attempt.map_or(processes.started_ago().min(KEPT_FOR.get()), |ending| ending.last.age);
+            let count = endings.iter().filter(|it| it.last.overlay().is_none() && it.last.age <= from).count();
+            let seconds = from.saturating_sub(until).as_secs_f64().max(1.0);
+            if count < 2 { 0 } else { (count as f64 * DAY.as_secs_f64() / seconds) as u32 }
+        };
+        Endings { vanished: per_day(&self.vanished), restarted: per_day(&self.restarted) }
+    }
+}
