@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::canaries::RolloutView;
+use super::canaries::{Canary, RolloutView};
 use super::collected::{CollectedReports, Processes};
-use super::health::{Examined, Examiner};
+use super::health::{Examined, Examiner, Silence};
+use super::refill::SETTLED_AFTER;
 use super::report::InstanceKey;
 use super::turnover::Turnover;
 use crate::base::LogId;
-use crate::model::{Endings, Namespace};
+use crate::model::{Endings, Fate, Namespace};
 
 #[derive(Default)]
 pub(super) struct Cohort<'a> {
@@ -36,13 +37,13 @@ pub(super) fn examine<'a>(
     }
     for namespace in examiner.attempt.canaries.keys() {
         let cohort = cohorts.entry(namespace).or_default();
+        let canaries = Vec::from_iter(rollout.canaries_of(namespace).map(|it| (collected.processes(&it.key), it)));
         let examiner = Examiner {
             habit_of_others: cohort.habit_of_others(examiner.rollout()),
-            others_vanish: is_settled && cohort.others_vanish(examiner.ago(examiner.attempt.progress.since)),
+            silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unexplained },
             ..*examiner
         };
-        for canary in rollout.canaries_of(namespace) {
-            let processes = collected.processes(&canary.key);
+        for (processes, canary) in canaries {
             cohort.canaries.push(examiner.examine(canary, processes));
         }
     }
@@ -70,6 +71,35 @@ impl<'a> Cohort<'a> {
             all.get(all.len().saturating_sub(1) / 2).copied().unwrap_or_default()
         };
         Endings { vanished: median(|habit| habit.vanished), restarted: median(|habit| habit.restarted) }
+    }
+
+    fn silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> Silence {
+        let progress = &examiner.attempt.progress;
+        let stage_age = examiner.ago(progress.since);
+        let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished());
+        let mut silent = Vec::from_iter(vanished.map(|(_, canary)| canary.record));
+        silent.retain(|record| {
+            record.retirement.is_none_or(|it| it.fate == Fate::Left && it.stage == progress.stage.number)
+        });
+        let is_new = |processes: &&Processes| {
+            processes.gone_for().is_none() && (SETTLED_AFTER..stage_age).contains(&processes.started_ago())
+        };
+        let all = self.other_processes().chain(canaries.iter().map(|(processes, _)| *processes));
+        if silent.is_empty() {
+            Silence::Unexplained
+        } else if self.others_vanish(stage_age) {
+            Silence::Common
+        } else if silent.iter().any(|record| record.added_in == Some(progress.stage.number)) {
+            if silent.iter().any(|record| record.retirement.is_some()) {
+                Silence::Repeated
+            } else {
+                Silence::Unexplained
+            }
+        } else if all.filter(is_new).count() >= silent.len() {
+            Silence::Succeeded
+        } else {
+            Silence::Unexplained
+        }
     }
 
     /// Whether half of the other instances that ran at the start of the stage have vanished.

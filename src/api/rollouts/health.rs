@@ -30,6 +30,18 @@ pub(super) enum Health {
     Retired(Fate),
 }
 
+/// Why canaries may have lost all their processes without a report. Many programs say no goodbye in a deployment.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Silence {
+    Unexplained,
+    /// The other instances go silent too.
+    Common,
+    /// As many new instances have started. They must show that the change was not the cause.
+    Succeeded,
+    /// The replacement of a silent canary has gone silent.
+    Repeated,
+}
+
 /// Judges the canaries of one namespace in one round.
 #[derive(Clone, Copy)]
 pub(super) struct Examiner<'a> {
@@ -38,8 +50,7 @@ pub(super) struct Examiner<'a> {
     pub now: WallTime,
     /// The habit of the instances that are no canaries.
     pub habit_of_others: Endings,
-    /// Whether many of those go silent, as in a deployment of processes that say no goodbye.
-    pub others_vanish: bool,
+    pub silence: Silence,
     /// Below format level 5, no canary is replaced.
     pub replaces: bool,
 }
@@ -57,7 +68,7 @@ pub(super) struct Examined<'a> {
 impl<'a> Examiner<'a> {
     /// An examiner that knows nothing of other instances.
     pub fn new(attempt: &'a RolloutAttempt, now: WallTime) -> Examiner<'a> {
-        Examiner { attempt, now, habit_of_others: Endings::default(), others_vanish: false, replaces: false }
+        Examiner { attempt, now, habit_of_others: Endings::default(), silence: Silence::Unexplained, replaces: false }
     }
 
     pub fn rollout(&self) -> LogId {
@@ -115,8 +126,12 @@ impl<'a> Examiner<'a> {
                 return Health::Away;
             }
         }
-        if processes.have_vanished() && self.others_vanish && self.replaces {
-            return Health::Retired(Fate::Left);
+        if processes.have_vanished() && self.replaces {
+            return match self.silence {
+                Silence::Unexplained => Health::Silent,
+                Silence::Common | Silence::Succeeded => Health::Retired(Fate::Left),
+                Silence::Repeated => Health::Retired(Fate::Vanished),
+            };
         }
         if processes.reports().next().is_none() || processes.have_vanished() {
             return Health::Silent;
@@ -225,7 +240,8 @@ impl<'a> Examiner<'a> {
         // An idle parent must not vouch for a worker that may just have been killed.
         let is_in_doubt = |report: &Report| {
             let is_starting = report.rollout() != Some(self.rollout()) && report.started_ago() > ended_ago;
-            report.end.is_none() && !report.has_vanished() && (report.age > ended_ago || is_starting)
+            let is_gone = if record.habit.vanished > 0 { report.is_overdue() } else { report.has_vanished() };
+            report.end.is_none() && !is_gone && (report.age > ended_ago || is_starting)
         };
         progress.is_picked && witnesses().any(proves) && !self.exposed(processes).any(is_in_doubt)
     }

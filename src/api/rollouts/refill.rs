@@ -60,7 +60,10 @@ impl<'a> Refill<'a> {
         let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
         let at_first = self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count();
         let mut reserve = self.reserve();
-        let share_with = |more: usize| ((placed + more) * usize::from(self.stage.percent)).div_ceil(100);
+        // A dead canary and its successor are one instance of the fleet.
+        let has_died = |it: &&Examined<'_>| it.has_place() && it.processes.gone_for().is_some();
+        let present = placed - self.canaries().filter(has_died).count();
+        let share_with = |more: usize| ((present + more) * usize::from(self.stage.percent)).div_ceil(100);
         let share = share_with(reserve.ready.len());
         let coming_share = share_with(reserve.ready.len() + reserve.starting + reserve.absent);
         // A value that makes its processes leave must not walk through the fleet.

@@ -1,28 +1,31 @@
 //! Which instances can be canaries, and the health of a canary.
 
 use super::*;
-use crate::api::rollouts::canaries::{Canary, Health};
+use crate::api::rollouts::canaries::Canary;
+use crate::api::rollouts::health::{Examiner, Health};
+use crate::model::{CanaryRecord, Fate};
 
 /// The health of a canary ten seconds after the bake.
 fn health(left_at: Option<u64>, reports: &[Report]) -> Health {
-    let canary = Canary { key: instance(0), left_at: left_at.map(wall) };
-    canary.health(&processes(reports), &rolling(1, 5).attempt.expect("it rolls"), wall(BAKE + 10))
+    let canary = Canary { key: instance(0), left_at: left_at.map(wall), record: CanaryRecord::default() };
+    let attempt = rolling(1, 5).attempt.expect("it rolls");
+    Examiner::new(&attempt, wall(BAKE + 10)).examine(canary, &processes(reports)).health
 }
 
 #[test]
 fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
     let rejection = rejecting(Some(first_stage().rollout), "pool");
     for (reports, expected) in [
-        (vec![], Health::Unproven),
+        (vec![], Health::Silent),
         (vec![aged(10, running(BAKE))], Health::Healthy),
         (vec![aged(11, running(10 * BAKE))], Health::Unproven),
         (vec![running(BAKE - 1)], Health::Unproven),
         (vec![on_version("published")], Health::Unproven),
-        (vec![ended(End::Crash), running(1)], Health::Unproven),
-        (vec![ended(End::Goodbye)], Health::Left),
+        (vec![ended(End::Crash), running(BAKE)], Health::Retired(Fate::Crashed)),
+        (vec![ended(End::Goodbye)], Health::Away),
         (vec![ended(End::Goodbye), running(BAKE)], Health::Healthy),
-        (vec![running(BAKE), aged(50, rejection.clone())], Health::Rejects),
-        (vec![Report { end: Some(End::Goodbye), ..rejection }], Health::Rejects),
+        (vec![running(BAKE), aged(50, rejection.clone())], Health::Retired(Fate::Rejected)),
+        (vec![Report { end: Some(End::Goodbye), ..rejection }], Health::Retired(Fate::Rejected)),
     ] {
         assert_eq!(health(None, &reports), expected, "{reports:?}");
     }
@@ -30,8 +33,8 @@ fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
 
 #[test]
 fn only_a_later_report_takes_back_a_recorded_goodbye() {
-    assert_eq!(health(Some(BAKE + 5), &[]), Health::Left);
-    assert_eq!(health(Some(BAKE + 5), &[aged(6, running(BAKE))]), Health::Left);
+    assert_eq!(health(Some(BAKE + 5), &[]), Health::Away);
+    assert_eq!(health(Some(BAKE + 5), &[aged(6, running(BAKE))]), Health::Away);
     assert_eq!(health(Some(BAKE + 5), &[aged(5, running(BAKE))]), Health::Healthy);
 }
 

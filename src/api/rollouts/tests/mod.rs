@@ -1,19 +1,24 @@
 //! Tests of the decisions about instances and rollouts. This file has their sample data.
 
 mod canaries;
+mod fleets;
 mod offer;
 mod pick;
 mod reports;
 mod stage;
 mod status;
+mod windows;
+mod world;
 
 use std::time::Duration;
 
 use super::canaries::{OnlyNamespace, RolloutView};
 use super::collected::{CollectedReports, Processes};
+use super::history::{History, Requests};
 use super::offer::{Effects, Followed, Layer, Offer, Overlay, Position, Stamp};
-use super::report::{End, InstanceKey, Rejected, Report, Running};
+use super::report::{Details, End, InstanceKey, Rejected, Report, Running};
 use super::status::{CanaryTarget, Target, Targets};
+use super::timing::Timing;
 use crate::base::{LogId, Monotonic, WallTime};
 use crate::model::{Canaries, InstanceId, Key, Namespace, Progress, RolloutAttempt, RolloutPlan, Stage, StageId};
 
@@ -31,6 +36,16 @@ fn at(time: u64) -> Monotonic {
 
 fn wall(time: u64) -> WallTime {
     WallTime(1 << 40).after(seconds(time))
+}
+
+fn timing(time: u64) -> Timing {
+    Timing {
+        now: at(time),
+        agreed: Some(wall(time)),
+        leader_wait: Duration::ZERO,
+        node_wait: Duration::ZERO,
+        node_waits_max: seconds(120),
+    }
 }
 
 fn namespace(path: &str) -> Namespace {
@@ -69,6 +84,8 @@ fn running(time: u64) -> Report {
         rejected: None,
         end: None,
         age: Duration::ZERO,
+        details: Details::default(),
+        history: History::default(),
     }
 }
 
@@ -127,6 +144,7 @@ fn rolling(canaries: usize, percent: u8) -> RolloutView {
         is_stale: false,
         reached: [(shop(), [].into())].into(),
         only: Some(OnlyNamespace { namespace: shop(), keys: [key("pool")].into() }),
+        records: [].into(),
     }
 }
 

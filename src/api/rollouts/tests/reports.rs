@@ -44,14 +44,14 @@ fn a_late_report_does_not_replace_a_newer_one_and_pages_keep_processes_together(
 #[test]
 fn a_principal_at_its_limit_leaves_room_for_others_and_loses_its_silent_reports_first() {
     let mut store = ReportStore::default();
-    for worker in 0..70 {
+    for worker in 0..90 {
         store.add(process(0, worker), of_mebibytes(1), at(0));
     }
     let mut quiet = process(0, 1);
     quiet.instance.id.principal = "quiet".into();
     store.add(quiet, of_mebibytes(1), at(0));
-    assert_eq!(sequences(&store, None, 9).len(), 58);
-    assert_eq!(store.counts(at(0)).dropped, 13);
+    assert_eq!(sequences(&store, None, 9).len(), 72);
+    assert_eq!(store.counts(at(0)).dropped, 19);
     store.expire(at(31));
     assert_eq!(sequences(&store, None, 9).len(), 1);
     store.expire(at(601));
@@ -62,7 +62,7 @@ fn a_principal_at_its_limit_leaves_room_for_others_and_loses_its_silent_reports_
 fn a_dropped_report_takes_the_previous_one_of_its_process_with_it() {
     let mut store = ReportStore::default();
     store.add(process(0, 1), running(0), at(0));
-    store.add(process(0, 1), of_mebibytes(65), at(1));
+    store.add(process(0, 1), of_mebibytes(81), at(1));
     assert!(store.is_empty());
 }
 

@@ -1,29 +1,20 @@
-//! Whether a stage waits, passes or fails.
+//! Whether a stage waits, passes or fails, also without the records of format level 5.
 
 use super::*;
-use crate::api::rollouts::stage::{Decision, Disruptions, StageTracker, Timing};
+use crate::api::rollouts::stage::{Decision, Round, Tracker};
+use crate::api::rollouts::timing::Disruptions;
 use crate::base::NodeId;
 use crate::config::RolloutWaits;
 
-fn timing(time: u64) -> Timing {
-    Timing {
-        now: at(time),
-        agreed: Some(wall(time)),
-        leader_wait: Duration::ZERO,
-        node_wait: Duration::ZERO,
-        node_waits_max: seconds(120),
-    }
-}
-
 /// A leader, and the rollout that it drives.
 struct Scene {
-    tracker: StageTracker,
+    tracker: Tracker,
     rollout: RolloutView,
 }
 
 impl Scene {
     fn new(canaries: usize, tolerate_percent: u8) -> Scene {
-        let mut scene = Scene { tracker: StageTracker::new(at(0)), rollout: rolling(canaries, 5) };
+        let mut scene = Scene { tracker: Tracker::default(), rollout: rolling(canaries, 5) };
         scene.attempt().plan.tolerate_percent = tolerate_percent;
         scene
     }
@@ -35,14 +26,24 @@ impl Scene {
     /// Applies amendments, and returns the decision after them.
     fn decide(&mut self, timing: Timing, reports: &[Report]) -> String {
         let attempt = self.attempt().clone();
-        match self.tracker.decide(&self.rollout, &attempt, &collected(reports), &timing) {
+        let collected = &collected(reports);
+        let round = Round {
+            rollout: &self.rollout,
+            attempt: &attempt,
+            collected,
+            candidates: None,
+            timing: &timing,
+            has_records: false,
+        };
+        match self.tracker.decide(&round) {
+            Decision::Revise { .. } => panic!("older nodes cannot read a revision"),
             Decision::Amend { deadline, goodbyes } => {
                 self.attempt().progress.deadline = deadline;
                 self.attempt().canaries.entry(shop()).or_default().extend(goodbyes.into_values().flatten());
                 assert_ne!(*self.attempt(), attempt, "an amendment must change something");
                 self.decide(timing, reports)
             }
-            Decision::Abort { why } => why,
+            Decision::Abort { why, .. } => why,
             Decision::Pass { .. } => "pass".to_owned(),
             Decision::Pick { is_patient: true, .. } => "pick patiently".to_owned(),
             Decision::Pick { .. } => "pick".to_owned(),
@@ -56,10 +57,18 @@ fn only_a_fresh_report_of_a_whole_bake_passes_a_stage() {
     assert_eq!(Scene::new(1, 0).decide(timing(BAKE), &[running(BAKE)]), "pass");
     assert_eq!(Scene::new(1, 0).decide(timing(BAKE - 1), &[running(10 * BAKE)]), "wait");
     let silent = Report { age: seconds(31), ..running(BAKE) };
-    for reports in [&[][..], &[silent], &[running(BAKE - 1)], &[ended(End::Crash)]] {
+    for (reports, fates) in [
+        (&[][..], " (1 vanished)"),
+        (&[silent], " (1 vanished)"),
+        (&[running(BAKE - 1)], ""),
+        (&[ended(End::Crash)], " (1 crashed)"),
+    ] {
         let mut scene = Scene::new(1, 100);
         assert_eq!(scene.decide(timing(DEADLINE), reports), "wait");
-        assert_eq!(scene.decide(timing(DEADLINE + 1), reports), "0 of 1 canaries were healthy at the deadline");
+        assert_eq!(
+            scene.decide(timing(DEADLINE + 1), reports),
+            format!("0 of 1 canaries were healthy at the deadline{fates}")
+        );
     }
 }
 
@@ -71,7 +80,7 @@ fn a_stage_needs_a_majority_and_tolerates_goodbyes() {
     for (tolerated, others, expected) in [
         (0, [&good, &left], "pass"),
         (0, [&left, &left], "wait"),
-        (24, [&good, &crashed], "wait"),
+        (24, [&good, &crashed], "1 of 4 canaries failed (1 crashed)"),
         (25, [&good, &crashed], "pass"),
         (100, [&crashed, &crashed], "wait"),
     ] {
@@ -84,7 +93,7 @@ fn a_stage_needs_a_majority_and_tolerates_goodbyes() {
 fn a_canary_that_returns_bakes_again() {
     let mut scene = Scene::new(1, 0);
     assert_eq!(scene.decide(timing(10), &[ended(End::Goodbye)]), "wait");
-    let decisions = [20, 19 + BAKE, 20 + BAKE].map(|time| scene.decide(timing(time), &[running(10 * BAKE)]));
+    let decisions = [20, 19 + BAKE, 20 + BAKE].map(|time| scene.decide(timing(time), &[running(time - 20)]));
     assert_eq!(decisions, ["wait", "wait", "pass"]);
 }
 
@@ -92,8 +101,8 @@ fn a_canary_that_returns_bakes_again() {
 fn only_the_rejection_of_this_rollout_by_a_canary_aborts() {
     let own = Some(first_stage().rollout);
     let decide = |reports: &[Report]| Scene::new(1, 100).decide(timing(1), reports);
-    assert_eq!(decide(&[rejecting(own, "pool")]), "the canary shop-0 rejected pool");
-    assert_eq!(decide(&[rejecting(own, "<text>")]), "the canary shop-0 rejected it");
+    assert_eq!(decide(&[rejecting(own, "pool")]), "the canary shop-0 rejected pool (1 rejected)");
+    assert_eq!(decide(&[rejecting(own, "<text>")]), "the canary shop-0 rejected it (1 rejected)");
     assert_eq!(decide(&[rejecting(None, "pool"), rejecting(own, "pool")]), "wait");
     assert_eq!(decide(&[rejecting(Some(LogId::new(1, 8)), "pool")]), "wait");
 }
@@ -112,9 +121,9 @@ fn waits_extend_the_deadline_and_a_failing_node_cannot_do_so_for_ever() {
 fn a_stage_picks_before_it_can_pass() {
     let mut scene = Scene::new(1, 0);
     scene.attempt().progress.is_picked = false;
-    let decisions = [7, 8, DEADLINE, DEADLINE + 1].map(|time| scene.decide(timing(time), &[running(BAKE)]));
+    let decisions = [0, 7, 8, DEADLINE, DEADLINE + 1].map(|time| scene.decide(timing(time), &[running(BAKE)]));
     let failure = "no instance could be picked as a canary before the deadline";
-    assert_eq!(decisions, ["pick patiently", "pick", "pick", failure]);
+    assert_eq!(decisions, ["pick patiently", "pick patiently", "pick", "pick", failure]);
 }
 
 #[test]
@@ -132,7 +141,7 @@ fn each_namespace_needs_a_healthy_canary() {
     let mut scene = Scene::new(4, 100);
     scene.attempt().canaries.insert(namespace("web"), [(instance(0).id, None)].into());
     let reports = [running(BAKE), running(BAKE), running(BAKE), ended(End::Goodbye)];
-    let failure = "3 of 5 canaries were healthy at the deadline, and 1 had left. A namespace had none";
+    let failure = "3 of 5 canaries were healthy at the deadline, and a namespace had none (1 vanished, 1 left)";
     assert_eq!(scene.decide(timing(DEADLINE + 1), &reports), failure);
 }
 
@@ -141,14 +150,16 @@ fn a_notice_names_nothing_of_another_namespace() {
     let reports = [rejecting(Some(first_stage().rollout), "pool")];
     let mut scene = Scene::new(1, 0);
     scene.rollout.only.as_mut().unwrap().namespace = namespace("base");
-    assert_eq!(scene.decide(timing(1), &reports), "a canary rejected pool");
+    assert_eq!(scene.decide(timing(1), &reports), "a canary rejected pool (1 rejected)");
     scene.rollout.only = None;
-    assert_eq!(scene.decide(timing(1), &reports), "a canary rejected it");
+    assert_eq!(scene.decide(timing(1), &reports), "a canary rejected it (1 rejected)");
 }
 
 #[test]
 fn clocks_that_were_set_back_do_not_hold_a_stage() {
-    assert_eq!(Scene::new(1, 0).decide(Timing { agreed: Some(wall(0)), ..timing(BAKE) }, &[running(BAKE)]), "pass");
+    let mut scene = Scene::new(1, 0);
+    assert_eq!(scene.decide(timing(0), &[running(0)]), "wait");
+    assert_eq!(scene.decide(Timing { agreed: Some(wall(0)), ..timing(BAKE) }, &[running(BAKE)]), "pass");
 }
 
 #[test]
