@@ -8,13 +8,14 @@ import sys
 import tempfile
 import time
 import traceback
+from contextlib import nullcontext
 from pathlib import Path
 
 from . import adapters, bench, scenarios  # noqa: F401 - it registers the scenarios
 from .adapters import Adapter
 from .cluster import Cluster
 from .processes import ROOT, Folder
-from .trial import SCENARIOS, Scenario, Trial
+from .trial import LONG, SCENARIOS, Scenario, Trial
 
 CLIENTS = {"rust": adapters.rust, "python": adapters.python, "node": adapters.node}
 
@@ -23,12 +24,12 @@ async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Pa
     cluster, slots = Cluster(binary, Folder(folder / "cluster"), 3), asyncio.Semaphore(jobs)
 
     async def run(adapter: Adapter, scenario: Scenario) -> bool:
-        async with slots:
+        async with nullcontext() if scenario in LONG else slots:
             name, began, failure = scenario.__name__, time.monotonic(), ""
             trial = Trial(adapter, name, cluster, folder / "trials" / adapter.name / name)
             try:
                 await trial.connect()
-                await scenario(trial)
+                await trial.run(scenario)
             except Exception:  # noqa: BLE001 - the other scenarios go on
                 failure = f"\n{traceback.format_exc()}{trial.folder.stderr()[-3000:]}"
             finally:
@@ -53,7 +54,7 @@ def main() -> int:
     parser.add_argument("--client", action="append", choices=CLIENTS, help="only this client; can be repeated")
     parser.add_argument("--adapter", help="the command of your own adapter, with absolute paths")
     parser.add_argument("--core", action="store_true", help="your adapter only implements the core")
-    parser.add_argument("--jobs", type=int, default=14, help="how many scenarios run at once")
+    parser.add_argument("--jobs", type=int, default=14, help="how many scenarios run at once, beside the long ones")
     parser.add_argument("--packages", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--bench", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()
@@ -73,7 +74,7 @@ def main() -> int:
     if not results or not all(results):
         return 1
     if not given.packages and not given.adapter:
-        print("Node and the packages were left out: their tools are not installed (scripts/sdk install)")
+        print("Node, gunicorn and the packages were left out: their tools are not installed (scripts/sdk install)")
         return 3
     return 0
 

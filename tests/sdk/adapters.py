@@ -46,7 +46,7 @@ def python(folder: Path, packages: Path | None) -> Adapter:
         subprocess.run([*install, "--target", folder, *packages.glob("*.whl")], check=True)
     else:
         shutil.copytree(SDK / "python/confman", folder / "confman")
-    traits = {"sdk", *(["frameworks"] if packages else [])}
+    traits = {"sdk", "python", *(["frameworks", "gunicorn"] if packages else [])}
     return Adapter("python", [sys.executable, "-u", f"{folder}/adapter.py"], traits)
 
 
@@ -58,4 +58,4 @@ def node(folder: Path, packages: Path | None) -> Adapter | None:
     subprocess.run([*install, *packages.glob("*.tgz")], check=True)
     for name in ["express", "zod"]:
         (folder / "node_modules" / name).symlink_to(SDK / "node/node_modules" / name)
-    return Adapter("node", ["node", "--expose-gc", f"{folder}/adapter.mjs"], {"sdk", "frameworks"})
+    return Adapter("node", ["node", "--expose-gc", f"{folder}/adapter.mjs"], {"sdk", "node", "frameworks"})

@@ -1,14 +1,16 @@
 """A proxy for one node, which damages responses on request."""
 
 import asyncio
+import json
+import re
 from asyncio import StreamReader, StreamWriter
 from contextlib import closing, suppress
-from typing import Literal
+from typing import Any, Literal
 
 from .cluster import PORT
 
-# Bytes are a response to send instead.
-Fault = Literal["hang", "cut", "lag", "down"] | bytes | None
+# Bytes are a response to send instead. An "upgrading" node does not ask for outcomes, and a "strict" one refuses them.
+Fault = Literal["hang", "cut", "lag", "down", "upgrading", "strict"] | bytes | None
 LAG_S = 0.4
 
 
@@ -31,6 +33,14 @@ class Proxy:
             for writer in self._connections:
                 writer.close()
 
+    def reports(self) -> list[Any]:
+        text, reports = self.requests.decode(errors="replace"), []
+        # The head and the body of a request can arrive apart, with those of other connections between them.
+        for start in re.finditer(r'(?<=[\n}])\{"', text):
+            with suppress(ValueError):
+                reports.append(json.JSONDecoder().raw_decode(text, start.start())[0])
+        return reports
+
     def close(self) -> None:
         self._server.close()
         for task in self._connections.values():
@@ -51,7 +61,7 @@ class Proxy:
         with suppress(OSError), closing(writer):
             while data := await reader.read(2**20):
                 self.requests += data
-                writer.write(data)
+                writer.write(data.replace(b'"outcomes"', b'"unknowns"') if self.fault == "strict" else data)
                 if b'"leaving"' in data or b'"crashed"' in data:
                     # A client waits only briefly for this response. A slow node must still get the report.
                     await writer.wait_closed()
@@ -67,6 +77,8 @@ class Proxy:
                 if fault == "cut" or isinstance(fault, bytes):
                     writer.write(fault if isinstance(fault, bytes) else data[:-10])
                     return
+                if fault == "upgrading":
+                    data = re.sub(rb"(?i)x-confman-report-level:.*\n", b"", data)
                 if fault == "lag":
                     # The pause is within a character, if there is one of several bytes.
                     middle = data.find(b"\xc3") + 1

@@ -1,8 +1,9 @@
 """What a scenario works with: one adapter, and a namespace, a folder and proxies of its own."""
 
+import asyncio
 import json
 from asyncio.subprocess import Process
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -14,12 +15,19 @@ from .proxy import Fault, Proxy
 
 Scenario = Callable[["Trial"], Awaitable[None]]
 SCENARIOS: list[tuple[Scenario, set[str]]] = []
+LONG: set[Scenario] = set()
 SECRET = "hunter2-of-the-shop"
 
 
-def scenario(*traits: str) -> Callable[[Scenario], None]:
-    """Registers a scenario for the adapters with these traits."""
-    return lambda run: SCENARIOS.append((run, set(traits)))
+def scenario(*traits: str, is_long: bool = False) -> Callable[[Scenario], None]:
+    """Registers a scenario for the adapters with these traits. All long ones start at once, because they mostly wait."""
+
+    def register(run: Scenario) -> None:
+        SCENARIOS.append((run, set(traits)))
+        if is_long:
+            LONG.add(run)
+
+    return register
 
 
 def size_of(value: Any) -> object:
@@ -62,6 +70,21 @@ class Trial:
         self.proxies: list[Proxy] = []
         self.env = {"CONFMAN_KEY_FILE": "key", "CONFMAN_TIMEOUT": "60s", "CONFMAN_INSTANCE": "one"}
         self.use_key(READER)
+        self._group = asyncio.TaskGroup()
+        self._tasks: list[asyncio.Task[None]] = []
+
+    async def run(self, scenario: Scenario) -> None:
+        async with self._group:
+            try:
+                await scenario(self)
+            finally:
+                # In Python 3.11, `wait_for` can swallow a cancellation.
+                while [task for task in self._tasks if task.cancel()]:
+                    await asyncio.sleep(0.1)
+
+    def background(self, work: Coroutine[Any, Any, None]) -> None:
+        """Runs it until the scenario ends. Its error fails the scenario."""
+        self._tasks.append(self._group.create_task(work))
 
     async def connect(self) -> None:
         """The leader gets the first address. The namespace begins with `pool.size` 1."""
@@ -94,6 +117,15 @@ class Trial:
     async def faults(self) -> int:
         return sum(proxy.faults for proxy in self.proxies)
 
+    async def reports(self) -> list[Any]:
+        """Those of each process are in their order."""
+        return sorted((it for proxy in self.proxies for it in proxy.reports()), key=lambda it: it.get("sequence", 0))
+
+    async def reported(self, **wanted: object) -> None:
+        await until(
+            f"a report with {wanted}", self.reports, lambda seen: any(wanted.items() <= it.items() for it in seen)
+        )
+
     async def set(self, key: str, value: str, kind: str = "string", suffix: str = "", **more: object) -> None:
         path = f"config/{self.namespace}{suffix}/-/{quote(key, safe='')}"
         await self.cluster.call("PUT", path, {"value": value, "type": kind, **more})
@@ -105,8 +137,8 @@ class Trial:
         """Runs a command with the variables of the clients."""
         return await self.folder.run(self.cluster.binary, *words, env=self.env)
 
-    async def launch(self, timeout: str | None = None, **options: object) -> Client:
-        env = {**self.env, **({"CONFMAN_TIMEOUT": timeout} if timeout else {})}
+    async def launch(self, timeout: str | None = None, env: dict[str, str] | None = None, **options: object) -> Client:
+        env = {**self.env, **(env or {}), **({"CONFMAN_TIMEOUT": timeout} if timeout else {})}
         process = await self.folder.spawn(
             *self.adapter.command, json.dumps({"namespace": self.namespace, **options}), env=env
         )
@@ -139,14 +171,21 @@ class Trial:
     async def instance(self, **wanted: object) -> Any:
         async def look() -> Any:
             items = (await self.cluster.call("GET", f"instances/{self.namespace}/-"))["items"]
-            return next((it for it in items if it["name"] == self.env["CONFMAN_INSTANCE"]), {})
+            return next((it for it in items if it["name"] == wanted.get("name", self.env["CONFMAN_INSTANCE"])), {})
 
         return await until(f"an instance with {wanted}", look, lambda it: wanted.items() <= it.items())
 
-    async def roll_out(self, value: object, stages: str = "100%", key: str = "pool.size") -> str:
-        change = await self.cluster.command("set", self.namespace, key, value, "--propose", "Test", "--rollout", stages)
+    async def roll_out(self, value: object, stages: str = "100%", *options: object, key: str = "pool.size") -> str:
+        change = await self.cluster.command(
+            "set", self.namespace, key, value, "--propose", "Test", "--rollout", stages, *options
+        )
         await self.cluster.call("POST", f"changes/{change['id']}/publish", {"digest": change["digest"]})
         return str(change["id"])
 
-    async def change_is(self, change: str, state: str) -> None:
-        await until(state, lambda: self.cluster.call("GET", f"changes/{change}"), lambda it: it["state"] == state)
+    async def change_is(self, change: str, state: str) -> Any:
+        ends = (state, "draft", "published")
+        found = await until(
+            state, lambda: self.cluster.call("GET", f"changes/{change}"), lambda it: it["state"] in ends
+        )
+        assert found["state"] == state, found
+        return found

@@ -1,5 +1,27 @@
 """Importing a module registers its scenarios."""
 
-from . import applications, caches, connections, faults, lifetime, rollouts, values
+from . import (
+    applications,
+    caches,
+    connections,
+    faults,
+    files,
+    fleets,
+    lifetime,
+    outcomes,
+    rollouts,
+    values,
+)
 
-__all__ = ["applications", "caches", "connections", "faults", "lifetime", "rollouts", "values"]
+__all__ = [
+    "applications",
+    "caches",
+    "connections",
+    "faults",
+    "files",
+    "fleets",
+    "lifetime",
+    "outcomes",
+    "rollouts",
+    "values",
+]

@@ -91,3 +91,30 @@ async def it_verifies_and_shows_certificates(t: Trial) -> None:
     # The certificate lacks the address of the proxy.
     t.env["CONFMAN_ADDRESS"] = t.proxies[0].url.replace("http", "https")
     await t.fails("unavailable", timeout="1s")
+
+
+@scenario("frameworks")
+async def it_trusts_an_issuing_authority_like_the_commands(t: Trial) -> None:
+    t.cluster = Cluster(t.cluster.binary, t.folder, 1)
+    [host] = t.cluster.hosts
+    for name, options in {
+        "root": "-addext basicConstraints=CA:TRUE",
+        "issuing": "-CA root.pem -CAkey root.key -addext basicConstraints=CA:TRUE",
+        "node": f"-CA issuing.pem -CAkey issuing.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:{host}",
+    }.items():
+        new = f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN={name}"
+        await t.folder.run(*f"{new} -keyout {name}.key -out {name}.pem {options}".split())
+    await t.cluster.create('http.tls = {mode="optional", certificate="node.pem", key="node.key"}')
+    await t.connect()
+    (t.path / "trusted").mkdir()
+    (t.path / "trusted/ca").write_text(f"# Zürich\n{(t.path / 'issuing.pem').read_text()}the end", newline="\r\n")
+    t.env["CONFMAN_ADDRESS"] = f"https://{host}:{PORT}"
+    for variable, path in {
+        "CONFMAN_CA": "trusted/ca",
+        "SSL_CERT_FILE": "trusted/ca",
+        "SSL_CERT_DIR": "trusted",
+    }.items():
+        t.env[variable] = path
+        await t.confman("get", t.namespace, "pool.size")
+        assert await (await t.start()).end("return") == 0
+        del t.env[variable]

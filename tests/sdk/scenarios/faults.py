@@ -1,9 +1,12 @@
 """Nodes and links that fail."""
 
+import asyncio
 import shutil
 import time
+from typing import Any
 
 from ..processes import until
+from ..proxy import Proxy
 from ..trial import Trial, scenario, size_of
 
 
@@ -87,6 +90,11 @@ async def it_prefers_a_current_node_to_a_stale_one(t: Trial) -> None:
     await t.own_cluster(2)
     await t.cluster.kill(t.proxies[1].host)
     t.proxies[1].host = current.hosts[0]
+    # A client may begin at any address, so the stale node gets most of them.
+    for _ in range(5):
+        t.proxies.append(stale := Proxy(t.proxies[0].host))
+        await stale.listen()
+        t.env["CONFMAN_ADDRESS"] += f",{stale.url}"
     assert size_of(await t.value()) == 2
 
 
@@ -104,3 +112,35 @@ async def it_follows_a_restore_back_in_time(t: Trial) -> None:
     await client.has(1)
     await t.resize(3)
     await client.has(3)
+
+
+@scenario("frameworks", is_long=True)
+async def processes_spread_and_return_to_their_nodes(t: Trial) -> None:
+    async def node_of(name: str, pick: Any = max) -> int:
+        """Which node has got the last report, or with `min` the first."""
+        reports = [(it, node) for node, proxy in enumerate(t.proxies) for it in proxy.reports()]
+        return int(pick((it["sequence"], node) for it, node in reports if it["name"] == name)[1])
+
+    homes: set[int] = set()
+    for name in map(str, range(20)):
+        client = await t.start(env={"CONFMAN_INSTANCE": name})
+        homes.add(home := await node_of(name, min))
+        if len(homes) > 1:
+            break
+    assert len(homes) > 1
+    t.proxies[home].set("down")
+    await t.resize(2)
+    await client.has(2)
+
+    async def minutes_later() -> int:
+        # Only our own adapters know this line, which moves their clocks.
+        await client.ask("skip", seconds=240)
+        await asyncio.sleep(7)
+        return await node_of(name)
+
+    before = t.proxies[home].faults
+    await until("an attempt to return", minutes_later, lambda _: t.proxies[home].faults > before)
+    await t.resize(3)
+    await client.has(3)
+    t.fault(None)
+    await until("the return", minutes_later, lambda node: node == home)

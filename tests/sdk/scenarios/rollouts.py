@@ -1,5 +1,7 @@
 """The client as a canary."""
 
+import re
+
 from ..processes import until
 from ..trial import Trial, scenario, size_of
 
@@ -65,3 +67,18 @@ async def a_rejected_published_value_stays(t: Trial) -> None:
     await client.has(1, current=None)
     await t.resize(2)
     await t.instance(status="current")
+
+
+@scenario()
+async def a_canary_logs_which_key_it_rejects(t: Trial) -> None:
+    client = await t.start_current()
+
+    async def log() -> str:
+        return str((await client.ask())["errors"]) + t.folder.stderr()
+
+    await t.change_is(await t.roll_out(0), "draft")
+    await until("a warning of the misfit", log, lambda text: re.search(r"rejects.*pool\.size", text))
+    await t.roll_out("new", key="pool.name")
+    await until("the overlay", client.ask, lambda it: "name" in it["value"]["pool"])
+    await client.ask("reject", reason="unknown")
+    await until("a warning of the rejection", log, lambda text: re.search(r"rejects.*pool\.name", text))

@@ -70,16 +70,18 @@ export class Cache {
     return withheld.length ? new ConfmanError("cache", why) : undefined;
   }
 
-  /** An exit cannot interrupt this. Only the wait for the disk happens in the background. */
+  /** This blocks, so that an exit cannot interrupt it. */
   #replace(text: string): void {
     this.#checkRegular();
     const temporary = `${this.file}.${randomUUID()}.tmp`;
     const descriptor = fs.openSync(temporary, "wx", 0o600);
     try {
       fs.writeFileSync(descriptor, text);
+      // Otherwise a power failure could leave an empty file in place of the last good one.
+      fs.fsyncSync(descriptor);
       fs.renameSync(temporary, this.file);
     } finally {
-      fs.fsync(descriptor, () => fs.close(descriptor, () => {}));
+      fs.closeSync(descriptor);
       fs.rmSync(temporary, { force: true });
     }
   }

@@ -2,10 +2,11 @@
 
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
-import { createSecureContext, rootCertificates } from "node:tls";
+import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { ConfmanError, messageOf } from "./errors.js";
 import { variable } from "./options.js";
 import { parseToml } from "./toml.js";
+import { certificatesIn, systemAuthorities } from "./trust.js";
 import type { Options } from "./types.js";
 
 interface Target {
@@ -17,17 +18,11 @@ interface Target {
 
 type Tls = Partial<Record<"ca" | "cert" | "key", string>>;
 
-const SYSTEM_AUTHORITIES = [
-  "/etc/ssl/certs/ca-certificates.crt",
-  "/etc/pki/tls/certs/ca-bundle.crt",
-  "/etc/ssl/cert.pem",
-];
-
 export class Connection {
   readonly addresses: string[];
   key: string | undefined;
   /** The contents of the files. */
-  tls: Tls;
+  tls: SecureContextOptions;
   readonly #keyFile: string | undefined;
   readonly #tlsFiles: Tls;
 
@@ -71,30 +66,21 @@ export class Connection {
     throw new ConfmanError("invalid", `invalid API key${where}: expected one line of ASCII`);
   }
 
-  #loadTls(): Tls {
+  #loadTls(): SecureContextOptions {
     if (!this.addresses.some((address) => address.startsWith("https:"))) return {};
     const files = this.#tlsFiles;
-    const ca = files.ca ? readText(files.ca) : systemAuthorities();
+    const ca = files.ca ? certificatesIn(readText(files.ca)) : systemAuthorities();
     // Node ignores invalid authorities.
-    if (!ca.includes("CERTIFICATE-----")) throw new ConfmanError("invalid", `cannot use ${files.ca}: no certificate`);
+    if (!ca) throw new ConfmanError("invalid", `cannot use ${files.ca}: no certificate`);
     const [cert, key] = [files.cert, files.key].map((file) => file && readText(file));
     try {
       if (cert) createSecureContext({ ca, cert, key });
     } catch (error) {
       throw new ConfmanError("invalid", `cannot use ${files.cert}: ${messageOf(error)}`);
     }
-    return { ca, cert, key };
+    // An issuing authority counts without its root.
+    return { ca, cert, key, allowPartialTrustChain: true };
   }
-}
-
-/** By itself, Node would not trust what an administrator has added to the system. */
-function systemAuthorities(): string {
-  const read = (files: (string | undefined)[]): string | undefined => {
-    const found = files.find((file) => file && existsSync(file));
-    return found && readText(found);
-  };
-  const system = read([process.env.SSL_CERT_FILE, ...SYSTEM_AUTHORITIES]) || rootCertificates.join("\n");
-  return [system, read([process.env.NODE_EXTRA_CA_CERTS])].join("\n");
 }
 
 function choose(options: Options<unknown>): Target {
@@ -144,7 +130,7 @@ export function absolute(file: string | undefined): string | undefined {
   return file ? resolve(file) : undefined;
 }
 
-function readText(file: string): string {
+export function readText(file: string): string {
   try {
     const data = readFileSync(file);
     if (data[0] === 0xfe) data.swap16();

@@ -17,7 +17,7 @@ export class ConfmanError extends Error {
   }
 }
 
-/** Wraps an error of the application. Its text can quote any value, so it is dropped if there are secrets. */
+/** Wraps an error of the application. Its text can quote any value, so secrets leave only its type and frames. */
 export function foreign(
   kind: ErrorKind,
   what: string,
@@ -25,9 +25,22 @@ export function foreign(
   hasSecrets: boolean,
   key?: string,
 ): ConfmanError {
-  const name = cause instanceof Error ? cause.name : "error";
-  const text = hasSecrets ? "its text is hidden, because it may quote a secret" : messageOf(cause);
+  const name = cause instanceof Error ? typeOf(cause) : "error";
+  const text = hasSecrets ? `its text is hidden, because it may quote a secret${framesOf(cause)}` : messageOf(cause);
   return Object.assign(new ConfmanError(kind, `${what}: ${name}: ${text}`, key), hasSecrets ? {} : { cause });
+}
+
+/** A subclass inherits the name `Error`, unless it sets one. */
+function typeOf(error: Error): string {
+  return (error.name === "Error" && error.constructor.name) || error.name;
+}
+
+/** The stack begins with the message, whose lines can look like frames. */
+export function framesOf(error: unknown): string {
+  const { stack, message } = Object(error) as Record<string, unknown>;
+  if (typeof stack !== "string" || typeof message !== "string") return "";
+  const frames = stack.replace(message, "").match(/\n {4}at .*:\d+:\d+\)?$/gm);
+  return frames?.join("") ?? "";
 }
 
 export function messageOf(error: unknown): string {

@@ -8,22 +8,30 @@ export interface LastReport {
   connection: Connection;
   addresses: string[];
   path: string;
-  body: object;
+  /** If a node responds with 400, it gets the next one. */
+  bodies: object[];
 }
 
 const LAST_REPORT_MS = 1000;
 /** On a busy machine, a thread can take long to start. */
 const THREAD_START_MS = 4000;
+/** By convention, a program exits with 130 after SIGINT, and with 143 after SIGTERM. */
+const CLEAN_CODES = [0, 130, 143];
+
+export const isFailure = (exitCode: unknown): boolean => !CLEAN_CODES.includes(Number(exitCode ?? 0));
 
 /** This is text, so that it survives bundlers. */
 const SENDER = `
 const { reports, limitMs, done } = require("node:worker_threads").workerData;
-const send = (url, options, body) => new Promise((resolve, reject) => {
-  const respond = ({ statusCode }) => (statusCode === 204 ? resolve() : reject());
+const send = (url, options, [body, ...others]) => new Promise((resolve, reject) => {
+  const respond = ({ statusCode }) => {
+    if (statusCode === 400 && others.length) resolve(send(url, options, others));
+    else (statusCode === 204 ? resolve : reject)();
+  };
   require("node:" + url.split(":")[0]).request(url, options, respond).on("error", reject).end(body);
   setTimeout(reject, limitMs);
 });
-const all = reports.map(({ urls, options, body }) => Promise.any(urls.map((url) => send(url, options, body))));
+const all = reports.map(({ urls, options, bodies }) => Promise.any(urls.map((url) => send(url, options, bodies))));
 Promise.allSettled(all).then(() => Atomics.store(done, 0, 1) && Atomics.notify(done, 0));
 `;
 
@@ -41,22 +49,26 @@ export function atExit(reporter: Reporter): () => void {
 }
 
 /** Asks all nodes at once, since there is no time to find one that works. */
-export async function send({ connection, addresses, path, body }: LastReport): Promise<void> {
+export async function send({ connection, addresses, path, bodies }: LastReport): Promise<void> {
   const links = addresses.map((address) => new Link(connection, address));
   const end = (): void => links.forEach((link) => link.close());
   const timer = setTimeout(end, LAST_REPORT_MS);
-  await Promise.allSettled(links.map(async (link) => (await link.request(path, body)).status === 204 && end()));
+  const tell = async (link: Link): Promise<void> => {
+    for (const body of bodies) if ((await link.request(path, body)).status !== 400) break;
+    if (link.status === 204) end();
+  };
+  await Promise.allSettled(links.map(tell));
   clearTimeout(timer);
   end();
 }
 
 /** The event loop has ended, so another thread does the I/O. */
 function sendBlocking(code: number): void {
-  const last = [...reporters].flatMap((reporter) => reporter(Number(code) !== 0) ?? []);
-  const reports = last.map(({ connection, addresses, path, body }) => ({
+  const last = [...reporters].flatMap((reporter) => reporter(isFailure(code) || isFailure(process.exitCode)) ?? []);
+  const reports = last.map(({ connection, addresses, path, bodies }) => ({
     urls: addresses.map((address) => address + path),
     options: { method: "POST", headers: headersOf(connection), ...connection.tls },
-    body: JSON.stringify(body),
+    bodies: bodies.map((body) => JSON.stringify(body)),
   }));
   if (!reports.length) return;
   try {

@@ -20,6 +20,8 @@ export class Link {
   /** The status of the last response, and the pause that it has asked for. */
   status = 0;
   retryAfterMs = 0;
+  /** The format level of the reports that the cluster takes, if the last response has named it. */
+  reportLevel = 0;
   readonly #module: typeof http | typeof https;
   readonly #agent: http.Agent;
   #isClosed = false;
@@ -35,6 +37,7 @@ export class Link {
 
   /** A POST, or a GET if there is no body. Only `close` ends the wait. */
   request(path: string, body?: object): Promise<Response> {
+    this.status = 0;
     return new Promise((resolve, reject) => {
       const fail = (error: unknown): void =>
         reject(new ConfmanError("unavailable", `${this.address}: ${messageOf(error)}`));
@@ -43,6 +46,7 @@ export class Link {
       const request = this.#module.request(this.address + path, options, (response) => {
         const [{ headers, statusCode: status = 0 }, chunks] = [response, [] as Buffer[]];
         [this.status, this.retryAfterMs] = [status, Number(headers["retry-after"]) * 1000 || 0];
+        this.reportLevel = Number(headers["x-confman-report-level"]) || 0;
         response.on("data", (chunk: Buffer) => chunks.push(chunk));
         response.on("error", () => fail("incomplete response"));
         response.on("end", () => resolve({ status, headers, text: Buffer.concat(chunks).toString() }));

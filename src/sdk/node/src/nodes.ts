@@ -1,5 +1,6 @@
-/** Chooses a current node, and stays with it until it fails. */
+/** Chooses a current node, and stays with it until it fails. A random home node spreads the processes. */
 
+import { randomInt } from "node:crypto";
 import type { Connection } from "./connection.js";
 import { ConfmanError } from "./errors.js";
 import { Link } from "./link.js";
@@ -11,6 +12,8 @@ const HEDGE_MS = 750;
 const CONFIRM_MS = 2500;
 const BACKOFF_MIN_MS = 200;
 export const BACKOFF_MAX_MS = 5000;
+/** A process that is at another node tries its home node again after this time. */
+const [RETURN_MIN_MS, RETURN_MAX_MS] = [120_000, 240_000];
 
 export type Read = (link: Link, query: Query) => Promise<Update | undefined>;
 type Work = (link: Link) => Promise<Update | undefined>;
@@ -20,15 +23,18 @@ export const jitter = (maxMs: number): number => maxMs * (0.25 + 0.75 * Math.ran
 
 export class Nodes {
   /** The chosen node is the first. */
-  order: string[];
+  order: string[] = [];
   isClosed = false;
   readonly #links = new Map<string, Link>();
   #inbox: { link: Link; result: Result }[] = [];
   #wake: (() => void) | undefined;
   #backoffMs = BACKOFF_MIN_MS;
+  readonly #home: string;
+  #returnAt = 0;
 
   constructor(readonly connection: Connection) {
-    this.order = connection.addresses;
+    for (const address of connection.addresses) this.order.splice(randomInt(this.order.length + 1), 0, address);
+    this.#home = this.order[0] ?? "";
   }
 
   /** Reads from a node that a majority confirms. Unless it `insists`, it ends when each node has failed once. */
@@ -51,7 +57,9 @@ export class Nodes {
       if (isUpdate(result) && result.source === "cluster") {
         this.#dropLinks();
         this.#links.set(link.address, link);
-        [this.order, this.#backoffMs] = [[...new Set([link.address, ...this.order])], BACKOFF_MIN_MS];
+        this.#prefer(link.address);
+        this.#backoffMs = BACKOFF_MIN_MS;
+        this.#returnAt = performance.now() + randomInt(RETURN_MIN_MS, RETURN_MAX_MS);
         return result;
       }
       link.close();
@@ -83,6 +91,17 @@ export class Nodes {
     throw new ConfmanError("unavailable", "the node has failed");
   }
 
+  /** Returns whether a search is due, which then asks the home node first, and the chosen node second. */
+  turnHome(): boolean {
+    if (performance.now() < this.#returnAt) return false;
+    this.#returnAt = performance.now() + randomInt(RETURN_MIN_MS, RETURN_MAX_MS);
+    // The address may be that of a load balancer, which spreads only new connections.
+    this.#dropLinks();
+    const isAway = this.order[0] !== this.#home;
+    this.#prefer(this.#home);
+    return isAway;
+  }
+
   /** A random pause. Its limit doubles with each round over the nodes. */
   backoffMs(): number {
     this.#backoffMs = Math.min(BACKOFF_MAX_MS, this.#backoffMs * 2 ** (1 / this.order.length));
@@ -109,6 +128,10 @@ export class Nodes {
     this.isClosed = true;
     this.#dropLinks();
     this.wake();
+  }
+
+  #prefer(address: string): void {
+    this.order = [...new Set([address, ...this.order])];
   }
 
   #begin(address: string, work: Work, isStart = false): void {

@@ -2,7 +2,7 @@
 
 import { Cache, type Cached } from "./cache.js";
 import { absolute, Connection } from "./connection.js";
-import { ConfmanError, guarded } from "./errors.js";
+import { ConfmanError, framesOf, guarded } from "./errors.js";
 import { Nodes, type Read } from "./nodes.js";
 import { checkNames, type Selection, selectionOf, timeoutOf } from "./options.js";
 import { type Entry, isNewer, readList, type Update } from "./protocol.js";
@@ -24,7 +24,8 @@ export class Reader<T> {
     this.nodes = new Nodes(new Connection(options));
     this.timeoutMs = timeoutOf(options);
     const file = absolute(options.cache);
-    if (file) this.#cache = new Cache(file, this.nodes.order, this.selection, Boolean(options.cacheSecrets));
+    if (file)
+      this.#cache = new Cache(file, this.nodes.connection.addresses, this.selection, Boolean(options.cacheSecrets));
   }
 
   readonly build = (entries: Entry[]): Immutable<T> => build(entries, this.#options);
@@ -75,7 +76,8 @@ export class Reader<T> {
   }
 
   warn(error: ConfmanError): void {
-    const log = (): void => console.warn(`confman: ${this.selection.namespace}: ${error.message}`);
+    const frames = error.kind === "callback" ? framesOf(error.cause) : "";
+    const log = (): void => console.warn(`confman: ${this.selection.namespace}: ${error.message}${frames}`);
     guarded(() => (this.#options.onError ?? log)(error), log);
   }
 

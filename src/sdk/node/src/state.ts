@@ -92,10 +92,16 @@ export class State<T> {
     const changed = this.usable && !problem ? changedKeys(this.usable.update, this.seen) : [];
     if (changed.length === 1) error.key ??= changed[0];
     const rejection = { tag, rollout, key: error.key, error: text.slice(0, ERROR_CHARS_MAX).toWellFormed() };
-    this.error = error;
+    this.error = rollout ? ofCanary(error, rollout, error.key ? [error.key] : changed) : error;
     if (rollout) this.#rejectedOverlay = rejection;
     else this.#rejectedPublished = rejection;
   }
+}
+
+function ofCanary({ kind, message, key, cause }: ConfmanError, rollout: string, keys: string[]): ConfmanError {
+  const names = keys.join(", ").slice(0, ERROR_CHARS_MAX) || "the values";
+  const explained = new ConfmanError(kind, `this canary rejects ${names} of rollout ${rollout}: ${message}`, key);
+  return Object.assign(explained, cause === undefined ? {} : { cause });
 }
 
 /** Compares all that a value depends on. */

@@ -7,7 +7,26 @@ export type Value = string | number | bigint | boolean | null | readonly Value[]
 export type Snapshot = { readonly [name: string]: Value };
 
 /** Plain objects and arrays are frozen. Instances of classes stay as they are. */
-export type Immutable<T> = T extends Record<string, unknown> ? Frozen<T> : T;
+export type Immutable<T> = T extends readonly unknown[]
+  ? FrozenList<T>
+  : T extends Record<string, unknown>
+    ? Frozen<T>
+    : IsPlain<T> extends true
+      ? Frozen<T>
+      : T;
+type Callable = ((...values: never[]) => unknown) | (abstract new (...values: never[]) => unknown);
+/** A tuple keeps its shape. */
+type FrozenList<T extends readonly unknown[]> =
+  T[number][] extends Required<T> ? readonly Immutable<T[number]>[] : Frozen<T>;
+/** Types do not tell an interface from a class. One without methods and private members counts as plain. */
+type IsPlain<T> = true extends { [K in keyof T]: IsMethod<T[K]> }[keyof T]
+  ? false
+  : Pick<T, keyof T> extends T
+    ? T extends object
+      ? true
+      : false
+    : false;
+type IsMethod<T> = unknown extends T ? false : T extends Callable ? true : false;
 type Frozen<T> = { readonly [K in keyof T]: Immutable<T[K]> };
 
 /** The connection defaults to that of the `confman` commands. */
@@ -42,10 +61,10 @@ export interface Options<T = Snapshot> {
   clientKey?: string;
 }
 
-export type Source = "cluster" | "stale-node" | "cache";
+export type Source = "cluster" | "stale-node" | "cache" | "file" | "fixed";
 
 export interface Status {
-  /** Whether the value follows the cluster. */
+  /** Whether the value follows its source. */
   readonly current: boolean;
   readonly source: Source;
   readonly revision: string;
@@ -63,6 +82,8 @@ export interface Live<T = Snapshot> {
   onChange(callback: (value: Immutable<T>) => unknown): () => void;
   /** Where the value is from, and whether it is up to date. */
   status(): Status;
+  /** Counts one request or job, without I/O. A rollout is aborted if its canaries fail clearly more of them. */
+  record(ok: boolean): void;
   /**
    * Reports that the application cannot work with the current value. All readers can see `reason`.
    *
@@ -70,6 +91,22 @@ export interface Live<T = Snapshot> {
    * happens unless that is still the current one.
    */
   reject(reason: string, value?: Immutable<T>): void;
-  /** Stops the updates, and says goodbye. It reports a crash if `failed`, by default if `process.exitCode` is not 0. */
+  /**
+   * Stops the updates, and says goodbye, or reports a crash if `failed`. By default it reports a crash if
+   * `process.exitCode` is that of a failure, and if the process fails right afterwards.
+   */
   close(options?: { failed?: boolean }): Promise<void>;
+}
+
+/** A view whose value only `set` changes. */
+export interface Fixed<T = Snapshot> extends Live<T> {
+  /**
+   * Replaces all values, and runs `parse` and the callbacks at once. It throws if the values do not fit. The promise
+   * waits for the callbacks, and fails with their error.
+   */
+  set(values: object): Promise<void>;
+  /** The same for the value of one key. */
+  set(key: string, value: unknown): Promise<void>;
+  /** What `record` has counted. */
+  readonly outcomes: { readonly ok: number; readonly failed: number };
 }

@@ -28,7 +28,7 @@ export function build<T>(entries: Entry[], { flat, parse }: Options<T>): Immutab
 }
 
 /** Divides a key like `--nested`. The label lists the dots that are within names. */
-function namesOf({ key, labels }: Entry): string[] {
+export function namesOf({ key, labels }: Pick<Entry, "key" | "labels">): string[] {
   const joined = labels?.[JOINED]?.split(",").map((n) => (/^\s*\+?\d+\s*$/.test(n) ? Number(n) : 0));
   const names = [];
   let start = 0;

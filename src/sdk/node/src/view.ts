@@ -2,11 +2,11 @@
 
 import { randomUUID } from "node:crypto";
 import { ConfmanError, foreign, guarded, messageOf } from "./errors.js";
-import { atExit, type LastReport, send } from "./goodbye.js";
+import { atExit, isFailure, type LastReport, send } from "./goodbye.js";
 import type { Link } from "./link.js";
 import { BACKOFF_MAX_MS, jitter, type Read } from "./nodes.js";
 import { identityOf } from "./options.js";
-import { pathOf, poll, type Update } from "./protocol.js";
+import { pathOf, poll, type Query, type Update } from "./protocol.js";
 import type { Reader } from "./reader.js";
 import { type Fitted, State } from "./state.js";
 import type { Immutable, Live, Options, Status } from "./types.js";
@@ -15,6 +15,10 @@ import type { Immutable, Live, Options, Status } from "./types.js";
 const [LONG_POLL_MS, FROZEN_MS] = [5000, 7000];
 /** The changes during this pause cause only one more update. */
 const UPDATE_PAUSE_MS = 50;
+/** From this format level on, a report can have `outcomes`. */
+const OUTCOMES_LEVEL = 5;
+/** If the process fails this soon after a goodbye, it has probably closed the view on its way out. */
+const CORRECTION_MS = 10_000;
 
 export class View<T> implements Live<T> {
   readonly #reader: Reader<T>;
@@ -24,6 +28,8 @@ export class View<T> implements Live<T> {
   /** `start` sets it. */
   #shown!: Fitted<Immutable<T>>;
   #sequence = 0;
+  readonly #outcomes = { ok: 0, failed: 0 };
+  #sendsOutcomes = false;
   #isConnected = false;
   #outage: ConfmanError | undefined;
   #cancelAtExit: (() => void) | undefined;
@@ -65,23 +71,34 @@ export class View<T> implements Live<T> {
     return { current: this.#isConnected && !this.#closing && !error, source, revision, rollout, error };
   }
 
+  record(ok: boolean): void {
+    if (ok) this.#outcomes.ok++;
+    else this.#outcomes.failed++;
+  }
+
   reject(reason: string, value = this.get()): void {
+    const { rollout } = this.#shown.update;
     if (this.#closing || value !== this.get() || !this.#state.reject(messageOf(reason))) return;
     this.#show();
     this.#reader.nodes.wake();
+    if (rollout && this.#state.error) this.#reader.warn(this.#state.error);
   }
 
-  close({ failed = Boolean(Number(process.exitCode)) } = {}): Promise<void> {
+  close({ failed }: { failed?: boolean } = {}): Promise<void> {
     return (this.#closing ??= this.#leave(failed));
   }
 
-  async #leave(failed: boolean): Promise<void> {
+  async #leave(failed?: boolean): Promise<void> {
     this.#listeners.clear();
     this.#reader.nodes.close();
-    const report = this.#lastReport(failed);
+    const report = this.#lastReport(failed ?? isFailure(process.exitCode));
     if (report) await send(report);
     // Only now, since the application may exit without awaiting this.
     this.#cancelAtExit?.();
+    if (failed !== undefined || this.#hasFailed) return;
+    // A `finally` block cannot see the error that is on its way up.
+    const cancel = atExit((failed) => (failed ? this.#lastReport(failed) : undefined));
+    setTimeout(cancel, CORRECTION_MS).unref();
   }
 
   async #run(): Promise<void> {
@@ -90,10 +107,9 @@ export class View<T> implements Live<T> {
     while (!nodes.isClosed) {
       let pauseMs = UPDATE_PAUSE_MS;
       try {
-        if (!this.#isConnected) nodes.connection.renew();
-        const update = await (this.#isConnected
-          ? nodes.ask(this.#wait, FROZEN_MS)
-          : nodes.search(this.#read, timeoutMs));
+        const stays = this.#isConnected && !nodes.turnHome();
+        if (!stays) nodes.connection.renew();
+        const update = await (stays ? nodes.ask(this.#wait, FROZEN_MS) : nodes.search(this.#read, timeoutMs));
         if (update && !nodes.isClosed) this.#receive(update);
       } catch (error) {
         if (nodes.isClosed) return;
@@ -113,16 +129,32 @@ export class View<T> implements Live<T> {
     return this.#outage.kind === "unavailable" ? this.#reader.nodes.backoffMs() : jitter(BACKOFF_MAX_MS);
   }
 
-  readonly #read: Read = (link, query) => poll(link, this.#reader.selection, query, this.#report());
+  readonly #read: Read = (link, query) => this.#poll(link, query);
 
   readonly #wait = (link: Link): Promise<Update | undefined> => {
     const { seen } = this.#state;
     const query = { wait: `${LONG_POLL_MS}ms`, minVersion: seen.revision };
-    return poll(link, this.#reader.selection, query, { ...this.#report(), seen: seen.tag }, seen);
+    return this.#poll(link, query, seen);
   };
 
-  #report(): object {
-    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report() };
+  async #poll(link: Link, query: Query, seen?: Update): Promise<Update | undefined> {
+    const report = { ...this.#report(), seen: seen?.tag };
+    try {
+      const update = await poll(link, this.#reader.selection, query, report, seen);
+      if (link.status === 200 || link.status === 204) this.#sendsOutcomes = link.reportLevel >= OUTCOMES_LEVEL;
+      return update;
+    } catch (error) {
+      if (link.status !== 400 || !report.outcomes) throw error;
+      // A node of version 0.4.0 refuses the member.
+      this.#sendsOutcomes = false;
+      return this.#poll(link, query, seen);
+    }
+  }
+
+  #report(): { sequence: number; outcomes?: object } {
+    const { ok, failed } = this.#outcomes;
+    const outcomes = this.#sendsOutcomes && ok + failed > 0 ? { ok, failed } : undefined;
+    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report(), outcomes };
   }
 
   #lastReport(failed: boolean): LastReport | undefined {
@@ -130,7 +162,8 @@ export class View<T> implements Live<T> {
     if (!seen) return undefined;
     this.#hasFailed ||= failed;
     const body = { ...this.#report(), seen, [this.#hasFailed ? "crashed" : "leaving"]: true };
-    return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), body };
+    const bodies = body.outcomes ? [body, { ...body, outcomes: undefined }] : [body];
+    return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), bodies };
   }
 
   #receive(update: Update): void {

@@ -21,6 +21,12 @@ function fail(value) {
   throw new Error(json(value));
 }
 
+/** @param {number} seconds */
+function skip(seconds) {
+  const now = performance.now.bind(performance);
+  performance.now = () => now() + seconds * 1000;
+}
+
 async function serve() {
   const { namespace, throws, load: isOnce, ...options } = JSON.parse(process.argv[2] ?? "");
   if (isOnce) return console.log(json({ value: await load(namespace, { ...options, parse }) }));
@@ -35,6 +41,8 @@ async function serve() {
   for await (const line of createInterface(process.stdin)) {
     const command = JSON.parse(line);
     if (command.do === "reject") view.reject(command.reason);
+    if (command.do === "record") for (let n = 0; n < command.ok + command.failed; n++) view.record(n < command.ok);
+    if (command.do === "skip") skip(command.seconds);
     if (command.do === "crash") fail("crash");
     if (command.do === "close") return view.close();
     if (command.do === "return") return;

@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
+import fs from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { live, load } from "confman";
+import { fixed, live, load } from "confman";
 import { z } from "zod";
 
 const { NAMESPACE = "", SECRET = "", PROGRAM = "" } = process.env;
@@ -51,4 +52,38 @@ test("mistaken options fail the start", async () => {
   await assert.rejects(live(NAMESPACE, { parse: z.number().parseAsync }), { kind: "invalid" });
   // @ts-expect-error It is `timeoutMs`.
   await assert.rejects(live(NAMESPACE, { timeout: 1 }), /unknown option timeout/);
+});
+
+test("a fixed view runs parse and the callbacks", async () => {
+  const { parse } = z.object({ pool: z.record(z.string(), z.number()) });
+  const view = fixed({ pool: { size: 1 }, "pool.idle": 0 }, { parse });
+  /** @type {unknown[]} */
+  const seen = [];
+  view.onChange(({ pool }) => seen.push(pool));
+  view.set("pool.size", 2);
+  view.set("pool.size", 2);
+  assert.throws(() => view.set("pool.idle", "many"), { kind: "misfit", key: "pool.idle" });
+  assert.deepEqual(seen, [view.get().pool]);
+  view.onChange(() => Promise.reject(new RangeError()));
+  await assert.rejects(view.set({ "pool.size": 3 }), RangeError);
+  assert.deepEqual(seen, [{ size: 2, idle: 0 }, { size: 3 }]);
+  view.record(false);
+  view.reject("too large");
+  assert.deepEqual([view.outcomes, view.status().current], [{ ok: 0, failed: 1 }, false]);
+});
+
+test("a hidden error keeps its type and frames", async () => {
+  class PoolError extends Error {}
+  function connect() {
+    throw new PoolError(`no pool\n    at ${SECRET}:1:1`);
+  }
+  const text = await load(NAMESPACE, { parse: connect }).then(String, inspect);
+  assert.match(text, /PoolError.*\n +at connect .*checks.mjs/);
+  assert.ok(!text.includes(SECRET));
+});
+
+test("the cache is on the disk before it gets its name", async ({ mock }) => {
+  const sync = mock.method(fs, "fsyncSync", () => fs.existsSync("synced"));
+  await load(NAMESPACE, { cache: "synced", cacheSecrets: true });
+  assert.deepEqual([sync.mock.calls[0]?.result, fs.existsSync("synced")], [false, true]);
 });

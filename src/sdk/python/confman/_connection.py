@@ -13,6 +13,7 @@ from typing import Any
 
 from ._errors import ConfmanError
 from ._options import File, Options, variable
+from ._trust import tls_context
 
 
 @dataclass(repr=False)
@@ -66,8 +67,7 @@ class Connection:
             return None
         file = self._ca
         try:
-            authorities = read_text(file).encode("ascii", "ignore").decode() + "\n" if file else None
-            context = ssl.create_default_context(cadata=authorities)
+            context = tls_context(read_text(file) if file else None)
             if file := self._certificate:
                 # Without a password, OpenSSL would ask for one on the terminal.
                 context.load_cert_chain(file, self._private_key, password="")

@@ -1,5 +1,6 @@
 """The one error of this package."""
 
+import traceback
 from typing import Literal
 
 Kind = Literal[
@@ -23,8 +24,14 @@ class ConfmanError(Exception):
 
 
 def foreign(kind: Kind, what: str, cause: BaseException, has_secrets: bool, key: str | None = None) -> ConfmanError:
-    """Wraps an error of the application. Its text can quote any value, so it is dropped if there are secrets."""
-    text = "its text is hidden, because it may quote a secret" if has_secrets else str(cause)
+    """Wraps an error of the application. Its text can quote any value, so secrets leave only its type and frames."""
+    text = f"its text is hidden, because it may quote a secret{frames_of(cause)}" if has_secrets else str(cause)
     error = ConfmanError(kind, f"{what}: {type(cause).__name__}: {text}", key)
     error.__cause__ = None if has_secrets else cause
     return error
+
+
+def frames_of(error: BaseException) -> str:
+    """Text, because a traceback object would give an error tracker the local variables."""
+    frames = traceback.walk_tb(error.__traceback__)
+    return "".join(f'\n  File "{it.f_code.co_filename}", line {line}, in {it.f_code.co_name}' for it, line in frames)

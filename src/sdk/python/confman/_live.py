@@ -1,45 +1,33 @@
 """The live view, and the thread that keeps it up to date."""
 
-import asyncio
 import itertools
 import os
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
-from typing import Generic, Self, TypeVar
+from typing import Self, TypeVar
 
-from . import _process
+from . import _ending, _process
 from ._callbacks import Callbacks
 from ._errors import ConfmanError, foreign
 from ._link import Link
 from ._nodes import BACKOFF_MAX_S, LAST_REPORT_S, Nodes, jitter
-from ._protocol import Query, Source, Update, poll
+from ._outcomes import Outcomes
+from ._protocol import Query, Update, poll
 from ._reader import Reader
 from ._state import State
+from ._view import Live, Status
 
 T = TypeVar("T")
 # A node holds a poll for the first time, and counts as frozen after the second.
 LONG_POLL_S, FROZEN_S = 5, 7
 # The changes during this pause cause only one more update.
 UPDATE_PAUSE_S = 0.05
+# From this format level on, a report can have `outcomes`.
+OUTCOMES_LEVEL = 5
 
 
-@dataclass(frozen=True)
-class Status:
-    current: bool
-    """Whether the value follows the cluster."""
-    source: Source
-    revision: str
-    rollout: str | None
-    """Set while the value is that of a canary."""
-    error: ConfmanError | None
-    """What keeps the value from being current."""
-
-
-class Live(Generic[T]):
-    """The last good value of a namespace. Any thread may use it. `confman.live` creates it."""
-
+class ClusterView(Live[T]):
     _value: T
 
     def __init__(self, reader: Reader, identity: dict[str, object]) -> None:
@@ -48,43 +36,44 @@ class Live(Generic[T]):
         self._callbacks = Callbacks(self.get, self._callback_failed)
         self._outage: ConfmanError | None = None
         self._is_connected = self._is_closed = False
+        self._sends_outcomes = False
         self._begin_process()
 
     def get(self) -> T:
-        """The current value, which shows one revision. It never waits."""
         if not self._fork_mark[0]:
             self._follow_fork()
         return self._value
 
     def on_change(self, callback: Callable[[T], object]) -> Callable[[], None]:
-        """Calls `callback` with the newest value after a change. Returns a function that ends this.
-
-        It runs in the event loop of the caller, or else in a thread of the view. It may be async.
-        """
         self._follow_fork()
         return self._callbacks.add(callback)
 
     def status(self) -> Status:
-        """Where the value is from, and whether it is up to date. It never waits."""
         self._follow_fork()
         update, error = self._shown, self._outage or self._rejection
         current = self._is_connected and not self._is_closed and not error
         return Status(current, update.source, update.revision, update.rollout, error)
 
-    def reject(self, reason: str, value: T | None = None) -> None:
-        """Reports that the application cannot work with the current value. All readers can see `reason`.
+    def record(self, ok: bool) -> None:
+        if not self._fork_mark[0]:
+            self._follow_fork()
+        self._outcomes.record(ok)
 
-        A rollout is aborted, and the view returns to the published value. A published value stays. With `value`,
-        nothing happens unless that is still the current one.
-        """
+    def reject(self, reason: str, value: T | None = None) -> None:
         self._follow_fork()
         with self._lock:
-            if not self._is_closed and (value is None or value is self._value) and self._state.reject(str(reason)):
-                self._show()
-                self._reader.nodes.wake()
+            if self._is_closed or (value is not None and value is not self._value):
+                return
+            is_canary = bool(self._shown.rollout)
+            if not self._state.reject(str(reason)):
+                return
+            error = self._state.error
+            self._show()
+            self._reader.nodes.wake()
+        if is_canary and error:
+            self._reader.warn(error)
 
     def close(self, *, failed: bool | None = None) -> None:
-        """Stops the updates, and says goodbye. It reports a crash if `failed`, by default during an exception."""
         self._follow_fork()
         if self._is_closed:
             return
@@ -95,22 +84,13 @@ class Live(Generic[T]):
         # The exit would interrupt a write of the cache.
         if self._lock.acquire(timeout=LAST_REPORT_S):
             self._lock.release()
-        if self._state.seen.tag:
-            end = "crashed" if (_process.is_failing() if failed is None else failed) else "leaving"
-            report = {**self._report(), "seen": self._state.seen.tag, end: True}
-            self._reader.nodes.send_last(lambda link, idle_s: poll(link, self._reader.selection, {}, report, idle_s))
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_error: object) -> None:
-        self.close()
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_error: object) -> None:
-        await asyncio.to_thread(self.close, failed=_process.is_failing())
+        if failed is not None:
+            self._send_last("crashed" if failed else "leaving")
+            return
+        ending = _ending.current()
+        self._send_last(ending)
+        if ending == "leaving":
+            _process.note_goodbye(self)
 
     def __repr__(self) -> str:
         return f"<confman.Live {self._reader.selection.namespace}>"
@@ -129,6 +109,7 @@ class Live(Generic[T]):
     def _begin_process(self) -> None:
         self._lock = threading.RLock()
         self._process, self._sequence = os.urandom(8).hex(), itertools.count(1)
+        self._outcomes = Outcomes()
         self._state.held_since = time.monotonic()
         self._pid, self._fork_mark = os.getpid(), _process.fork_mark()
         self._fork_locks: dict[int, threading.Lock] = {}
@@ -155,7 +136,7 @@ class Live(Generic[T]):
         nodes.pause(UPDATE_PAUSE_S)
         while not nodes.is_closed:
             try:
-                if has_node:
+                if has_node and not nodes.turn_home():
                     update = nodes.ask(self._wait, FROZEN_S)
                 else:
                     nodes.connection.renew()
@@ -181,15 +162,37 @@ class Live(Generic[T]):
         return self._reader.nodes.backoff_s() if error.kind == "unavailable" else jitter(1, BACKOFF_MAX_S)
 
     def _read(self, link: Link, query: Query) -> Update | None:
-        return poll(link, self._reader.selection, query, self._report(), self._reader.timeout_s)
+        return self._poll(link, query, {}, self._reader.timeout_s)
 
     def _wait(self, link: Link) -> Update | None:
         seen = self._state.seen
         query = {"wait": f"{LONG_POLL_S}s", "minVersion": seen.revision}
-        return poll(link, self._reader.selection, query, {**self._report(), "seen": seen.tag}, FROZEN_S, seen)
+        return self._poll(link, query, {"seen": seen.tag}, FROZEN_S, seen)
 
-    def _report(self) -> dict[str, object]:
-        return {**self._identity, "process": self._process, "sequence": next(self._sequence), **self._state.report()}
+    def _send_last(self, ending: _ending.Ending) -> None:
+        if (seen := self._state.seen.tag) and ending != "unknown":
+            self._reader.nodes.send_last(
+                lambda link, idle_s: self._poll(link, {}, {"seen": seen, ending: True}, idle_s)
+            )
+
+    def _poll(
+        self, link: Link, query: Query, more: dict[str, object], idle_s: float, seen: Update | None = None
+    ) -> Update | None:
+        report = {**self._identity, "process": self._process, "sequence": next(self._sequence)}
+        report |= self._state.report() | more
+        if self._sends_outcomes and any((counts := self._outcomes.counts()).values()):
+            report["outcomes"] = counts
+        try:
+            update = poll(link, self._reader.selection, query, report, idle_s, seen)
+        except ConfmanError:
+            if link.status != 400 or "outcomes" not in report:
+                raise
+            # A node of version 0.4.0 refuses the member.
+            self._sends_outcomes = False
+            return self._poll(link, query, more, idle_s, seen)
+        if link.status in (200, 204):
+            self._sends_outcomes = link.report_level >= OUTCOMES_LEVEL
+        return update
 
     def _receive(self, update: Update) -> None:
         state = self._state

@@ -1,4 +1,4 @@
-"""Chooses a current node, and stays with it until it fails."""
+"""Chooses a current node, and stays with it until it fails. A random home node spreads the processes."""
 
 import queue
 import random
@@ -17,6 +17,8 @@ HEDGE_S = 0.75
 CONFIRM_S = 2.5
 BACKOFF_MIN_S, BACKOFF_MAX_S = 0.2, 5.0
 LAST_REPORT_S = 1.0
+# A process that is at another node tries its home node again after this time.
+RETURN_MIN_S, RETURN_MAX_S = 120, 240
 # The application may seed the shared generator, and a fork copies it.
 jitter = random.SystemRandom().uniform
 
@@ -28,7 +30,9 @@ class Nodes:
 
     def __init__(self, connection: Connection) -> None:
         self.connection, self.is_closed = connection, False
-        self._order = list(connection.addresses)
+        self._order = sorted(connection.addresses, key=lambda _: jitter(0, 1))
+        self._home = self._order[0]
+        self._return_at = 0.0
         self._links: dict[str, Link] = {}
         self._inbox: queue.SimpleQueue[tuple[Link | None, object]] = queue.SimpleQueue()
         self._backoff_s = BACKOFF_MIN_S
@@ -50,7 +54,8 @@ class Nodes:
             del self._links[link.address]
             if isinstance(result, Update) and result.source == "cluster":
                 self._drop_links()
-                self._order = [link.address, *(other for other in self._order if other != link.address)]
+                self._prefer(link.address)
+                self._return_at = time.monotonic() + jitter(RETURN_MIN_S, RETURN_MAX_S)
                 self._links[link.address], self._backoff_s = link, BACKOFF_MIN_S
                 return result
             link.close()
@@ -79,6 +84,17 @@ class Nodes:
             return None
         self._order = self._order[1:] + self._order[:1]
         raise ConfmanError("unavailable", "the node has failed")
+
+    def turn_home(self) -> bool:
+        """Returns whether a search is due, which then asks the home node first, and the chosen node second."""
+        if time.monotonic() < self._return_at:
+            return False
+        self._return_at = time.monotonic() + jitter(RETURN_MIN_S, RETURN_MAX_S)
+        # The address may be that of a load balancer, which spreads only new connections.
+        self._drop_links()
+        is_away = self._order[0] != self._home
+        self._prefer(self._home)
+        return is_away
 
     def send_last(self, work: Callable[[Link, float], object]) -> None:
         """Tries the nodes for a second. It needs no thread, since Python may start none at its exit."""
@@ -110,6 +126,9 @@ class Nodes:
         self.is_closed = True
         for link in self._links.values():
             link.abandon()
+
+    def _prefer(self, address: str) -> None:
+        self._order = [address, *(other for other in self._order if other != address)]
 
     def _link(self, address: str) -> Link:
         return self._links.get(address) or self._links.setdefault(address, Link(self.connection, address))

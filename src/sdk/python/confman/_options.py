@@ -54,6 +54,16 @@ class Selection:
     resolve: bool = False
 
 
+def selection_of(namespace: str, options: Options) -> Selection:
+    """Also checks the names of the options."""
+    if unknown := options.keys() - Options.__optional_keys__:
+        raise TypeError(f"unknown option: {', '.join(sorted(unknown))}")
+    # These would lead to another route.
+    if {"", "-", ".", ".."}.intersection(namespace.split("/")):
+        raise ConfmanError("invalid", f"invalid namespace {namespace!r}: expected one like shop/prod")
+    return Selection(namespace, options.get("prefix") or "", bool(options.get("own")), bool(options.get("resolve")))
+
+
 def variable(name: str) -> str | None:
     return os.environ.get(f"CONFMAN_{name}", "").strip() or None
 
@@ -82,7 +92,11 @@ def identity(options: Options) -> dict[str, object]:
 
 def warner(namespace: str, options: Options) -> Callable[[ConfmanError], None]:
     """A function that passes errors to the application, and never fails."""
-    handle = options.get("on_error") or (lambda error: logger.warning("%s: %s", namespace, error))
+
+    def log(error: ConfmanError) -> None:
+        logger.warning("%s: %s", namespace, error, exc_info=error.__cause__ if error.kind == "callback" else None)
+
+    handle = options.get("on_error") or log
 
     def warn(error: ConfmanError) -> None:
         try:

@@ -4,19 +4,29 @@ import atexit
 import mmap
 import os
 import sys
+import time
+from collections import deque
 from contextlib import suppress
 from typing import Protocol
 
+from . import _ending
+
 # From Linux's mman-common.h. The module mmap lacks it.
 MADV_WIPEONFORK = 18
+# If the process fails this soon after a goodbye, it has probably closed the view on its way out.
+CORRECTION_S = 10
+CORRECTIONS_MAX = 16
 
 
 class View(Protocol):
     def _follow_fork(self, is_late: bool = True) -> None: ...
+    def _send_last(self, ending: _ending.Ending) -> None: ...
     def close(self, *, failed: bool | None = None) -> None: ...
 
 
 views: set[View] = set()
+goodbyes: deque[tuple[View, int, float]] = deque(maxlen=CORRECTIONS_MAX)
+"""The views that were closed last, each with the process id and the time."""
 
 
 def fork_mark() -> mmap.mmap | bytes:
@@ -33,14 +43,17 @@ def fork_mark() -> mmap.mmap | bytes:
     return b"\0"
 
 
-def is_failing() -> bool:
-    """Whether an error is on its way up, or has ended the program. Ctrl-C and cancellation are no failures."""
-    error = sys.exception() or (None if hasattr(sys, "ps1") else getattr(sys, "last_value", None))
-    return bool(error.code) if isinstance(error, SystemExit) else isinstance(error, Exception)
-
-
 def register(view: View) -> None:
     views.add(view)
+    watch_end()
+
+
+def note_goodbye(view: View) -> None:
+    goodbyes.append((view, os.getpid(), time.monotonic()))
+
+
+def watch_end() -> None:
+    _ending.watch_main_thread()
     # The children of multiprocessing skip atexit.
     if (util := sys.modules.get("multiprocessing.util")) and util.process.parent_process():
         util.Finalize(None, close_all, exitpriority=0)
@@ -49,16 +62,27 @@ def register(view: View) -> None:
 def close_all() -> None:
     for view in list(views):
         view.close()
+    while goodbyes:
+        view, pid, closed_at = goodbyes.pop()
+        if pid == os.getpid() and time.monotonic() - closed_at < CORRECTION_S and _ending.current() == "crashed":
+            view._send_last("crashed")
+    _ending.evidence.reset()
 
 
 def after_fork() -> None:
+    _ending.evidence.reset()
+    if not views:
+        return
+    _ending.watch_main_thread()
     for view in list(views):
         view._follow_fork(is_late=False)
     # multiprocessing is about to drop all finalizers.
-    if views and (util := sys.modules.get("multiprocessing.util")):
-        util.register_after_fork(close_all, lambda close: util.Finalize(None, close, exitpriority=0))
+    if util := sys.modules.get("multiprocessing.util"):
+        util.register_after_fork(watch_end, lambda watch: watch())
 
 
+# `sys.exit(main())` looks up the function before `main` opens a view.
+_ending.wrap_exit()
 atexit.register(close_all)
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=after_fork)

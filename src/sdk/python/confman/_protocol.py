@@ -9,7 +9,7 @@ from ._link import Link, Response
 from ._options import Selection
 
 Query = dict[str, str]
-Source = Literal["cluster", "stale-node", "cache"]
+Source = Literal["cluster", "stale-node", "cache", "file", "fixed"]
 PROBLEM_BASE = "https://confman/errors/"
 
 

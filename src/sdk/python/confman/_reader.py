@@ -8,20 +8,14 @@ from ._cache import Cache
 from ._connection import Connection, absolute
 from ._errors import ConfmanError
 from ._nodes import Nodes, Read
-from ._options import Options, Selection, timeout_s, warner
+from ._options import Options, selection_of, timeout_s, warner
 from ._protocol import Update, read_list
 from ._values import build
 
 
 class Reader:
     def __init__(self, namespace: str, parse: Callable[[dict[str, Any]], object] | None, options: Options) -> None:
-        if unknown := options.keys() - Options.__optional_keys__:
-            raise TypeError(f"unknown option: {', '.join(sorted(unknown))}")
-        # These would lead to another route.
-        if {"", "-", ".", ".."}.intersection(namespace.split("/")):
-            raise ConfmanError("invalid", f"invalid namespace {namespace!r}: expected one like shop/prod")
-        prefix, own, resolve = options.get("prefix") or "", bool(options.get("own")), bool(options.get("resolve"))
-        self.selection = Selection(namespace, prefix, own, resolve)
+        self.selection = selection_of(namespace, options)
         self.nodes = Nodes(Connection(options))
         self.timeout_s, self.warn = timeout_s(options), warner(namespace, options)
         self.build = partial(build, is_flat=bool(options.get("flat")), parse=parse)

@@ -101,15 +101,25 @@ class State(Generic[T]):
         self.held = fitted
 
     def _reject(self, error: ConfmanError, text: str) -> None:
-        if not error.key and self.usable and not self.seen.problem:
-            changed = {key for key, *_ in self.usable.content ^ content_of(self.seen)}
-            error.key = changed.pop() if len(changed) == 1 else None
+        changed = []
+        if self.usable and not self.seen.problem:
+            changed = sorted({key for key, *_ in self.usable.content ^ content_of(self.seen)})
+        if not error.key and len(changed) == 1:
+            error.key = changed[0]
         rejection = {**mark(self.seen), "error": text[:ERROR_CHARS_MAX], **({"key": error.key} if error.key else {})}
-        self.error = error
         if self.seen.rollout:
+            self.error = of_canary(error, self.seen.rollout, [error.key] if error.key else changed)
             self._rejected_overlay = rejection
         else:
+            self.error = error
             self._rejected_published = rejection
+
+
+def of_canary(error: ConfmanError, rollout: str, keys: list[str]) -> ConfmanError:
+    names = ", ".join(keys)[:ERROR_CHARS_MAX] or "the values"
+    explained = ConfmanError(error.kind, f"this canary rejects {names} of rollout {rollout}: {error}", error.key)
+    explained.__cause__ = error.__cause__
+    return explained
 
 
 def mark(update: Update) -> dict[str, str]:

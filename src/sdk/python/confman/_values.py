@@ -59,8 +59,11 @@ def build(entries: list[Entry], is_flat: bool, parse: Callable[[dict[str, Any]],
 
 
 def names_of(entry: Entry) -> Names:
+    return divide(entry["key"], entry.get("labels", {}).get(JOINED))
+
+
+def divide(key: str, label: str | None = None) -> Names:
     """Divides a key like `--nested`. The label lists the dots that are within names."""
-    key, label = entry["key"], entry.get("labels", {}).get(JOINED)
     joined = [int(n) for n in (label or "").split(",") if re.fullmatch(r"\s*\+?[0-9]+\s*", n)]
     names, start = [], 0
     for n, dot in enumerate(re.finditer(r"\.", key), 1):

@@ -2,6 +2,7 @@
 
 import json
 import sys
+import time
 import traceback
 from typing import Any
 
@@ -16,6 +17,11 @@ def parse(values: dict[str, Any]) -> dict[str, Any]:
 
 def fail(value: object) -> None:
     raise RuntimeError(value)
+
+
+def skip(seconds: float) -> None:
+    now = time.monotonic
+    time.monotonic = lambda: now() + seconds
 
 
 def shown(error: confman.ConfmanError) -> dict[str, str]:
@@ -38,6 +44,11 @@ def serve(options: dict[str, Any]) -> None:
         match json.loads(input()):
             case {"do": "reject", "reason": reason}:
                 view.reject(reason)
+            case {"do": "record", "ok": ok, "failed": failed}:
+                for outcome in [True] * ok + [False] * failed:
+                    view.record(outcome)
+            case {"do": "skip", "seconds": seconds}:
+                skip(seconds)
             case {"do": "crash"}:
                 fail("crash")
             case {"do": "close"}:

@@ -10,7 +10,6 @@ import os
 import pickle
 import pprint
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -119,23 +118,45 @@ class Checks(unittest.TestCase):
     def test_get_notices_a_fork_without_hooks(self) -> None:
         # Python itself can hang after such a fork if a thread was waiting to run. So the view is closed before.
         with confman.live(NAMESPACE) as view:
-            parent = view._process
+            parent = vars(view)["_process"]
         wait(threading.active_count, 1)
         if (child := ctypes.PyDLL(None).fork()) == 0:
             view.get()
-            os._exit(view._process == parent)
+            os._exit(vars(view)["_process"] == parent)
         self.assertEqual(os.waitpid(child, 0)[1], 0)
 
-    def test_only_a_failure_counts_as_a_crash(self) -> None:
-        for name, code, status in [
-            ("interrupted", "raise KeyboardInterrupt", "left"),
-            ("failed", "with view: raise SystemExit(1)", "silent"),
-            ("finally", "try: 1 / 0\nfinally: view.close()", "silent"),
-        ]:
-            script = f"import confman\nview = confman.live({NAMESPACE!r}, instance={name!r})\n{code}"
-            env = dict(os.environ, PYTHONPATH=sys.path[0])
-            subprocess.run([sys.executable, "-c", script], env=env, capture_output=True, check=False)
-            wait(lambda: instance(name)["status"], status)  # noqa: B023 - it is called at once
+    def test_a_fixed_view_runs_parse_and_the_callbacks(self) -> None:
+        class Settings(BaseModel):
+            pool: dict[str, int]
+
+        async def note(settings: Settings) -> None:
+            seen.append(settings.pool)
+
+        seen: list[object] = []
+        view = confman.fixed({"pool": {"size": 1}, "pool.idle": 0}, parse=Settings.model_validate)
+        self.assertIsInstance(assert_type(view, confman.Fixed[Settings]), confman.Live)
+        view.on_change(note)
+        view.set("pool.size", 2)
+        view.set("pool.size", 2)
+        self.assertRaisesRegex(confman.ConfmanError, "pool.idle does not fit", view.set, "pool.idle", "many")
+        self.assertEqual(view.get().pool, {"size": 2, "idle": 0})
+        view.on_change(lambda _: 1 / 0)
+        self.assertRaises(ZeroDivisionError, view.set, {"pool.size": 3})
+        self.assertEqual(seen, [{"size": 2, "idle": 0}, {"size": 3}])
+        view.record(False)
+        view.reject("too large")
+        self.assertEqual((view.outcomes, view.status().current), ({"ok": 0, "failed": 1}, False))
+
+    def test_a_hidden_error_keeps_its_type_and_frames(self) -> None:
+        def connect(value: confman.Snapshot) -> None:
+            raise KeyError(value["db"]["password"])
+
+        with self.assertLogs("confman") as logs, confman.live(NAMESPACE) as view:
+            view.on_change(connect)
+            resize()
+            wait(lambda: len(logs.output), 1)
+        self.assertRegex(logs.output[0], r'(?s)KeyError.*checks.py", line \d+, in connect')
+        self.assertNotIn(SECRET, logs.output[0])
 
 
 unittest.main()
