@@ -54,6 +54,11 @@ impl Error {
         }
     }
 
+    /// Whether a policy requires stages for the write. Create a change request, and publish that.
+    pub fn is_rollout_required(&self) -> bool {
+        matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.is_rollout_required())
+    }
+
     /// Whether a node has refused a query parameter that it does not know.
     pub(crate) fn is_unknown_parameter(&self) -> bool {
         let Error::Refused(Refusal { problem: Some(problem), .. }) = self else { return false };

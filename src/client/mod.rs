@@ -62,7 +62,8 @@
 //! | `watch.rs` | changes, revision by revision |
 //! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
 //! | `feed/start.rs` | the choice between the nodes and that file |
-//! | `feed/poll.rs`, `feed/reporter.rs` | the polls of an instance, and what it reports |
+//! | `feed/poll.rs`, `feed/reporter.rs`, `feed/evidence.rs` | the polls of an instance, and what it reports |
+//! | `home.rs` | the node to which an instance returns |
 //! | `live.rs` | those entries as a value of the caller's type |
 //! | `plans/` | makes, rehearses and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
@@ -75,6 +76,7 @@ mod error;
 mod exchange;
 mod feed;
 mod groups;
+mod home;
 mod live;
 mod members;
 mod operations;
@@ -157,6 +159,8 @@ struct Inner {
 struct Session {
     /// The index of the address to ask first: the one that responded last.
     preferred: usize,
+    /// Only an instance has one.
+    home: Option<home::Home>,
     /// The leader, according to the last redirect. Writes go there first.
     leader: Option<String>,
     /// With several Raft groups: the node that took the last write below a path. It takes precedence over `leader`.
@@ -221,8 +225,9 @@ impl Client {
         Client { request_id: Some(id), ..self.clone() }
     }
 
-    /// A client whose writes of entries and parents need no approvals. It must be an admin of the policies that require them, and the
-    /// audit log shows the reason. Its other writes are refused.
+    /// A client whose writes of entries and parents need no approvals or stages, and that may skip the required stages of
+    /// a change request. It must be an admin of those policies, and the audit log shows the reason. Its other writes are
+    /// refused.
     pub fn with_override(&self, reason: impl Into<String>) -> Client {
         Client { override_reason: Some(reason.into()), ..self.clone() }
     }

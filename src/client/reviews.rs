@@ -39,7 +39,8 @@ pub enum ChangeAction {
     Approve { digest: String },
     /// Publishes or schedules the version with this digest.
     Publish { digest: String },
-    /// Like `Publish`, without any stage. It requires the role publisher.
+    /// Like `Publish`, without any stage. It requires the role publisher, and [`Client::with_override`] if a policy
+    /// requires the stages.
     PublishWithoutRollout { digest: String },
     /// Passes a stage without evidence. Both fields are those of the progress of the change request.
     Advance { rollout: String, stage: u64 },
@@ -128,6 +129,12 @@ impl Client {
         draft.rollout = draft.rollout.or_else(|| self.rollout.as_deref().cloned());
         let path = format!("/api/v1/changes{}", duplicates(&draft.ops));
         parse(&self.must_find(&Call::write(Method::POST, path, json(&draft))).await?, true)
+    }
+
+    /// Makes all checks of [`Client::create_change`], and stores nothing.
+    pub(crate) async fn dry_run_change(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
+        let path = "/api/v1/changes?dryRun=true&duplicates=true".to_owned();
+        Ok(self.put(Call::write(Method::POST, path, json(draft))).await?.now)
     }
 
     /// Replaces the content of a change request. All approvals become void. With `revision`, only if the change request

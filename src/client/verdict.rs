@@ -75,7 +75,7 @@ fn depends_on_state(error: &Error) -> bool {
         Slug::ChangeStale,
         Slug::ChangeConflict,
     ];
-    error.slug().is_some_and(|slug| state_dependent.contains(&slug))
+    error.is_rollout_required() || error.slug().is_some_and(|slug| state_dependent.contains(&slug))
 }
 
 fn judge_attempt(kind: Kind, base: &str, outcome: &Result<Response<Bytes>, SendError>) -> Verdict {

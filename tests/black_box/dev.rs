@@ -173,6 +173,7 @@ fn the_demo_has_a_review_and_instances_and_is_written_once() {
         let mut dev = Dev::spawn(folder.path(), 31_700, &["--json", "--demo", "--nodes", "1"]);
         dev.json();
         says("instances shop/prod --wait --min 4", "4 current");
+        says("policy show shop/staging", ",100%:");
         says("change list --state draft", "Turn on express checkout");
         says("get shop/prod db.password --output json", "\"secret\"");
         assert_eq!(dev.end().code(), Some(0));

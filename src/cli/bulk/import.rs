@@ -9,6 +9,7 @@ use super::plan::{self, show, write};
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, input};
 use crate::client::plans::{Event, Review};
 use crate::formats::{Parsed, Source, consul_names, shell_word};
@@ -84,8 +85,8 @@ Examples:
   consul kv export app/ | confman import
   confman export payments | confman import --address http://staging:7400
 
-Exit codes: 0 success, 2 usage or an invalid entry, 3 refused, 4 unavailable, 5 outcome of the last transaction
-unknown, 130 and 143 interrupted.";
+Exit codes: 0 success, 1 rollout aborted, 2 usage or an invalid entry, 3 refused, 4 unavailable, 5 outcome of the last
+transaction unknown, 130 and 143 interrupted.";
 
 pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
     let Import { dry_run, review, connection, .. } = arguments;
@@ -117,7 +118,7 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             change::print_created(format, &change::propose(&client, review, reason, txn).await?)?;
         } else {
             let print = |event| report.print(&event_lines(format, event));
-            let made = write::execute(&writer, &plan, plan.direct(false).writes, print).await?.done;
+            let made = write::execute(&writer, &plan, plan.direct(false).writes, Purpose::NewValues, print).await?.done;
             output::note(&summary(made, &plan));
             way_back.iter().for_each(|note| output::note(note));
         }

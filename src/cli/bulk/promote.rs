@@ -3,6 +3,7 @@
 use super::plan::{self, PlanOptions};
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::change::ReviewOptions;
+use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, output};
 use crate::plan::{Pace, Wish, kind};
 use crate::wire::PlanPromotion;
@@ -38,7 +39,7 @@ Examples:
   confman promote staging/shop prod/shop
   confman promote staging/shop prod/shop timeout retries
 
-Exit codes: 0 success, 1 not found or cancelled, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown.";
+Exit codes: 0 success, 1 not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown.";
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { from, to, keys, prune, plan: options, review, connection } = arguments;
@@ -49,8 +50,8 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let promotion = PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune };
     connection.run_linearizable(async |client| {
         let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await?;
-        let made =
-            plan::carry_out(&client, &plan, (options, review, format), &format!("Promote {from} to {to}")).await?;
+        let reason = format!("Promote {from} to {to}");
+        let made = plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::NewValues).await?;
         if plan.notes.skipped.iter().any(|note| note.kind == kind::SECRET) {
             output::note("name the key of a secret to include it");
         }

@@ -69,6 +69,13 @@ fn advice(error: &Error) -> Option<String> {
 
 fn advice_for(problem: &Problem) -> Option<String> {
     let member = |name: &str| problem.members.get(name)?.as_str();
+    if problem.is_rollout_required() {
+        let policy = member("policy").unwrap_or("the policy");
+        return Some(format!(
+            "A change gets the stages of the policy: omit --rollout and its options. In an emergency, an admin of {policy} \
+             can add --override REASON"
+        ));
+    }
     match problem.slug()? {
         Slug::ChangeConflict if member("state") == Some("scheduled") => Some(
             "If it is rolling out, `confman change abort` stops it, and `confman change advance` passes a stage".into(),
@@ -76,6 +83,10 @@ fn advice_for(problem: &Problem) -> Option<String> {
         // The text of nodes up to version 0.3.0, which can no longer change.
         Slug::InvalidRequest if problem.detail.contains("unknown field `rollout`") => {
             Some("The cluster is too old: rollouts need version 0.4.0".into())
+        }
+        // Likewise for `rolloutRequired` and `rolloutMinOutcomes` in version 0.4.0.
+        Slug::InvalidRequest if problem.detail.contains("unknown field `rollout") => {
+            Some("The cluster is too old: required stages and a minimum of outcomes need version 0.5.0".into())
         }
         Slug::ChangeRequired => Some(format!(
             "Add --propose REASON to create a draft for review. In an emergency, an admin of {} can add --override \

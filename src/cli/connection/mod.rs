@@ -245,6 +245,10 @@ impl WriteOptions {
         &self.connection
     }
 
+    pub fn idempotency_key(&self) -> Option<&str> {
+        self.idempotency_key.as_deref()
+    }
+
     /// Runs `write` with a client that has the idempotency key.
     pub fn run<T>(&self, write: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
         self.connection.run_linearizable(async |client| match &self.idempotency_key {

@@ -7,7 +7,8 @@ use crate::cli::bulk::plan::{self, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, WriteOptions};
 use crate::cli::output::{self, Cell, Listing, plain};
 use crate::cli::review::change::{self, ReviewOptions};
-use crate::client::{Client, Error, RolledBack};
+use crate::cli::review::staged::{self, Purpose};
+use crate::client::{Client, Deleted, Error, RolledBack, Written};
 use crate::plan::{Pace, Wish};
 use crate::wire::latest::HistoryItem;
 use crate::wire::{DiffItem, Entry, NewValue, PlanRollback, Slug, TxnOp, ValueType};
@@ -96,13 +97,14 @@ const ROLLBACK_EXAMPLES: &str = "\
 Sets the entry to the value and type that it had at the revision, as a new revision. Rolling back to a deletion
 deletes the entry. With --to, shows what changes in the whole namespace, asks on a terminal, and writes one transaction,
 or creates a draft where a policy wants approvals. Its parents do not change, and a secret remains one.
+Where a policy requires stages, taking back the latest write is immediate, and older values are rolled out.
 
 Examples:
   confman history payments db.url
   confman rollback payments db.url 5:42
   confman rollback payments --to 2026-01-02T03:04:05Z
 
-Exit codes: 0 success, 1 revision not found, 2 usage, 3 refused, 4 unavailable (nothing was written),
+Exit codes: 0 success, 1 revision not found or rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was written),
 5 outcome unknown, 6 the requested history is no longer kept.";
 
 pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
@@ -186,7 +188,7 @@ pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
 fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
     let Rollback { namespace, keep_secrets, plan: plan_options, review, options, .. } = arguments;
     let format = options.format()?;
-    options.run(async |client| {
+    options.connection().run_linearizable(async |client| {
         if to.is_empty() {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
@@ -195,7 +197,7 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         notes::refuse_problems(&plan.notes.problems, &Files::new())
             .map_err(|failure| failure.advise("Add --keep-secrets, and roll each secret back by its key"))?;
         let reason = format!("Roll {namespace} back to {to}");
-        let made = plan::carry_out(&client, &plan, (plan_options, review, format), &reason).await?;
+        let made = plan::carry_out(&client, &plan, (plan_options, review, format), &reason, Purpose::Rollback).await?;
         plan::report(&plan, &made, format, namespace, &format!("rolled back {namespace} to {to}"))
     })
 }
@@ -215,11 +217,15 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     }
     let rolled = options.run(async |client| {
         let rolled = review.writer(client).rollback(namespace, key, revision).await;
-        rolled.map_err(|error| {
+        staged::unless_required(rolled).map_err(|error| {
             let what = error.to_string();
             or_not_found(error, || Failure::not_found(what))
         })
     })?;
+    let rolled = match rolled {
+        Some(rolled) => rolled,
+        None => rollback_in_stages(options, namespace, key, revision)?,
+    };
     match rolled {
         RolledBack::Set(written) => {
             let entry = if written.now.secret { masked(written.now) } else { written.now };
@@ -228,6 +234,22 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
             output::print_result(format, &entry, &text)
         }
         RolledBack::Deleted(deleted) => print_deleted(format, namespace, key, &deleted),
+    }
+}
+
+/// Makes a rollback that is no repair, where a policy requires stages.
+fn rollback_in_stages(
+    options: &WriteOptions,
+    namespace: &str,
+    key: &str,
+    revision: &str,
+) -> Result<RolledBack, Failure> {
+    let op = options.run(async |client| restoring_op(&client, namespace, key, revision).await)?;
+    let written = staged::run_op(options, op)?;
+    match written.entry() {
+        Some(entry) => Ok(RolledBack::Set(Written { created: entry.version == 1, now: entry.into() })),
+        None if written.is_unchanged() => Err(not_found(namespace, key)),
+        None => Ok(RolledBack::Deleted(Deleted { revision: written.revision() })),
     }
 }
 

@@ -16,6 +16,7 @@ use crate::cli::connection::{Format, ReadOptions, WriteOptions};
 use crate::cli::output::{self, Listing, Screen, plain};
 use crate::cli::progress::Progress;
 use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged;
 use crate::cli::{Failure, input, namespaces};
 use crate::client::{Client, Deleted, Page};
 use crate::formats::nesting;
@@ -88,6 +89,8 @@ pub(super) struct Set {
 }
 
 const SET_EXAMPLES: &str = "\
+Where a policy requires stages, the command rolls the value out, and ends when it is published.
+
 Examples:
   confman set payments db.url postgres://db-1/payments
   confman set payments limits '{\"perDay\":100}' --type json
@@ -96,7 +99,7 @@ Examples:
   confman set payments jvm.options -- -Xmx2g
   confman set payments db.url postgres://db-1/payments --label env:prod --label team:payments
 
-Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable (nothing was written), 5 outcome unknown
+Exit codes: 0 success, 1 rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was written), 5 outcome unknown
 (read the entry before you set it again).";
 
 #[derive(clap::Args)]
@@ -116,7 +119,7 @@ const DELETE_EXAMPLES: &str = "\
 Examples:
   confman delete payments db.url
 
-Exit codes: 0 success, 1 not found, 2 usage, 3 refused, 4 unavailable (nothing was deleted),
+Exit codes: 0 success, 1 not found or rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was deleted),
 5 outcome unknown.";
 
 #[derive(clap::Args)]
@@ -359,13 +362,21 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
         warn(lost_type, was_plain);
         return change::print_created(format, &draft);
     }
-    let (written, lost_type, was_plain) = options.run(async |client| {
+    let (written, new, lost_type, was_plain) = options.run(async |client| {
         let (new, lost_type, was_plain) = prepare(&client).await?;
-        Ok((review.writer(client).put_entry(namespace, key, &new).await?, lost_type, was_plain))
+        let written = staged::unless_required(review.writer(client).put_entry(namespace, key, &new).await)?;
+        Ok((written, new, lost_type, was_plain))
     })?;
+    let verb = |is_new| if is_new { "created" } else { "updated" };
+    let (did, mut entry) = match written {
+        Some(written) => (verb(written.created), written.now),
+        None => {
+            let written = staged::run_op(options, TxnOp::set(namespace.clone(), key.clone(), new.into()))?;
+            let entry = written.entry().ok_or_else(|| not_found(namespace, key))?;
+            (if written.is_unchanged() { "unchanged" } else { verb(entry.version == 1) }, entry)
+        }
+    };
     warn(lost_type, was_plain);
-    let did = if written.created { "created" } else { "updated" };
-    let mut entry = written.now;
     if entry.secret == Some(true) {
         entry.value = None;
     }
@@ -396,7 +407,15 @@ pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
         })?;
         return change::print_created(format, &draft);
     }
-    let deleted = options.run(async |client| Ok(review.writer(client).delete(namespace, key).await?))?;
+    let deleted =
+        options.run(async |client| Ok(staged::unless_required(review.writer(client).delete(namespace, key).await)?))?;
+    let deleted = match deleted {
+        Some(deleted) => deleted,
+        None => {
+            let written = staged::run_op(options, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() })?;
+            (!written.is_unchanged()).then(|| Deleted { revision: written.revision() })
+        }
+    };
     print_deleted(format, namespace, key, &deleted.ok_or_else(|| not_found(namespace, key))?)
 }
 

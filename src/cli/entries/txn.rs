@@ -2,6 +2,7 @@
 
 use crate::cli::connection::{Format, WriteOptions};
 use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged;
 use crate::cli::{Failure, input, output};
 use crate::wire::{self, TxnOutcome, TxnRequest};
 
@@ -26,7 +27,7 @@ Examples:
   echo '{\"ops\":[{\"set\":{\"namespace\":\"payments\",\"key\":\"a\",\"value\":\"1\"}},
                 {\"delete\":{\"namespace\":\"payments\",\"key\":\"b\"}}]}' | confman txn -
 
-Exit codes: 0 success, 2 usage, 3 refused (for example, a comparison failed), 4 unavailable
+Exit codes: 0 success, 1 rollout aborted, 2 usage, 3 refused (for example, a comparison failed), 4 unavailable
 (nothing was changed), 5 outcome unknown (read the entries before you try again).";
 
 /// Reads a transaction from a file, or from standard input if the name is `-`.
@@ -53,8 +54,12 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let response = options.run(async |client| {
         super::warn_of_new_secrets(&client, &txn).await;
-        Ok(review.writer(client).txn(&txn).await?)
+        Ok(staged::unless_required(review.writer(client).txn(&txn).await)?)
     })?;
+    let response = match response {
+        Some(response) => response,
+        None => staged::run(options, txn)?.response(),
+    };
     if matches!(format, Format::Json) {
         return output::print_json(&response);
     }

@@ -10,6 +10,7 @@ use crate::cli::bulk::plan::{self, Made, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, Format, ReadOptions};
 use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::ReviewOptions;
+use crate::cli::review::staged::Purpose;
 use crate::client::{Client, Deleted, Error, Written};
 use crate::plan::{Pace, Wish};
 use crate::wire::{Namespace, NamespaceSettings, Slug};
@@ -144,6 +145,9 @@ async fn empty(
     // A parent must keep its entries, and so must a namespace that this key may not delete.
     let needs_review = match options.1.writer(client.clone()).may_delete_namespace(namespace).await {
         Err(error) if error.slug() == Some(Slug::ChangeRequired) => Some(error),
+        // Its entries must not be rolled away if it cannot lose its parents afterwards.
+        Err(error) if error.is_rollout_required() && options.1.propose.is_none() => return Err(needs_override(error)),
+        Err(error) if error.is_rollout_required() => Some(error),
         Err(error) if !matches!(error.slug(), Some(Slug::NamespaceNotEmpty | Slug::PreconditionFailed)) => {
             return Err(error.into());
         }
@@ -160,7 +164,9 @@ async fn empty(
             output::count(inherited, "inherited entry", "inherited entries")
         ));
     }
-    let made = plan::carry_out(client, &plan, options, &format!("Delete all entries of {namespace}")).await?;
+    let made =
+        plan::carry_out(client, &plan, options, &format!("Delete all entries of {namespace}"), Purpose::NewValues)
+            .await?;
     if let Made::Proposed(_) = made {
         output::note("delete the namespace when this draft is published");
     }
@@ -173,11 +179,15 @@ async fn empty(
 
 /// Parents cannot be changed by a draft.
 fn needs_override(error: Error) -> Failure {
-    if error.slug() != Some(Slug::ChangeRequired) {
-        return error.into();
-    }
-    Failure::refused("nothing was written: a policy requires approvals, and a draft cannot change or remove parents")
-        .advise("An admin of the policy can add --override REASON")
+    let needed = match error.slug() {
+        Some(Slug::ChangeRequired) => "approvals",
+        _ if error.is_rollout_required() => "stages",
+        _ => return error.into(),
+    };
+    Failure::refused(format!(
+        "nothing was written: a policy requires {needed}, and a draft cannot change or remove parents"
+    ))
+    .advise("An admin of the policy can add --override REASON")
 }
 
 /// Updates the owner, the description or both. Retries if somebody else changes the namespace in the meantime, so that

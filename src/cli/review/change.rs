@@ -1,6 +1,7 @@
 //! `confman change`, and the options `--propose` and `--override` of the commands that write entries.
 
 mod editor;
+pub(super) mod follow;
 mod rollout;
 mod text;
 
@@ -11,6 +12,7 @@ use clap::{ArgGroup, Subcommand, ValueEnum};
 
 use self::editor::{Edited, Sheet, Workspace};
 pub(in crate::cli) use self::text::result as result_line;
+use super::staged;
 use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::cli::Failure;
@@ -67,7 +69,7 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Show a change with its approvals, comments and differences.
+    /// Show a change with its approvals, canaries, comments and differences.
     Show {
         /// The id of the change.
         id: String,
@@ -92,6 +94,9 @@ enum Command {
         /// Only if this is the current stage.
         #[arg(long, value_name = "NUMBER")]
         stage: Option<u64>,
+        /// Pass a required stage before its time. Only an admin of the policy may, and the audit log shows the reason.
+        #[arg(long = "override", value_name = "REASON")]
+        override_reason: Option<String>,
         #[command(flatten)]
         step: Step,
     },
@@ -107,7 +112,7 @@ enum Command {
     Confirm(Step),
     /// Restore what a change has replaced. Where approvals are needed, this creates a draft.
     Revert {
-        /// Revert at once, without approvals. Only an admin of the policies may, and the audit log shows the reason.
+        /// Revert at once, without approvals or stages. Only an admin of the policies may, and the audit log shows the reason.
         #[arg(long = "override", value_name = "REASON")]
         override_reason: Option<String>,
         #[command(flatten)]
@@ -174,15 +179,16 @@ struct Content {
 
 impl Content {
     /// A time that is not given is taken from `old`.
-    fn draft(&self, reason: &str, txn: TxnRequest, old: Option<&ChangeRequest>) -> DraftRequest {
+    fn draft(&self, reason: &str, txn: TxnRequest, old: Option<&ChangeRequest>) -> Result<DraftRequest, Failure> {
         let time = |given: &Option<String>, old: Option<&String>| {
             given.as_ref().or(old).filter(|time| !time.is_empty()).cloned()
         };
-        DraftRequest {
+        let draft = DraftRequest {
             publish_at: time(&self.publish_at, old.and_then(|old| old.publish_at.as_ref())),
             confirm_within: time(&self.confirm_within, old.and_then(|old| old.confirm_within.as_ref())),
             ..draft(reason, txn)
-        }
+        };
+        self.stages.add_to(draft, old)
     }
 }
 
@@ -206,14 +212,14 @@ struct Decision {
     options: WriteOptions,
 }
 
-/// Options of commands that write entries, for namespaces whose policy requires approvals.
+/// Options of commands that write entries, for namespaces whose policy requires approvals or stages.
 #[derive(clap::Args, Default)]
 #[command(group = ArgGroup::new("staged").args(stages::OPTIONS).multiple(true).requires("propose").conflicts_with("override_reason"))]
 pub(in crate::cli) struct ReviewOptions {
     /// Write nothing, and create a draft with this reason instead. See `confman change`.
     #[arg(long, value_name = "REASON", help_heading = "Review")]
     pub propose: Option<String>,
-    /// Write without the approvals that a policy requires. Only its admin may, and the audit log shows the reason.
+    /// Write without the approvals or stages that a policy requires. Only its admin may, and the audit log shows the reason.
     #[arg(long = "override", value_name = "REASON", conflicts_with = "propose", help_heading = "Review")]
     override_reason: Option<String>,
     #[command(flatten)]
@@ -256,19 +262,21 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Show { id, connection } => {
             let format = connection.format()?;
-            let (culprits, change) = connection.run_linearizable(async |client| {
+            let (canaries, change) = connection.run_linearizable(async |client| {
                 let change = fetch(&client, id).await?;
-                Ok((rollout::culprits(&client, &change).await, change))
+                Ok((follow::canaries(&client, &change).await, change))
             })?;
-            output::print_result(format, &change, &text::describe(&change, &culprits))
+            output::print_result(format, &change, &text::describe(&change, &canaries))
         }
         Command::Approve(decision @ Decision { id, options, .. }) => {
-            let digest = decision.digest("Approve", || options.run(async |client| fetch(&client, id).await), None)?;
+            let digest = decision.digest("Approve", || options.run(async |client| fetch(&client, id).await), &[])?;
             step(options, id, ChangeAction::Approve { digest })
         }
         Command::Publish(arguments) => rollout::publish(arguments),
         Command::Follow { id, connection } => rollout::follow(connection, id),
-        Command::Advance { stage, step: Step { id, options } } => rollout::advance(id, *stage, options),
+        Command::Advance { stage, override_reason, step: Step { id, options } } => {
+            rollout::advance(id, *stage, override_reason.as_deref(), options)
+        }
         Command::Abort { reason, step: Step { id, options } } => rollout::abort(id, reason, options),
         Command::Reject(Step { id, options }) => step(options, id, ChangeAction::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
@@ -288,7 +296,7 @@ fn row(change: ChangeRequest) -> Vec<output::Cell> {
     [change.id, state, change.author, change.updated_at, approvals, entries, change.reason].map(plain).to_vec()
 }
 
-async fn fetch(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
+pub(super) async fn fetch(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
     client.resource(id).await?.ok_or_else(|| not_found(id))
 }
 
@@ -296,7 +304,7 @@ fn not_found(id: &str) -> Failure {
     Failure::not_found(format!("change not found: {id}"))
 }
 
-fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
+pub(super) fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
     DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() }
 }
 
@@ -308,7 +316,7 @@ pub(in crate::cli) async fn propose(
     txn: TxnRequest,
 ) -> Result<ChangeRequest, Failure> {
     check_size(&txn)?;
-    Ok(review.stages.client(client, None)?.create_change(draft(reason, txn)).await.map(summary)?)
+    Ok(client.create_change(review.stages.add_to(draft(reason, txn), None)?).await.map(summary)?)
 }
 
 /// Creates a draft of one operation.
@@ -340,6 +348,8 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
         approvals_missing: Vec::new(),
         rollout: None,
         rollout_is_default: false,
+        rollout_required: false,
+        rollout_min_outcomes: None,
         progress: None,
         last_progress: None,
         edited: None,
@@ -399,8 +409,8 @@ fn new(arguments: &New) -> Result<(), Failure> {
         })
     };
     let submit = |Edited { txn, .. }| {
-        let draft = content.draft(reason, txn, None);
-        options.run(async |client| Ok(content.stages.client(&client, None)?.create_change(draft).await.map(summary)?))
+        let draft = content.draft(reason, txn, None)?;
+        options.run(async |client| Ok(client.create_change(draft).await.map(summary)?))
     };
     print_created(format, &compose(content, read, submit)?)
 }
@@ -430,15 +440,12 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         })
     };
     let submit = |Edited { txn, keep }| {
-        let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old));
+        let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old))?;
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
         let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
         let edit = EditRequest { keep, ..draft.into() };
-        options.run(async |client| {
-            let client = content.stages.client(&client, old.rollout.as_ref())?;
-            client.update_change(id, edit, revision).await.map_err(Failure::of_resource)
-        })
+        options.run(async |client| client.update_change(id, edit, revision).await.map_err(Failure::of_resource))
     };
     let change = match keep {
         true => read().and_then(|sheet| sheet.edited(sheet.text()).map_err(Failure::invalid)).and_then(submit)?,
@@ -453,7 +460,7 @@ impl Decision {
         &self,
         verb: &str,
         read: impl FnOnce() -> Result<ChangeRequest, Failure>,
-        forecast: Option<String>,
+        forecast: &[String],
     ) -> Result<String, Failure> {
         let tell = || forecast.iter().for_each(|text| output::note(text));
         if let Some(digest) = &self.digest {
@@ -481,6 +488,11 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &Review
         review.writer(client).act_on_change(id, step.clone()).await.map_err(Failure::of_resource)
     })?;
     if step == ChangeAction::Revert && change.state == ChangeState::Draft {
+        if change.rollout_required && change.approvals_needed == 0 {
+            let change =
+                options.connection().run_linearizable(async |client| staged::publish(&client, change).await)?;
+            return output::print_result(format, &change, &text::result("published", &change));
+        }
         output::note(
             "nothing is reverted until this draft is approved and published. In an emergency, use --override REASON",
         );

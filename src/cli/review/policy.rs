@@ -19,12 +19,13 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-A policy requires approvals and checks values, in a namespace and in all namespaces below it. Setting it requires the
-role admin on the prefix.
+A policy requires approvals or stages, and checks values, in a namespace and in all namespaces below it. Setting it
+requires the role admin on the prefix.
 
 Examples:
   confman policy set payments --approvals 1 --schema '*.port=port.schema.json'
   confman policy update payments --require db.url
+  confman policy update payments --rollout 5%:5m,100%:10m --rollout-principal payments --rollout-required
   confman policy list
   confman policy show payments
   confman policy check
@@ -67,7 +68,7 @@ enum Command {
     },
 }
 
-const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS"];
+const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS", "REQUIRED STAGES"];
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
@@ -147,11 +148,17 @@ pub(in crate::cli) fn violation_line(violation: &Violation) -> String {
 }
 
 fn row(policy: Policy) -> Vec<Cell> {
+    let stages = if policy.rollout_required == Some(true) { stages(&policy) } else { None };
     let patterns = Vec::from_iter(policy.schemas.into_keys()).join(", ");
     let own = if policy.self_approval { "yes" } else { "no" }.to_owned();
-    [policy.prefix, policy.approvals.to_string(), own, policy.updated_at, policy.updated_by, patterns]
-        .map(plain)
-        .to_vec()
+    let cells = [policy.prefix, policy.approvals.to_string(), own, policy.updated_at, policy.updated_by, patterns];
+    // Scripts read the rows of other policies with six columns.
+    cells.into_iter().chain(stages).map(plain).collect()
+}
+
+fn stages(policy: &Policy) -> Option<String> {
+    let plan = super::stages::describe(policy.rollout.as_ref()?.as_ref()?, policy.rollout_min_outcomes);
+    Some(if policy.rollout_required == Some(true) { plan + "; required" } else { plan })
 }
 
 fn describe(policy: &Policy) -> String {
@@ -160,9 +167,7 @@ fn describe(policy: &Policy) -> String {
     let mut text = format!("policy         {prefix}\napprovals      {approvals}\nself-approval  {own}\n");
     text.extend(policy.check_formats.map(|_| "check-formats  yes\n"));
     text.extend(policy.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
-    text.extend(
-        policy.rollout.iter().flatten().map(|plan| format!("rollout        {}\n", super::stages::describe(plan))),
-    );
+    text.extend(stages(policy).map(|plan| format!("rollout        {plan}\n")));
     text += &format!("updated        {updated_at} by {updated_by}\nrevision       {revision}\n");
     text.extend(schemas.iter().map(|(pattern, schema)| format!("\nschema {pattern}\n{schema:#}\n")));
     text

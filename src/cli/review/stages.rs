@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::cli::Failure;
-use crate::client::Client;
 use crate::config::{format_duration, parse_duration};
+use crate::wire::latest::{ChangeRequest, DraftRequest};
 use crate::wire::{Rollout, RolloutStage};
 
 /// The ids of the options.
-pub(super) const OPTIONS: [&str; 4] = ["rollout", "rollout_timeout", "rollout_tolerate", "rollout_principal"];
+pub(super) const OPTIONS: [&str; 5] =
+    ["rollout", "rollout_timeout", "rollout_tolerate", "rollout_principal", "rollout_min_outcomes"];
 
 #[derive(clap::Args, Default, PartialEq)]
 pub(in crate::cli) struct RolloutOptions {
-    /// Roll out in stages, like 5%:5m,50%:10m. Each has a share of the instances, how long they must run the change, and
+    /// Roll out in stages, like 5%:5m,100%:10m. Each has a share of the instances, how long they must run the change, and
     /// optional labels: 5%:5m:zone=a:tier=web. A stage without a time waits for `change advance`.
     /// '' removes the stages.
     #[arg(long, value_name = "STAGES", value_parser = stages, help_heading = "Rollout")]
@@ -20,12 +21,15 @@ pub(in crate::cli) struct RolloutOptions {
     /// How long a stage may take beyond its time, before the rollout is aborted [default: 5m].
     #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = "Rollout")]
     rollout_timeout: Option<String>,
-    /// The share of canaries that may be silent when a stage passes [default: 0%].
+    /// The share of canaries that may fail or be silent [default: 0%].
     #[arg(long, value_name = "PERCENT", value_parser = percent, help_heading = "Rollout")]
     rollout_tolerate: Option<u64>,
     /// Pick only the instances of this principal as canaries. Can be repeated. '' removes the principals.
     #[arg(long, value_name = "NAME", help_heading = "Rollout")]
     rollout_principal: Vec<String>,
+    /// A stage also waits until its canaries have recorded this many requests. 0 removes the minimum.
+    #[arg(long, value_name = "COUNT", help_heading = "Rollout")]
+    rollout_min_outcomes: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -48,16 +52,24 @@ impl RolloutOptions {
         }
     }
 
-    /// A client for a draft that has had the stages `old`.
-    pub fn client(&self, client: &Client, old: Option<&Rollout>) -> Result<Client, Failure> {
-        match self.over(old.cloned().unwrap_or_default()) {
-            _ if !self.is_given() => Ok(client.clone()),
-            new if !new.stages.is_empty() => Ok(client.with_rollout(Some(new))),
-            _ if self.rollout.is_some() => Ok(client.with_rollout(None)),
+    pub fn min_outcomes(&self) -> Option<u64> {
+        self.rollout_min_outcomes
+    }
+
+    /// Adds what the options say to a new draft, or to an edit of `old`.
+    pub fn add_to(&self, draft: DraftRequest, old: Option<&ChangeRequest>) -> Result<DraftRequest, Failure> {
+        let rollout_min_outcomes = self.rollout_min_outcomes;
+        let names_plan = *self != RolloutOptions { rollout_min_outcomes, ..RolloutOptions::default() };
+        let rollout = match self.over(old.and_then(|old| old.rollout.clone()).unwrap_or_default()) {
+            _ if !names_plan => None,
+            new if !new.stages.is_empty() => Some(Some(new)),
+            _ if self.rollout.is_some() => Some(None),
             _ => {
-                Err(Failure::invalid("--rollout-timeout, --rollout-tolerate and --rollout-principal require --rollout"))
+                let what = "--rollout-timeout, --rollout-tolerate and --rollout-principal require --rollout";
+                return Err(Failure::invalid(what));
             }
-        }
+        };
+        Ok(DraftRequest { rollout, rollout_min_outcomes, ..draft })
     }
 }
 
@@ -93,7 +105,10 @@ fn stages(text: &str) -> Result<Stages, String> {
 }
 
 /// The stages in the syntax of `--rollout`, and all that differs from the defaults.
-pub(super) fn describe(Rollout { stages, timeout, tolerate_percent, principals }: &Rollout) -> String {
+pub(super) fn describe(
+    Rollout { stages, timeout, tolerate_percent, principals }: &Rollout,
+    min_outcomes: Option<u64>,
+) -> String {
     let stage = |RolloutStage { percent, bake, labels }: &RolloutStage| {
         let labels = labels.iter().map(|(name, value)| format!("{name}={value}"));
         Vec::from_iter([format!("{percent}%")].into_iter().chain(bake.clone()).chain(labels)).join(":")
@@ -103,6 +118,7 @@ pub(super) fn describe(Rollout { stages, timeout, tolerate_percent, principals }
         timeout.as_ref().map(|timeout| format!("timeout {timeout}")),
         (*tolerate_percent > 0).then(|| format!("tolerates {tolerate_percent}%")),
         (!principals.is_empty()).then(|| format!("principals {}", principals.join(" "))),
+        min_outcomes.map(|count| format!("min outcomes {count}")),
     ];
     Vec::from_iter(parts.into_iter().flatten()).join("; ")
 }
@@ -113,7 +129,7 @@ mod tests {
 
     #[test]
     fn stages_are_read_as_people_type_them() {
-        let read = |text| stages(text).map(|Stages(stages)| describe(&Rollout { stages, ..Rollout::default() }));
+        let read = |text| stages(text).map(|Stages(stages)| describe(&Rollout { stages, ..Rollout::default() }, None));
         assert_eq!(read("5 % : 300s :zone = a, 50%,100%:tier=web").unwrap(), "5%:5m:zone=a,50%,100%:tier=web");
         assert_eq!(read("").unwrap(), "");
         for wrong in [

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::{Refused, changed_by_others};
 use crate::client::Client;
 use crate::plan::{Pace, Plan, Write};
-use crate::wire::{FailedCompare, Namespace, Slug, TxnAnswer};
+use crate::wire::{FailedCompare, Namespace, Slug, TxnAnswer, TxnRequest};
 
 /// See the module. It builds one transaction at a time.
 pub struct Execution<'a> {
@@ -48,6 +48,20 @@ impl<'a> Execution<'a> {
         self.writes.front().map_or(0, changes)
     }
 
+    /// The next request, if it is a transaction.
+    pub fn pending_transaction(&self) -> Option<TxnRequest> {
+        let Write::Entries(batch) = self.writes.front()? else { return None };
+        Some(self.plan.transaction(batch))
+    }
+
+    /// Records that the caller has written that transaction in another way.
+    pub fn complete(&mut self, response: TxnAnswer) -> Event {
+        self.revision = Some(response.revision.clone());
+        self.done += self.pending();
+        self.writes.pop_front();
+        Event::Entries(response)
+    }
+
     /// Makes the next write. `None` after the last one.
     pub async fn advance(&mut self) -> Result<Option<Event>, Refused> {
         loop {
@@ -62,10 +76,7 @@ impl<'a> Execution<'a> {
                     Event::Settings
                 }
                 Some(Write::Entries(batch)) => match self.client.restore(&self.plan.transaction(&batch)).await {
-                    Ok(answer) => {
-                        self.revision = Some(answer.revision.clone());
-                        Event::Entries(answer)
-                    }
+                    Ok(response) => return Ok(Some(self.complete(response))),
                     Err(error) if error.slug() == Some(Slug::DifferentGroups) => {
                         let parts = self.plan.batches(batch, true);
                         if parts.len() == 1 {

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use http::Method;
-
 use super::Refused;
-use crate::client::call::Call;
-use crate::client::operations::json;
 use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write, is_within};
-use crate::wire::latest::{ChangeRequest, DraftRequest};
+use crate::wire::latest::DraftRequest;
 use crate::wire::{Me, Role, Settings, Slug, TxnOp, TxnRequest};
 
 const OLD_CLUSTER: &str = "policies and quotas: the cluster has no dry runs";
@@ -33,6 +29,8 @@ pub struct Rehearsal<'a> {
     read_only: BTreeSet<&'a str>,
     /// What could not be checked, and why.
     pub unchecked: BTreeSet<String>,
+    /// Whether a policy requires stages for one of the transactions. It remains among the writes of the route.
+    pub needs_stages: bool,
 }
 
 /// What dry runs say about some transactions.
@@ -50,7 +48,14 @@ fn is_too_old(error: &Error) -> bool {
 
 impl<'a> Rehearsal<'a> {
     pub fn new(client: &'a Client, plan: &'a Plan, is_check: bool) -> Rehearsal<'a> {
-        Rehearsal { client, plan, is_check, read_only: BTreeSet::new(), unchecked: BTreeSet::new() }
+        Rehearsal {
+            client,
+            plan,
+            is_check,
+            read_only: BTreeSet::new(),
+            unchecked: BTreeSet::new(),
+            needs_stages: false,
+        }
     }
 
     /// Whether the caller may write nothing of the plan. Known after [`Rehearsal::route`].
@@ -141,6 +146,10 @@ impl<'a> Rehearsal<'a> {
             match error.slug() {
                 Some(Slug::DifferentGroups) => return Ok(Verdict::Apart),
                 Some(Slug::ChangeRequired) if review != Review::Never => verdict = Verdict::Review,
+                _ if error.is_rollout_required() => {
+                    self.needs_stages = true;
+                    self.draft(batch).await.map_err(Refused::Entries)?;
+                }
                 // Earlier transactions may make room.
                 Some(Slug::QuotaExceeded)
                     if n > 0 && route.batches().take(n).flatten().any(|it| self.makes_room(*it)) => {}
@@ -171,8 +180,7 @@ impl<'a> Rehearsal<'a> {
     async fn draft(&mut self, steps: &[usize]) -> Result<(), Error> {
         let Some(TxnRequest { compare, ops }) = self.writable(steps) else { return Ok(()) };
         let draft = DraftRequest { reason: "dry run".to_owned(), ops, compare, ..DraftRequest::default() };
-        let call = Call::write(Method::POST, "/api/v1/changes?dryRun=true&duplicates=true".to_owned(), json(&draft));
-        match self.client.put::<ChangeRequest>(call).await {
+        match self.client.dry_run_change(&draft).await {
             Err(error) if is_too_old(&error) || matches!(error, Error::Unexpected { .. }) => {
                 self.unchecked
                     .insert("the draft against all schemas: the cluster has no dry runs of drafts".to_owned());
@@ -195,10 +203,10 @@ impl<'a> Rehearsal<'a> {
             && checked.as_ref().is_err_and(|error| error.slug() == Some(Slug::InheritanceConflict))
         {
             checked = self.client.write_settings(target, &Settings { parents, ..new.clone() }, true).await.map(drop);
-            // New parents need the approvals that entries need.
+            // New parents need the approvals and stages that entries need.
             let ops = vec![TxnOp::Delete { namespace: namespace.to_owned(), key: "dry-run".to_owned() }];
             if let Err(error) = self.client.dry_run(&TxnRequest { compare: Vec::new(), ops }).await
-                && error.slug() == Some(Slug::ChangeRequired)
+                && (error.slug() == Some(Slug::ChangeRequired) || error.is_rollout_required())
             {
                 return Err(error);
             }

@@ -12,6 +12,7 @@ use crate::cli::bulk::plan::notes::{self, Files, WarningOptions};
 use crate::cli::bulk::plan::{self, show, write};
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, output};
 use crate::client::Client;
 use crate::client::plans::Review;
@@ -58,14 +59,15 @@ const EXAMPLES: &str = "\
 FOLDER/shop/prod.yaml is the namespace shop/prod. A file is one that `confman pull` has written, or a plain YAML, JSON,
 .env or .properties file. All files are checked against types, schemas and quotas first. Then the command prints its
 plan, asks on a terminal, and writes one transaction if that is possible. It never overwrites what has changed since
-the plan. Where a policy wants approvals, it proposes one change instead. --output also takes markdown.
+the plan. Where a policy wants approvals, it proposes one change instead. Where it requires only stages, the command
+rolls the entries out, and ends when they are published. --output also takes markdown.
 
 Examples:
   confman apply config --prune --check --output markdown
   confman apply config --prune --change main
 
-Exit codes: 0 applied, proposed or equal, 1 cancelled, 2 usage or an invalid file, 3 refused, 4 unavailable, 5 outcome
-unknown, 7 --check found a difference.";
+Exit codes: 0 applied, proposed or equal, 1 cancelled or aborted, 2 usage or an invalid file, 3 refused, 4 unavailable,
+5 outcome unknown, 7 --check found a difference.";
 
 pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
     let Apply { check, review, connection, .. } = arguments;
@@ -176,7 +178,7 @@ async fn execute(
     if proposal.review.propose.is_some() && !plan.settings.is_empty() {
         output::note("a change cannot hold descriptions and parents: write them with --settings-only");
     }
-    let revision = write::execute(writer, plan, route.writes, |_| {}).await?.revision;
+    let revision = write::execute(writer, plan, route.writes, Purpose::NewValues, |_| {}).await?.revision;
     for namespace in route.postponed {
         output::note(&format!("{namespace} keeps its old parents: run this again when the change is published"));
     }

@@ -54,13 +54,13 @@ impl Proposal<'_> {
                 return Ok(("kept", same.clone()));
             }
         }
-        let client = &self.review.stages.client(client, None)?;
         let reason = format!(
             "{} {}",
             self.title(),
             self.review.propose.as_deref().unwrap_or("Make the cluster match the files")
         );
         let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
+        let draft = self.review.stages.add_to(draft, None)?;
         let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
             return Ok(("created", client.create_change(draft).await.map_err(refusal)?));
         };
@@ -73,8 +73,10 @@ impl Proposal<'_> {
         if !self.review.stages.is_given() {
             return Ok(true);
         }
-        let old = client.resource::<ChangeRequest>(id).await?.and_then(|it| it.rollout).unwrap_or_default();
-        Ok(self.review.stages.over(old.clone()) == old)
+        let old = client.resource::<ChangeRequest>(id).await?.unwrap_or_default();
+        let (stages, plan) = (&self.review.stages, old.rollout.unwrap_or_default());
+        let has_minimum = stages.min_outcomes().is_none_or(|count| count == old.rollout_min_outcomes.unwrap_or(0));
+        Ok(has_minimum && stages.over(plan.clone()) == plan)
     }
 
     /// Rejects the change of this name: publishing it would write what the files do not say.

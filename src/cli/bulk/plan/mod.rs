@@ -17,6 +17,7 @@ use self::notes::{Files, WarningOptions};
 use crate::cli::connection::Format;
 use crate::cli::output::{self, Screen, count};
 use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, namespaces};
 use crate::client::Client;
 use crate::client::plans::Review;
@@ -58,6 +59,7 @@ pub(in crate::cli) async fn carry_out(
     plan: &Plan,
     (options, review, format): (&PlanOptions, &ReviewOptions, Format),
     reason: &str,
+    purpose: Purpose,
 ) -> Result<Made, Failure> {
     notes::refuse_problems(&plan.notes.problems, &Files::new())?;
     if format == Format::Text && !plan.is_empty() {
@@ -89,7 +91,7 @@ pub(in crate::cli) async fn carry_out(
         );
         return Ok(Made::Proposed(Box::new(draft.await?)));
     }
-    let done = write::execute(&writer, plan, route.writes, |_| {}).await?;
+    let done = write::execute(&writer, plan, route.writes, purpose, |_| {}).await?;
     Ok(done.revision.map_or(Made::Nothing, Made::Written))
 }
 

@@ -6,6 +6,7 @@ use futures_util::future::{Either, select};
 
 use super::notes::{self, Files};
 use crate::cli::progress::Progress;
+use crate::cli::review::staged::{self, Purpose};
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
 use crate::client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
@@ -40,6 +41,9 @@ pub(in crate::cli) async fn rehearse(
     for what in rehearsal.unchecked.iter().filter(|_| is_check) {
         output::note(&format!("could not check {what}"));
     }
+    if rehearsal.needs_stages && route.batches().next().is_some() {
+        output::note("a policy requires stages for these entries, unless a rollback takes back their latest write");
+    }
     Ok(route)
 }
 
@@ -58,11 +62,13 @@ pub(in crate::cli) async fn rules<T>(
     Ok(Vec::new())
 }
 
-/// Makes these writes. The first signal stops it after the current request, and a second one at once.
+/// Makes these writes, in stages where a policy requires that. The first signal stops it after the current request, and a
+/// second one at once.
 pub(in crate::cli) async fn execute<'a>(
     client: &Client,
     plan: &'a Plan,
     writes: Vec<Write>,
+    purpose: Purpose,
     mut tell: impl FnMut(Event),
 ) -> Result<Execution<'a>, Failure> {
     let mut execution = Execution::new(client.clone(), plan, writes);
@@ -79,6 +85,13 @@ pub(in crate::cli) async fn execute<'a>(
                     Some(signal) => (signals::interrupted(signal), false),
                     None => continue,
                 }
+            }
+            (Some(Err(Refused::Entries(error))), Some(signal)) if error.is_rollout_required() => {
+                (signals::interrupted(signal), false)
+            }
+            (Some(Err(Refused::Entries(error))), None) if error.is_rollout_required() => {
+                tell(roll_out(client, &mut execution, purpose).await?);
+                continue;
             }
             (Some(Err(refused)), _) => {
                 let (Refused::Entries(error) | Refused::Settings(_, error)) = &refused else {
@@ -98,6 +111,23 @@ pub(in crate::cli) async fn execute<'a>(
         return Err(
             Failure { what, ..failure }.advise(advice.unwrap_or("Run the command again to continue".to_owned()))
         );
+    }
+}
+
+/// Takes the next transaction through its stages.
+async fn roll_out(client: &Client, execution: &mut Execution<'_>, purpose: Purpose) -> Result<Event, Failure> {
+    let txn = execution.pending_transaction().expect("a refused transaction is still pending");
+    let written = match purpose {
+        Purpose::NewValues => staged::write(client, txn, None).await,
+        Purpose::Rollback => staged::roll_back(client, txn).await,
+    };
+    match written {
+        Ok(written) => Ok(execution.complete(written.response())),
+        Err(failure) if execution.done == 0 => Err(failure),
+        Err(failure) => {
+            let what = format!("{}\n{} of {} changes were made before", failure.what, execution.done, execution.total);
+            Err(Failure { what, ..failure })
+        }
     }
 }
 
@@ -135,8 +165,11 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
                 "the plan needs a review, and does not fit into one change: at most 512 entries in one Raft group";
             Failure::refused(what).advise("Divide the entries among several changes")
         }
-        Refused::Settings(namespace, error) if error.slug() == Some(Slug::ChangeRequired) => {
-            Failure::refused(format!("{namespace} needs approvals, and a change cannot hold its new parents"))
+        Refused::Settings(namespace, error)
+            if error.slug() == Some(Slug::ChangeRequired) || error.is_rollout_required() =>
+        {
+            let needed = if error.is_rollout_required() { "stages" } else { "approvals" };
+            Failure::refused(format!("{namespace} needs {needed}, and a change cannot hold its new parents"))
                 .advise("An admin of the policy can set them with --settings-only --override REASON")
         }
         Refused::Settings(namespace, error) => {

@@ -1,10 +1,11 @@
 //! A change as text for people.
 
+use super::follow;
 use crate::cli::output::count;
 use crate::cli::review::stages;
 use crate::cli::terminal::diff;
 use crate::wire::latest::{ChangeDiff, ChangeRequest, Entry};
-use crate::wire::{ChangeState, InheritedValue, Labels, ValueType};
+use crate::wire::{ChangeState, InheritedValue, Instance, Labels, ValueType};
 
 pub(super) fn state(change: &ChangeRequest) -> String {
     let state = if change.progress.is_some() { "rolling" } else { change.state.as_str() };
@@ -62,8 +63,12 @@ pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
 }
 
 /// Everything that a reviewer needs.
-pub(super) fn describe(change: &ChangeRequest, culprits: &[String]) -> String {
-    let source = if change.rollout_is_default { " (from a policy)" } else { "" };
+pub(super) fn describe(change: &ChangeRequest, canaries: &[Instance]) -> String {
+    let source = match (change.rollout_required, change.rollout_is_default) {
+        (true, _) => " (required by a policy)",
+        (false, true) => " (from a policy)",
+        (false, false) => "",
+    };
     let missing = waits_for(change).unwrap_or_default();
     let approvals = format!("{} of {}{missing}", counted(change), change.approvals_needed);
     let mut text = field("change", &change.id);
@@ -79,7 +84,7 @@ pub(super) fn describe(change: &ChangeRequest, culprits: &[String]) -> String {
     text += &field("updated", &change.updated_at);
     for (name, value) in [
         ("publish at", &change.publish_at),
-        ("rollout", &change.rollout.as_ref().map(|plan| stages::describe(plan) + source)),
+        ("rollout", &change.rollout.as_ref().map(|plan| stages::describe(plan, change.rollout_min_outcomes) + source)),
         ("progress", &progress(change)),
         ("confirm within", &change.confirm_within),
         ("confirm by", &change.confirm_by),
@@ -90,7 +95,7 @@ pub(super) fn describe(change: &ChangeRequest, culprits: &[String]) -> String {
     ] {
         text.extend(value.iter().map(|value| field(name, value)));
     }
-    text.extend(culprits.iter().map(|line| field("failed", line)));
+    text.extend(follow::canary_lines(change, canaries).iter().map(|(label, line)| field(label.as_str(), line)));
     for it in &change.compare {
         let state = it.revision.as_ref().map_or("absent".to_owned(), |revision| format!("at revision {revision}"));
         text += &field("requires", &format!("{}/{} {state}", it.namespace, it.key));

@@ -41,6 +41,9 @@ pub(super) struct Set {
     yes: bool,
     #[command(flatten)]
     stages: RolloutOptions,
+    /// Let no write skip the stages, except a repair. Name them with --rollout, and the canaries with --rollout-principal.
+    #[arg(long, help_heading = "Rollout")]
+    rollout_required: bool,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -59,6 +62,9 @@ pub(super) struct Update {
     /// No longer require this key. Can be repeated.
     #[arg(long, value_name = "KEY")]
     remove_required: Vec<String>,
+    /// Keep the stages as defaults, and no longer require them.
+    #[arg(long, conflicts_with = "rollout_required", help_heading = "Rollout")]
+    no_rollout_required: bool,
     #[command(flatten)]
     added: Set,
 }
@@ -72,6 +78,8 @@ struct Rules {
     checks_formats: bool,
     required: BTreeSet<String>,
     rollout: Rollout,
+    requires_rollout: bool,
+    min_outcomes: u64,
 }
 
 impl Rules {
@@ -83,6 +91,8 @@ impl Rules {
             checks_formats: policy.check_formats == Some(true),
             required: policy.required.iter().flatten().cloned().collect(),
             rollout: policy.rollout.clone().flatten().unwrap_or_default(),
+            requires_rollout: policy.rollout_required == Some(true),
+            min_outcomes: policy.rollout_min_outcomes.unwrap_or(0),
         }
     }
 
@@ -93,6 +103,8 @@ impl Rules {
         self.checks_formats |= named.check_formats;
         self.required.extend(named.required.iter().cloned());
         self.rollout = named.stages.over(std::mem::take(&mut self.rollout));
+        self.requires_rollout |= named.rollout_required;
+        self.min_outcomes = named.stages.min_outcomes().unwrap_or(self.min_outcomes);
     }
 
     /// What is lost if these replace the old ones.
@@ -111,6 +123,9 @@ impl Rules {
         );
         let admits_all = after.principals.is_empty() && !before.principals.is_empty();
         lost.extend(admits_all.then(|| "lets any reader be a canary".to_owned()));
+        lost.extend((old.requires_rollout && !self.requires_rollout).then(|| "no longer requires stages".to_owned()));
+        let (before, after) = (old.min_outcomes, self.min_outcomes);
+        lost.extend((after < before).then(|| format!("lowers the outcomes of a stage from {before} to {after}")));
         lost
     }
 }
@@ -122,12 +137,13 @@ pub(super) fn set(named: &Set) -> Result<(), Failure> {
 }
 
 pub(super) fn update(
-    Update { no_self_approval, no_check_formats, remove_schema, remove_required, added }: &Update,
+    Update { no_self_approval, no_check_formats, remove_schema, remove_required, no_rollout_required, added }: &Update,
 ) -> Result<(), Failure> {
     let (schemas, old) = (read_schemas(&added.schemas)?, current(added)?.ok_or_else(|| not_found(&added.prefix))?);
     let mut rules = Rules::of(&old);
     rules.self_approval &= !no_self_approval;
     rules.checks_formats &= !no_check_formats;
+    rules.requires_rollout &= !no_rollout_required;
     if let Some(pattern) = remove_schema.iter().find(|pattern| rules.schemas.remove(*pattern).is_none()) {
         return Err(Failure::not_found(format!("nothing was changed: the policy has no schema for {pattern}")));
     }
@@ -152,6 +168,10 @@ fn write(
     advice: &str,
 ) -> Result<(), Failure> {
     let (format, before) = (connection.format()?, old.map(Rules::of).unwrap_or_default());
+    if new.requires_rollout && new.rollout.stages.is_empty() {
+        return Err(Failure::invalid("a policy that requires stages must name them")
+            .advise("Set them with --rollout STAGES. --no-rollout-required ends the requirement"));
+    }
     let lost = new.weakened(&before);
     if !lost.is_empty() {
         output::note(&format!("warning: this {}{advice}", lost.join(", and ")));
@@ -170,6 +190,8 @@ fn write(
         check_formats,
         required,
         rollout,
+        rollout_required: (new.requires_rollout != before.requires_rollout).then_some(new.requires_rollout),
+        rollout_min_outcomes: (new.min_outcomes != before.min_outcomes).then_some(new.min_outcomes),
     };
     let policy = connection.run(async |client| {
         let revision = old.map(|old| old.revision.as_str());

@@ -1,0 +1,173 @@
+//! What the commands say before, during and after a rollout.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::text;
+use crate::cli::Failure;
+use crate::cli::applications::instances::rejection;
+use crate::cli::output::{self, count, one_line};
+use crate::cli::review::stages;
+use crate::client::{Client, Error};
+use crate::wire::latest::ChangeRequest;
+use crate::wire::{ChangeState, Instance, InstanceStatus, ReportingInstances};
+
+const PAUSE: Duration = Duration::from_millis(500);
+/// The number of canaries or principals that are named.
+const NAMED_MAX: usize = 10;
+/// Two missed polls. A short deadline passes before the nodes call a canary silent.
+const LATE_AFTER_MS: u64 = 10_000;
+
+/// The stages of a draft, who reports, and what the rollout would not see. Empty if it has no stages.
+pub(in crate::cli::review) async fn forecast(client: &Client, draft: &ChangeRequest) -> Result<Vec<String>, Failure> {
+    let Some(plan) = &draft.rollout else { return Ok(Vec::new()) };
+    let ReportingInstances { names, processes, principals, warnings } =
+        client.canaries(&draft.id).await?.reporting.unwrap_or_default();
+    let stages = stages::describe(plan, draft.rollout_min_outcomes);
+    let names = count(names as usize, "name", "names");
+    let processes = count(processes as usize, "process", "processes");
+    let mut who = count(principals.len(), "principal", "principals");
+    who.extend((1..=NAMED_MAX).contains(&principals.len()).then(|| format!(" ({})", principals.join(", "))));
+    let first =
+        format!("stages {stages}. Reporting: {names}, {processes}, {who}. Other clients get the change at the end");
+    let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
+    Ok([first].into_iter().chain(warnings).map(|line| one_line(&line)).collect())
+}
+
+/// Prints the stages of a change, and the canaries that drop out, while it is scheduled. Returns its last state.
+pub(in crate::cli::review) async fn until_ended(
+    client: &Client,
+    mut change: ChangeRequest,
+) -> Result<ChangeRequest, Failure> {
+    let (mut last_line, mut named) = (String::new(), BTreeSet::new());
+    loop {
+        let canaries = canaries(client, &change).await;
+        for (label, line) in canary_lines(&change, &canaries) {
+            if label != Label::Other && named.insert(line.clone()) {
+                output::remark(&line);
+            }
+        }
+        if change.state != ChangeState::Scheduled {
+            return Ok(change);
+        }
+        let line = progress(&change, &canaries);
+        if line != last_line {
+            output::remark(&line);
+            last_line = line;
+        }
+        change = next_state(client, &change.id).await?.ok_or_else(|| super::not_found(&change.id))?;
+    }
+}
+
+/// Reads a change after a pause. Waits while the cluster is unavailable.
+pub(in crate::cli::review) async fn next_state(client: &Client, id: &str) -> Result<Option<ChangeRequest>, Failure> {
+    let mut is_told = false;
+    loop {
+        tokio::time::sleep(PAUSE).await;
+        match client.resource(id).await {
+            Err(Error::Unavailable { .. }) if is_told => {}
+            Err(Error::Unavailable { .. }) => output::remark("the cluster is unavailable: still following"),
+            read => return Ok(read?),
+        }
+        is_told = true;
+    }
+}
+
+/// The failure for a change that is neither published nor on its way.
+pub(in crate::cli::review) fn failure(change: &ChangeRequest) -> Failure {
+    let article = if change.state == ChangeState::Draft { "a " } else { "" };
+    let why = change.notice.as_ref().map(|notice| format!(": {}", one_line(notice))).unwrap_or_default();
+    Failure::failed(format!("change {} is {article}{}{why}", change.id, change.state.as_str()))
+}
+
+fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
+    let Some(stage) = text::progress(change) else {
+        return format!("scheduled for {}", change.publish_at.as_deref().unwrap_or_default());
+    };
+    let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
+    let running = canaries.iter().filter(|it| it.processes > 0 && it.rollout.as_ref() == rollout).count();
+    let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
+    if canaries.is_empty() { stage } else { format!("{stage}: {running} running it, {healthy} healthy") }
+}
+
+/// The canaries of the current or last rollout. A command works without them.
+pub(super) async fn canaries(client: &Client, change: &ChangeRequest) -> Vec<Instance> {
+    if change.progress.is_none() && change.last_progress.is_none() {
+        return Vec::new();
+    }
+    client.canaries(&change.id).await.map(|list| list.items).unwrap_or_default()
+}
+
+/// The part of a canary in its rollout. The most important one is first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Label {
+    Failed,
+    /// It no longer takes part, without a failure.
+    Retired,
+    Other,
+}
+
+impl Label {
+    pub fn as_str(self) -> &'static str {
+        ["failed", "retired", "canaries"][self as usize]
+    }
+}
+
+/// A line for each of the first canaries that have dropped out, and one with the others.
+pub(super) fn canary_lines(change: &ChangeRequest, canaries: &[Instance]) -> Vec<(Label, String)> {
+    let (mut lines, mut others) = (Vec::new(), Vec::new());
+    for canary in canaries {
+        let Some(fate) = fate(change, canary) else {
+            others.push(canary.name.as_str());
+            continue;
+        };
+        let label = if matches!(fate, "left" | "unaffected") { Label::Retired } else { Label::Failed };
+        let why = rejection(canary).map(|why| format!(" {why}")).unwrap_or_default();
+        lines.push((label, one_line(&format!("canary {} of {}: {fate}{why}", canary.name, canary.namespace))));
+    }
+    // A silent canary is a guess, and must not hide a cause.
+    lines.sort_by_key(|(label, line)| (*label, line.ends_with(": silent")));
+    if let Some(&(label, _)) = lines.get(NAMED_MAX) {
+        let more = lines.split_off(NAMED_MAX).len();
+        lines.push((label, format!("and {more} more that have dropped out")));
+    }
+    if !others.is_empty() {
+        let more = others.split_off(NAMED_MAX.min(others.len())).len();
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        lines.push((Label::Other, one_line(&others.join(", ")) + &more));
+    }
+    lines
+}
+
+/// After an abort, the last report stands in for a missing fate: silence has none, and nodes of 0.4.0 record none.
+fn fate<'a>(change: &ChangeRequest, canary: &'a Instance) -> Option<&'a str> {
+    if canary.fate.is_some() || change.state != ChangeState::Draft {
+        return canary.fate.as_deref();
+    }
+    match (canary.status, canary.age_ms?) {
+        (InstanceStatus::Rejected | InstanceStatus::Silent, _) => Some(canary.status.as_str()),
+        (InstanceStatus::Current | InstanceStatus::Outdated, LATE_AFTER_MS..) => Some("silent"),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_canaries_are_named_before_those_that_left() {
+        let canary = |name: &str, fate: Option<&str>| Instance {
+            namespace: "shop".to_owned(),
+            name: name.to_owned(),
+            fate: fate.map(str::to_owned),
+            ..Instance::default()
+        };
+        let mut canaries = vec![canary("old", Some("left")); NAMED_MAX + 1];
+        canaries.extend([canary("fine", None), canary("sick", Some("vanished"))]);
+        let lines = canary_lines(&ChangeRequest::default(), &canaries);
+        assert_eq!(lines[0], (Label::Failed, "canary sick of shop: vanished".to_owned()));
+        assert_eq!(lines[NAMED_MAX].1, "and 2 more that have dropped out");
+        assert_eq!(lines[NAMED_MAX + 1], (Label::Other, "fine".to_owned()));
+    }
+}

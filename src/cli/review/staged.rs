@@ -1,0 +1,210 @@
+//! A write that a policy lets through only in stages. The command proposes it, publishes it, and waits.
+//!
+//! A command first tries its direct write, because only the cluster knows all policies that bind it. Such commands
+//! are often jobs that repeat: `draft.rs` finds what earlier runs have left.
+
+mod draft;
+
+use std::pin::pin;
+
+use futures_util::future::{Either, select};
+
+use self::draft::Prepared;
+use super::change::{self, follow};
+use crate::base::LogId;
+use crate::cli::connection::WriteOptions;
+use crate::cli::signals::{self, Signals};
+use crate::cli::{Failure, output};
+use crate::client::{ChangeAction, Client, Error};
+use crate::wire::latest::{ChangeDiff, ChangeRequest, Entry};
+use crate::wire::{ChangeState, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult};
+
+/// What a command writes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::cli) enum Purpose {
+    NewValues,
+    /// Earlier values. They skip the stages if the cluster accepts them as a repair.
+    Rollback,
+}
+
+/// A transaction whose values are live: its change is published, or the entries already had them.
+pub(in crate::cli) struct StagedWrite {
+    change: ChangeRequest,
+}
+
+impl StagedWrite {
+    pub fn is_unchanged(&self) -> bool {
+        self.change.published_revision.is_none()
+    }
+
+    /// The revision of the publication, or else the newest one of the entries.
+    pub fn revision(&self) -> String {
+        let bases = self.change.diff.iter().filter_map(|item| item.base.as_ref());
+        let newest = bases.map(|base| &base.revision).max_by_key(|text| text.parse::<LogId>().ok());
+        self.change.published_revision.as_ref().or(newest).unwrap_or(&self.change.revision).clone()
+    }
+
+    /// The entry of the first operation, without the value of a secret. `None` after a delete.
+    pub fn entry(&self) -> Option<Entry> {
+        self.entry_of(self.change.diff.first()?)
+    }
+
+    /// This needs no further request, which could fail after the publication.
+    fn entry_of(&self, item: &ChangeDiff) -> Option<Entry> {
+        let (new, base) = (item.proposed.clone()?, item.base.as_ref());
+        let Some(published_at) = &self.change.published_at else { return base.cloned() };
+        Some(Entry {
+            namespace: item.namespace.clone(),
+            key: item.key.clone(),
+            value: new.value,
+            value_type: new.value_type,
+            version: base.map_or(1, |base| base.version + 1),
+            revision: self.revision(),
+            created_at: base.map_or(published_at, |base| &base.created_at).clone(),
+            updated_at: published_at.clone(),
+            updated_by: self.change.author.clone(),
+            labels: new.labels.or_else(|| base?.labels.clone()).filter(|labels| !labels.is_empty()),
+            secret: new.secret,
+            from: None,
+        })
+    }
+
+    /// The response that a direct write would have had.
+    pub fn response(&self) -> TxnAnswer {
+        let result = |item: &ChangeDiff| TxnResult {
+            namespace: item.namespace.clone(),
+            key: item.key.clone(),
+            outcome: match (&item.base, &item.proposed) {
+                (None, Some(_)) => TxnOutcome::Created,
+                (Some(_), Some(_)) => TxnOutcome::Set,
+                (Some(_), None) => TxnOutcome::Deleted,
+                (None, None) => TxnOutcome::Absent,
+            },
+            version: self.entry_of(item).map(|entry| entry.version),
+        };
+        TxnAnswer { revision: self.revision(), results: self.change.diff.iter().map(result).collect() }
+    }
+}
+
+/// The result of a direct write. `None` if a policy requires stages for it.
+pub(in crate::cli) fn unless_required<T>(written: Result<T, Error>) -> Result<Option<T>, Error> {
+    match written {
+        Err(error) if error.is_rollout_required() => Ok(None),
+        written => written.map(Some),
+    }
+}
+
+/// Like [`write`], for a command that has one transaction.
+pub(in crate::cli) fn run(options: &WriteOptions, txn: TxnRequest) -> Result<StagedWrite, Failure> {
+    options.connection().run_linearizable(async |client| write(&client, txn, options.idempotency_key()).await)
+}
+
+/// Like [`write`], for a command that has one operation.
+pub(in crate::cli) fn run_op(options: &WriteOptions, op: TxnOp) -> Result<StagedWrite, Failure> {
+    run(options, TxnRequest { compare: Vec::new(), ops: vec![op] })
+}
+
+/// Takes a transaction through its stages. Succeeds only when its values are live.
+pub(in crate::cli) async fn write(
+    client: &Client,
+    txn: TxnRequest,
+    idempotency_key: Option<&str>,
+) -> Result<StagedWrite, Failure> {
+    let change = match Box::pin(draft::prepare(client, txn, idempotency_key)).await? {
+        Prepared::Unchanged(change) => {
+            output::note("no entry differs, so nothing was rolled out");
+            change
+        }
+        Prepared::Pending(change) => publish(client, change).await?,
+    };
+    Ok(StagedWrite { change })
+}
+
+/// Like [`write`], but without stages if the transaction takes back the latest write of its entries.
+pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest) -> Result<StagedWrite, Failure> {
+    let draft = draft::replace_earlier(client, txn).await?;
+    let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
+    let change = match client.act_on_change(&draft.id, repair).await {
+        Err(Error::Refused(refusal)) if refusal.status == 403 => publish(client, draft).await?,
+        repaired => repaired?,
+    };
+    Ok(StagedWrite { change })
+}
+
+/// Publishes a change if it is a draft, and waits for its publication.
+pub(super) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
+    let (id, digest) = (change.id.clone(), change.digest.clone());
+    output::note(&format!("a policy requires stages: this write is change {id}"));
+    let advice = format!("The change may still be published: see `confman change follow {id}`");
+    let work = async {
+        let started = start(client, change).await?;
+        let in_doubt = |failure| Failure { exit_code: 5, ..failure }.advise(&advice);
+        follow::until_ended(client, started).await.map_err(in_doubt)
+    };
+    let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
+    let ended = match select(Box::pin(work), pin!(signals.next_stop())).await {
+        Either::Left((ended, _)) => ended?,
+        Either::Right((signal, _)) => return Err(signals::interrupted(signal).advise(&advice)),
+    };
+    if ended.digest != digest {
+        Err(Failure::failed(format!("somebody has edited change {id}"))
+            .advise(format!("See `confman change show {id}`")))
+    } else if ended.published_revision.is_none() {
+        Err(unpublished(&ended))
+    } else {
+        Ok(ended)
+    }
+}
+
+fn unpublished(change: &ChangeRequest) -> Failure {
+    follow::failure(change).advise(format!("The change wrote nothing. See `confman change show {}`", change.id))
+}
+
+/// Starts the rollout of a draft, after those that are in its way.
+async fn start(client: &Client, draft: ChangeRequest) -> Result<ChangeRequest, Failure> {
+    if draft.state != ChangeState::Draft {
+        return Ok(draft);
+    }
+    let id = &draft.id;
+    follow::forecast(client, &draft).await?.iter().for_each(|line| output::note(line));
+    loop {
+        let error = match client.act_on_change(id, ChangeAction::Publish { digest: draft.digest.clone() }).await {
+            Err(error) if error.slug() == Some(Slug::ChangeConflict) => error,
+            started => return Ok(started?),
+        };
+        // Another run of the same command may have been faster.
+        let current = change::fetch(client, id).await?;
+        if current.state != ChangeState::Draft {
+            return Ok(current);
+        }
+        let Some(other) = blocking_change(&error) else {
+            return Err(Failure::from(error).advise(format!(
+                "Change {id} stays a draft. If no instance can be a canary, a publisher can run `confman change publish \
+                 {id} --no-rollout`"
+            )));
+        };
+        if !await_rollout(client, other).await? {
+            return Err(Failure::from(error).advise("Run the command again when that rollout has ended"));
+        }
+    }
+}
+
+/// The id of the rolling change that a conflict names. The refusal is stored as text, so it has no member for that.
+fn blocking_change(error: &Error) -> Option<&str> {
+    let Error::Refused(refusal) = error else { return None };
+    let (before, _) = refusal.problem.as_ref()?.detail.split_once(" is rolling out")?;
+    before.rsplit(' ').next()
+}
+
+/// Waits for the end of another rollout. Returns false if that waits for a person, or if this key may not read it.
+async fn await_rollout(client: &Client, id: &str) -> Result<bool, Failure> {
+    output::note(&format!("waiting for change {id}, which is rolling out to the same namespace"));
+    loop {
+        let Some(other) = follow::next_state(client, id).await? else { return Ok(false) };
+        match other.progress {
+            None => return Ok(true),
+            Some(progress) if progress.deadline.is_none() => return Ok(false),
+            Some(_) => {}
+        }
+    }
+}
