@@ -178,7 +178,7 @@ impl Client {
         Round::Failed(retries)
     }
 
-    fn operation<'a>(&self, call: &'a Call) -> Result<Operation<'a>, Error> {
+    pub(super) fn operation<'a>(&self, call: &'a Call) -> Result<Operation<'a>, Error> {
         let timeout = self.timeout;
         let (idempotency_key, timeout) = match call.kind {
             Kind::Write => (Some(self.idempotency_key()?), timeout.min(WRITE_RETRY_MAX)),

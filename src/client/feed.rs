@@ -7,10 +7,12 @@
 //! Only the first entries can be old. A majority confirms each read after an error, so a feed never goes back in time.
 //! It leaves an overlay for the last published entries that have proved usable.
 
+mod evidence;
 mod poll;
 mod reporter;
 mod start;
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -60,6 +62,15 @@ pub enum LiveError {
     /// A warning: the cache lacks these secrets, and will not help in an outage.
     #[error("the cache cannot be used in an outage, because it leaves out the secrets {}", .0.join(", "))]
     SecretsNotCached(Vec<String>),
+    /// A warning: this canary has rejected the values of a rollout. `keys` has the entry at fault, or else all entries
+    /// that the rollout changes.
+    #[error("this canary rejects {} of rollout {rollout}: {reason}", values_text(.keys))]
+    #[non_exhaustive]
+    Rejected { rollout: String, keys: Vec<String>, reason: String },
+}
+
+fn values_text(keys: &[String]) -> String {
+    if keys.is_empty() { "the values".to_owned() } else { keys.join(", ") }
 }
 
 /// What a list refuses, a poll leaves to its client: a withheld secret, or a broken reference of an overlay.
@@ -97,6 +108,23 @@ impl Update {
     /// The entries that may be [kept](Reporter::keep).
     pub fn published(&self) -> Option<&Update> {
         if self.mark.is_overlay() { self.published.as_deref() } else { Some(self) }
+    }
+
+    /// The mark for a process that makes a file or variables of the entries. `yields_same` says whether other entries
+    /// have the same result as these.
+    pub fn mark_by_effect(&self, yields_same: impl FnOnce(&[Entry]) -> bool) -> Mark {
+        // A rollout that changes no value affects nobody, and must still pass.
+        let published = self.published.as_ref().filter(|it| !it.changed_keys(self).is_empty());
+        Mark { is_unaffected: published.is_some_and(|it| yields_same(&it.entries)), ..self.mark.clone() }
+    }
+
+    /// The keys whose values differ in `other`, in byte order.
+    fn changed_keys(&self, other: &Update) -> Vec<String> {
+        let [own, other] =
+            [self, other].map(|all| BTreeSet::from_iter(all.entries.iter().map(|it| (&it.key, &it.value))));
+        let mut keys = Vec::from_iter(own.symmetric_difference(&other).map(|(key, _)| (*key).clone()));
+        keys.dedup();
+        keys
     }
 }
 

@@ -136,7 +136,6 @@ impl<T> RefUnwindSafe for Live<T> {}
 struct Shared {
     reporter: Reporter,
     is_current: AtomicBool,
-    has_panicked: AtomicBool,
 }
 
 /// Notices a view that is dropped by a panic: it must not say goodbye.
@@ -145,7 +144,7 @@ struct Handle(Arc<Shared>);
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.0.has_panicked.store(self.0.reporter.is_panicking(), Ordering::Relaxed);
+        self.0.reporter.notice_panic();
     }
 }
 
@@ -173,6 +172,14 @@ impl<T> Live<T> {
     /// All readers of the namespace can see `reason`, so it must quote no secret.
     pub fn reject(&self, reason: &str) {
         self.0.0.reporter.judges(Err(reason));
+    }
+
+    /// Counts a request that the application has served, and whether it has succeeded. A rollout is aborted if its
+    /// canaries fail clearly more requests than before, and than the other instances.
+    ///
+    /// It costs one atomic addition. The next report carries the counts.
+    pub fn record(&self, ok: bool) {
+        self.0.0.reporter.record(ok);
     }
 
     /// Waits for a newer value than this function last returned. `None` if the updates have been dropped.
@@ -213,8 +220,9 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
         }));
         reporter.starts(&update.mark);
         reporter.judges(Ok(()));
+        warnings.extend(reporter.take_warning());
         warnings.extend(keep::<T>(&reporter, &update, shape, true).await.err());
-        let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into(), has_panicked: false.into() });
+        let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into() });
         let live = Live(Handle(shared.clone()), receiver);
         Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update.entries), warnings }))
     }
@@ -232,10 +240,11 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
             } else {
                 Ok(())
             };
-            shown.err().into_iter().chain(kept.err()).for_each(&mut report);
+            shown.err().into_iter().chain(reporter.take_warning()).chain(kept.err()).for_each(&mut report);
             self.feed.pause(UPDATE_PAUSE);
         }
-        self.shared.reporter.ends(!self.shared.has_panicked.load(Ordering::Relaxed)).await;
+        self.shared.reporter.take_warning().into_iter().for_each(&mut report);
+        self.shared.reporter.ends(true).await;
     }
 
     /// `None` when all clones of the view are dropped.

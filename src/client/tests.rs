@@ -1,6 +1,7 @@
 //! Tests the rules for retries with a scripted network.
 
 mod cut_off;
+mod instances;
 mod links;
 mod watch;
 

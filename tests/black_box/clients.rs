@@ -133,8 +133,12 @@ fn the_recipes_with_commands_follow_changes_through_a_failover() {
     let containers =
         blocks("yaml")[0].lines().filter_map(|line| line.trim().strip_prefix("args: [")?.strip_suffix(']'));
     let containers = containers.map(|args| format!("confman {}", args.replace(',', "").replace("/config", "config")));
+    // No application runs beside the sidecar, which must still follow published values.
+    let application = cluster.network.new_address();
+    let containers = containers.map(|line| line.replace("localhost:8080", &application));
     let [init, sidecar] = &Vec::from_iter(containers)[..] else { panic!("the pod has two containers of Confman") };
     let [restart, reload] = blocks("sh")[..] else { panic!("the page has two recipes for a shell") };
+    assert!(sidecar.contains("--health-url") && sidecar.contains(&application), "{sidecar}");
 
     run(shell(init), 0);
     let in_pod = folder.join("config/shop.json");

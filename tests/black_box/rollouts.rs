@@ -1,5 +1,8 @@
 //! Instances and rollouts. `docs.rs` runs the guide, and the simulator has the faults.
 
+mod commands;
+mod cases;
+mod fleet;
 mod programs;
 
 use serde_json::{Value, json};

@@ -222,3 +222,24 @@ fn a_node_that_others_reach_without_tls_says_so() {
     let log = cluster.nodes[0].log_text();
     assert_eq!(log.matches("accepting connections from other machines without TLS").count(), 1, "{log}");
 }
+
+/// The node stands in for an application.
+#[test]
+fn a_health_url_verifies_the_certificate_and_the_status() {
+    let (_folder, certificates) = certificates();
+    let cluster = start_with_https(&certificates, None, "");
+    cluster.set("app", "a", "1");
+    let app = crate::app::App::of(&cluster);
+    let start = |options: &str, path: &str| {
+        let url = cluster.url(1).replace("http:", "https:") + path;
+        app.start(&format!("render -n app --format env --out out --watch {options} --health-url"), &url)
+    };
+    let trusting = format!("--health-ca {}", text(certificates.file("authority.pem")));
+    let healthy = start(&trusting, "/health/ready");
+    app.says("instances app --wait", 0, "");
+    healthy.stop();
+    for (options, error) in [("--own", "Name one with --health-ca"), (trusting.as_str(), "status 401")] {
+        let _failing = start(&format!("{options} --health-grace 1ms"), "/api/v1/config/app");
+        app.wait_until_has("log", error);
+    }
+}

@@ -27,7 +27,7 @@ fn shown(error: &LiveError) -> Value {
     let kind = match error {
         LiveError::Client(Error::Refused(_)) => "refused",
         LiveError::NotFound(_) => "not-found",
-        LiveError::Misfit(_) => "misfit",
+        LiveError::Misfit(_) | LiveError::Rejected { .. } => "misfit",
         LiveError::CacheNotWritten(_) | LiveError::SecretsNotCached(_) => "cache",
         _ => "unavailable",
     };
@@ -77,6 +77,11 @@ async fn serve(options: Value) {
         match command["do"].as_str() {
             Some("get") => {}
             Some("reject") => view.reject(command["reason"].as_str().expect("a reason")),
+            Some("record") => {
+                for (member, ok) in [("ok", true), ("failed", false)] {
+                    (0..command[member].as_u64().unwrap_or_default()).for_each(|_| view.record(ok));
+                }
+            }
             other => break other == Some("crash"),
         }
     };

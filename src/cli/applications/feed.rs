@@ -48,6 +48,7 @@ impl FeedOptions {
             resolve: self.resolve,
         };
         let feed = Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets);
+        feed.reporter().log_rejections(|warning| output::note(&warning.to_string()));
         Ok(if follows { feed.reporting(InstanceName::default())? } else { feed })
     }
 }

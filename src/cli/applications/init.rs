@@ -2,14 +2,22 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::process::{Command, ExitStatus};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::Poll;
+use std::time::Duration;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::cli::signals::{has_terminal, is_ignored};
+
+/// A supervisor may stop a child a moment before it stops confman. That does not count as a failure. Returns how long
+/// confman waits for its own signal after a child has failed.
+pub(super) fn stop_skew_max(status: ExitStatus, may_be_canary: bool) -> Duration {
+    let is_terminated = status.signal() == Some(libc::SIGTERM) || status.code() == Some(128 + libc::SIGTERM);
+    Duration::from_millis(if is_terminated && may_be_canary { 1000 } else { 50 })
+}
 
 /// Handlers for the signals that are meant for the command, other than SIGTERM, SIGINT and SIGHUP.
 pub(super) struct Forwarded {

@@ -9,7 +9,8 @@
 //! | `render.rs`, `template/` | `confman render`: a file with entries, updated when they change |
 //! | `staging.rs`, `access.rs` | how that file is replaced; its owner and permissions |
 //! | `feed.rs` | what `run` and `render` share: the selection and the cache |
-//! | `health.rs` | whether the application works with its values |
+//! | `health/` | whether the application works with its values |
+//! | `shell.rs` | the shell of `--check`, `--exec` and `--health` |
 //! | `instances.rs` | `confman instances` |
 //! | `watch.rs` | `confman watch` |
 
@@ -23,6 +24,7 @@ mod names;
 pub(super) mod render;
 mod restart;
 pub(super) mod run;
+mod shell;
 mod staging;
 mod template;
 pub(super) mod watch;

@@ -4,19 +4,18 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::process::Stdio;
 use std::time::{Duration, UNIX_EPOCH};
 
 use clap::builder::PossibleValuesParser;
 use futures_util::future::{Either, select};
-use tokio::process::Command;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::access::Access;
 use super::feed::{self, FeedOptions, Task, Updates, keep};
-use super::health::HealthOptions;
-use super::init::reap_orphans;
+use super::health::{Health, HealthOptions};
+use super::init::{reap_orphans, stop_skew_max};
 use super::run::Variables;
+use super::shell;
 use super::staging::{self, Staged};
 use super::template::Template;
 use crate::base::WallTime;
@@ -80,6 +79,7 @@ Examples:
   confman render --namespace payments --format properties --out application.properties
   confman render --namespace proxy --template nginx.conf.j2 --out nginx.conf --watch --exec 'nginx -s reload'
   confman render --namespace proxy --template nginx.conf.j2 --out nginx.conf --check 'nginx -t -c \"$1\"'
+  confman render --namespace shop --format json --out shop.json --watch --health-url http://localhost:8080/health
 
 Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the write or a command failed, 2 usage,
 3 refused, or the entries yield no file, 4 unavailable.";
@@ -107,12 +107,28 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         return Err(Failure::invalid("--out, --template and --cache must be different files"));
     }
     let template = template.as_deref().map(Template::read).transpose()?;
+    let health = Health::new(&arguments.health)?;
     options.run_indefinitely(async |client| {
         let signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
-        let (feed, needs_exec) = (source.feed(&client, *watch)?, staging::has_mark(out));
-        let (reporter, (unwritten, refused, checks, published_mode)) = (feed.reporter().clone(), Default::default());
-        let mut renderer =
-            Renderer { arguments, template, signals, reporter, unwritten, refused, needs_exec, checks, published_mode };
+        let feed = source.feed(&client, *watch)?;
+        let reporter = feed.reporter().clone();
+        if arguments.health.has_check() {
+            reporter.set_reload_time(arguments.health.health_grace);
+        } else if arguments.check.is_none() && arguments.exec.is_none() {
+            reporter.set_unchecked();
+        }
+        let mut renderer = Renderer {
+            arguments,
+            template,
+            signals,
+            reporter,
+            unwritten: None,
+            refused: None,
+            needs_exec: staging::has_mark(out),
+            health,
+            checks: None,
+            published_mode: None,
+        };
         let ended = renderer.run(feed).await;
         renderer.end(matches!(ended, Ok(()) | Err(Stop::Signal(_)))).await;
         match ended {
@@ -153,7 +169,8 @@ struct Renderer<'a> {
     refused: Option<String>,
     /// Whether the file has changed since the command last succeeded.
     needs_exec: bool,
-    /// Those of `--health`, from when the command has succeeded.
+    health: Health,
+    /// The health checks run from when the command has succeeded.
     checks: Option<Task>,
     /// The permissions of the file before an overlay, whose secrets may restrict them.
     published_mode: Option<u32>,
@@ -227,10 +244,11 @@ impl Renderer<'_> {
     }
 
     /// The file of an update. If it yields none, it is rejected.
-    fn content(&self, Update { entries, mark, .. }: &Update) -> Result<(String, Readers, Mark), Failure> {
-        let rendered =
-            self.render(entries).inspect_err(|_| self.reporter.rejects(mark, None, "the entries yield no file"));
-        rendered.map(|(text, readers)| (text, readers, mark.clone()))
+    fn content(&self, update: &Update) -> Result<(String, Readers, Mark), Failure> {
+        let reject = |_: &Failure| self.reporter.rejects(&update.mark, None, "the entries yield no file");
+        let (text, readers) = self.render(&update.entries).inspect_err(reject)?;
+        let mark = update.mark_by_effect(|other| self.render(other).is_ok_and(|(other, _)| other == text));
+        Ok((text, readers, mark))
     }
 
     fn render(&self, entries: &[Entry]) -> Result<(String, Readers), Failure> {
@@ -297,23 +315,26 @@ impl Renderer<'_> {
             self.needs_exec = false;
             staging::remove_mark(out);
         }
-        if health.health.is_none() {
+        if !health.has_check() {
             self.reporter.judges(Ok(()));
         } else if self.checks.is_none() {
-            self.checks = Some(health.watch(&self.reporter, &Variables::new()));
+            self.checks = Some(self.health.watch(&self.reporter, &Variables::new()));
         }
         Ok(())
     }
 
     /// Runs a shell command with `file` as `$1`.
     async fn shell(&mut self, script: &str, file: Option<&Path>, failed: fn(String) -> Stop) -> Result<(), Stop> {
-        let mut command = Command::new("sh");
-        command.args(["-c", script, "sh"]).args(file).stdin(Stdio::null()).process_group(0);
-        let mut child = command.spawn().map_err(|error| failed(error.to_string()))?;
+        let mut child =
+            shell::command(script).args(file).spawn().map_err(|error| failed(shell::not_started(&error)))?;
         let stop = match self.unless_stopped(timeout(EXEC_TIMEOUT, child.wait())).await {
             Ok(Ok(status)) => {
                 let status = status.map_err(|error| failed(error.to_string()))?;
-                return if status.success() { Ok(()) } else { Err(failed(status.to_string())) };
+                if status.success() {
+                    return Ok(());
+                }
+                self.unless_stopped(sleep(stop_skew_max(status, self.arguments.watch))).await?;
+                return Err(failed(status.to_string()));
             }
             Ok(Err(_)) => failed(format!("it did not end within {} s", EXEC_TIMEOUT.as_secs())),
             Err(stop) => stop,
@@ -330,7 +351,11 @@ impl Renderer<'_> {
 
     async fn unless_stopped<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Stop> {
         match select(pin!(self.signals.next_stop()), pin!(work)).await {
-            Either::Left((name, _)) => Err(Stop::Signal(name)),
+            Either::Left((name, _)) => {
+                // The application is probably being stopped, too.
+                self.checks = None;
+                Err(Stop::Signal(name))
+            }
             Either::Right((done, _)) => Ok(done),
         }
     }

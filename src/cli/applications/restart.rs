@@ -9,12 +9,13 @@ use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::Duration;
 
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, join, select};
 use futures_util::stream::{self, LocalBoxStream, StreamExt};
 use tokio::time::{sleep, timeout};
 
 use super::feed::Updates;
-use super::init::Forwarded;
+use super::health::Health;
+use super::init::{Forwarded, stop_skew_max};
 use super::job::Job;
 use super::run::{Arguments, Configuration, Variables};
 use crate::cli::signals::{self, Request, Signals};
@@ -24,8 +25,6 @@ use crate::client::{Client, Feed, LiveError, Reporter};
 /// How long the command may take to stop before it is killed. The same for processes that it leaves behind.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A supervisor may stop the command a moment before it stops confman. That does not count as a crash.
-const STOP_SKEW_MAX: Duration = Duration::from_millis(50);
 /// Enough time to notice a signal that has already arrived.
 const SIGNAL_CHECK: Duration = Duration::from_millis(1);
 
@@ -46,6 +45,7 @@ enum End {
 }
 
 async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -> Result<End, Failure> {
+    let health = Health::new(&arguments.health)?;
     let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
     let mut forwarded = Forwarded::catch().map_err(signals::unhandled)?;
     let mut current =
@@ -68,7 +68,7 @@ async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -
             (Ok(running), _) => running,
             (Err(failure), old) => {
                 reporter.judges(Err("the command cannot be started"));
-                let published = current.mark.is_overlay().then(|| arguments.published(reporter)).flatten();
+                let published = current.mark.is_on_trial().then(|| arguments.published(reporter)).flatten();
                 let Some(old) = published.or(old) else { return Err(failure) };
                 output::note(&format!("the command continues with the previous configuration: {}", failure.what));
                 current = old;
@@ -76,32 +76,44 @@ async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -
             }
         };
         let changed = {
-            let _checks = arguments.health.watch(reporter, &current.variables);
-            let (exited, delay) = (pin!(running.wait(&mut signals, &mut forwarded)), random_delay(arguments.splay));
-            match select(exited, pin!(changed_configuration(&mut updates, &mut current, reporter, delay))).await {
-                Either::Left((status, _)) => Err(status),
-                Either::Right((changed, _)) => Ok(changed),
+            let _checks = health.watch(reporter, &current.variables);
+            let ended = pin!(running.wait_unless_stopping(&mut signals, &mut forwarded));
+            let delay = random_delay(arguments.splay);
+            match select(ended, pin!(changed_configuration(&mut updates, &mut current, reporter, delay))).await {
+                Either::Left(_) => None,
+                Either::Right((changed, _)) => Some(changed),
             }
         };
-        let status = match changed {
-            Ok(changed) => {
-                let status = running.stop_for_restart(&mut signals, &mut forwarded).await;
-                if running.is_stopping {
-                    return Ok(End::Clean(exit_code(status)));
-                }
-                previous = Some(std::mem::replace(&mut current, changed));
-                continue;
+        if changed.is_some() {
+            running.stop_for_restart(&mut signals, &mut forwarded).await;
+        }
+        if running.is_stopping {
+            // The goodbye does not wait for the command, which may drain its connections until both are killed.
+            drop(updates);
+            let (status, ()) = join(running.wait(&mut signals, &mut forwarded), reporter.ends(true)).await;
+            running.job.stop_remaining(STOP_TIMEOUT).await;
+            return Ok(End::Clean(exit_code(status)));
+        }
+        let status = running.wait(&mut signals, &mut forwarded).await;
+        if let Some(changed) = changed {
+            running.job.stop_remaining(STOP_TIMEOUT).await;
+            if running.is_stopping {
+                return Ok(End::Clean(exit_code(status)));
             }
-            Err(status) => status,
-        };
+            previous = Some(std::mem::replace(&mut current, changed));
+            continue;
+        }
+        let is_on_trial = current.mark.is_on_trial();
+        if !status.success() {
+            reporter.doubts();
+        }
         let is_clean = status.success()
-            || running.is_stopping
-            || timeout(STOP_SKEW_MAX, next_stop(&mut signals, &mut forwarded)).await.is_ok();
+            || timeout(stop_skew_max(status, is_on_trial), next_stop(&mut signals, &mut forwarded)).await.is_ok();
         if !is_clean {
             reporter.judges(Err(&format!("the command died: {status}")));
         }
         running.job.stop_remaining(STOP_TIMEOUT).await;
-        match (!is_clean && current.mark.is_overlay()).then(|| arguments.published(reporter)).flatten() {
+        match (!is_clean && is_on_trial).then(|| arguments.published(reporter)).flatten() {
             Some(published) => current = published,
             None => return Ok(if is_clean { End::Clean } else { End::Crash }(exit_code(status))),
         }
@@ -124,6 +136,8 @@ async fn next_stop(signals: &mut Signals, forwarded: &mut Forwarded) -> i32 {
 
 struct Running {
     job: Job,
+    /// Set once the command has exited.
+    status: Option<ExitStatus>,
     /// A signal to confman has stopped it: it is not restarted.
     is_stopping: bool,
     /// It is being restarted.
@@ -135,55 +149,67 @@ impl Running {
         let mut command = arguments.command(variables);
         forwarded.prepare(&mut command);
         let job = Job::start(command).map_err(|error| arguments.not_started(&error))?;
-        Ok(Running { job, is_stopping: false, is_restarting: false })
+        Ok(Running { job, status: None, is_stopping: false, is_restarting: false })
     }
 
-    /// Stops the command and all that it has started, unless a signal is already doing that.
-    async fn stop_for_restart(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) -> ExitStatus {
-        if !self.is_stopping {
-            output::note("configuration changed: restarting the command");
-            self.is_restarting = true;
-            self.job.send(libc::SIGTERM);
-            if timeout(STOP_TIMEOUT, self.wait(signals, forwarded)).await.is_err() && !self.is_stopping {
-                self.job.send(libc::SIGKILL);
-            }
+    /// Tells the command to stop, and kills it if it takes too long, unless a signal stops confman meanwhile.
+    async fn stop_for_restart(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) {
+        output::note("configuration changed: restarting the command");
+        self.is_restarting = true;
+        self.job.send(libc::SIGTERM);
+        if timeout(STOP_TIMEOUT, self.wait_unless_stopping(signals, forwarded)).await.is_err() {
+            self.job.send(libc::SIGKILL);
         }
-        let status = self.wait(signals, forwarded).await;
-        self.job.stop_remaining(STOP_TIMEOUT).await;
-        status
     }
 
     /// Waits until the command exits, and forwards signals to it.
     async fn wait(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) -> ExitStatus {
         loop {
-            let signal = match select(pin!(self.job.wait()), select(pin!(signals.next()), pin!(forwarded.next()))).await
-            {
-                Either::Left((status, _)) => return status,
-                Either::Right((Either::Left((request, _)), _)) => Either::Left(request),
-                Either::Right((Either::Right((number, _)), _)) => Either::Right(number),
-            };
-            let request = match signal {
-                Either::Left(request) => request,
-                Either::Right(number) => {
-                    // SIGQUIT stops nginx, but Java only prints its threads.
-                    self.is_stopping |= number == libc::SIGQUIT && self.is_restarting;
-                    self.job.send_to_command(number);
-                    continue;
-                }
-            };
-            self.is_stopping |= match request {
-                // A command that survives the loss of its terminal is a service, and is still restarted on changes.
-                Request::Stop("SIGHUP") => self.is_restarting,
-                Request::Stop(_) => true,
-                Request::Reload => false,
-            };
-            self.job.send(match request {
-                // When a terminal is closed, only the session leader gets SIGHUP. That may be confman.
-                Request::Reload | Request::Stop("SIGHUP") => libc::SIGHUP,
-                Request::Stop("SIGINT") => libc::SIGINT,
-                Request::Stop(_) => libc::SIGTERM,
-            });
+            match self.status {
+                Some(status) => return status,
+                None => self.handle_event(signals, forwarded).await,
+            }
         }
+    }
+
+    /// Like [`Running::wait`], but also ends after a signal that stops confman.
+    async fn wait_unless_stopping(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) {
+        while self.status.is_none() && !self.is_stopping {
+            self.handle_event(signals, forwarded).await;
+        }
+    }
+
+    /// Records the exit of the command, or forwards one signal.
+    async fn handle_event(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) {
+        let signal = match select(pin!(self.job.wait()), select(pin!(signals.next()), pin!(forwarded.next()))).await {
+            Either::Left((status, _)) => {
+                self.status = Some(status);
+                return;
+            }
+            Either::Right((Either::Left((request, _)), _)) => Either::Left(request),
+            Either::Right((Either::Right((number, _)), _)) => Either::Right(number),
+        };
+        let request = match signal {
+            Either::Left(request) => request,
+            Either::Right(number) => {
+                // SIGQUIT stops nginx, but Java only prints its threads.
+                self.is_stopping |= number == libc::SIGQUIT && self.is_restarting;
+                self.job.send_to_command(number);
+                return;
+            }
+        };
+        self.is_stopping |= match request {
+            // A command that survives the loss of its terminal is a service, and is still restarted on changes.
+            Request::Stop("SIGHUP") => self.is_restarting,
+            Request::Stop(_) => true,
+            Request::Reload => false,
+        };
+        self.job.send(match request {
+            // When a terminal is closed, only the session leader gets SIGHUP. That may be confman.
+            Request::Reload | Request::Stop("SIGHUP") => libc::SIGHUP,
+            Request::Stop("SIGINT") => libc::SIGINT,
+            Request::Stop(_) => libc::SIGTERM,
+        });
     }
 }
 

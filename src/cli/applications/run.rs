@@ -53,7 +53,7 @@ $CONFMAN_INSTANCE, or the host name. If the command dies on the values of a roll
 Examples:
   confman run --namespace payments -- ./payments --port 8080
   confman run --namespace payments --prefix db. -- sh -c 'psql \"$DB_URL\"'
-  confman run --namespace payments --watch -- ./payments
+  confman run --namespace payments --watch --health-url http://localhost:8080/health -- ./payments
   confman run --namespace payments --cache payments.cache -- ./payments
   DB_URL=postgres://localhost/test confman run --namespace payments --keep -- ./payments
 
@@ -112,7 +112,8 @@ impl Arguments {
         if self.watch || self.source.cache.is_some() {
             restart::check_size(self, &variables)?;
         }
-        Ok(Configuration { variables, mark: update.mark.clone() })
+        let mark = update.mark_by_effect(|other| self.variables(other).is_ok_and(|other| other == variables));
+        Ok(Configuration { variables, mark })
     }
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.

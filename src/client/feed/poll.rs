@@ -69,6 +69,7 @@ impl Feed {
     /// Waits for a change, and then until none has followed for `quiet_period`. `None` if the feed has to read again.
     pub(super) async fn poll_for_change(&self, seen: String, quiet_period: Duration) -> Result<Option<Listing>, Error> {
         let mut newest = loop {
+            self.return_home(&seen).await?;
             match self.poll(Some(&seen), LONG_POLL, Confirmation::BySession).await? {
                 Polled::Unchanged { is_stale: false } => {}
                 Polled::Changed(listing) if listing.staleness.is_none() => break listing,
@@ -86,6 +87,15 @@ impl Feed {
         Ok(Some(Listing { response_time: Duration::from_millis(self.provenance.response_time_ms), ..*newest }))
     }
 
+    /// Sends a report to the home node if that is due. The next poll gets any news again.
+    async fn return_home(&self, seen: &str) -> Result<(), Error> {
+        if let Some(home) = self.client.take_due_return() {
+            let report = InstanceReport { seen: Some(seen.to_owned()), ..self.reporter.next_report().0 };
+            self.client.move_to(home, &call(&self.selection, &report, Duration::ZERO, true)?).await;
+        }
+        Ok(())
+    }
+
     async fn poll(&self, seen: Option<&str>, wait: Duration, confirmation: Confirmation) -> Result<Polled, Error> {
         let end = self.clock().now().after(wait);
         let base = self.base().clone().filter(|base| Some(&*base.tag) == seen);
@@ -97,7 +107,9 @@ impl Feed {
                 confirmation,
                 ..call(&self.selection, &report, end.since(self.clock().now()), seen.is_none() || base.is_some())?
             };
-            if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await {
+            if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await
+                && !self.reporter.evidence().negotiate(&response)
+            {
                 break response;
             }
         };
@@ -132,7 +144,8 @@ impl Feed {
         let Error::Refused(Refusal { problem: Some(problem), .. }) = &error else { return Err(error) };
         let Some(tag) = problem.members.get("tag").and_then(|tag| tag.as_str()) else { return Err(error) };
         let key = problem.members.get("keys").and_then(|keys| keys[0].as_str()).map(str::to_owned);
-        let update = Update { mark: Mark { tag: tag.to_owned(), revision, rollout: None, key }, ..Update::default() };
+        let mark = Mark { tag: tag.to_owned(), revision, key, ..Mark::default() };
+        let update = Update { mark, ..Update::default() };
         let is_missing = error.slug() == Some(Slug::NotFound);
         let problem = if is_missing { LiveError::NotFound(self.selection.namespace.clone()) } else { error.into() };
         Ok(Listing { update, problem: Some(problem), ..Listing::default() })
@@ -160,7 +173,8 @@ impl Feed {
             let mark = Mark { tag, revision: revision.clone(), ..Mark::default() };
             Box::new(Update { entries, mark, ..Update::default() })
         });
-        let update = Update { entries: items, mark: Mark { tag, revision, rollout, key }, published, origin: None };
+        let mark = Mark { tag, revision, rollout, key, is_unaffected: false };
+        let update = Update { entries: items, mark, published, origin: None };
         Ok(Listing { update, problem, ..Listing::default() })
     }
 }

@@ -1,12 +1,12 @@
 //! What a process makes of its entries. The next poll tells the cluster, and a poll that is waiting is sent again.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rand::RngExt;
 use tokio::sync::watch;
 
+use super::evidence::Evidence;
 use super::{LiveError, Selection, Update, poll};
 use crate::base::Monotonic;
 use crate::client::cache::CacheWriter;
@@ -14,10 +14,12 @@ use crate::client::call::{Call, Confirmation};
 use crate::client::{Client, Error};
 use crate::host::InstanceName;
 use crate::wire::instance::ERROR_CHARS_MAX;
-use crate::wire::{AppliedValues, Entry, InstanceReport, Rejection};
+use crate::wire::{AppliedValues, InstanceReport, Rejection};
 
 /// How long a process that ends tries to say so.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// A process that ends within this time after a panic has crashed, even if its other threads stop in good order.
+const PANIC_SHUTDOWN_MAX: Duration = Duration::from_secs(30);
 
 /// Names an [`Update`] in reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,6 +31,8 @@ pub struct Mark {
     pub rollout: Option<String>,
     /// The one entry in which it differs from the last usable ones.
     pub(super) key: Option<String>,
+    /// It has an overlay that makes no difference to this process.
+    pub(super) is_unaffected: bool,
 }
 
 /// Cheap to clone.
@@ -41,6 +45,8 @@ struct Shared {
     selection: Selection,
     cache: Option<CacheWriter>,
     state: watch::Sender<State>,
+    evidence: Evidence,
+    log: OnceLock<fn(LiveError)>,
 }
 
 #[derive(Default)]
@@ -49,6 +55,8 @@ struct State {
     own: InstanceReport,
     /// Of the last response.
     seen: Mark,
+    /// The keys that the last overlay changes.
+    overlay_keys: Vec<String>,
     /// What the application runs, and how it fares. `None` while that is unknown.
     held: Mark,
     verdict: Option<Result<(), String>>,
@@ -57,14 +65,28 @@ struct State {
     rejected_published: Option<Rejection>,
     /// It is repeated after the abort, so that people can see it.
     rejected_overlay: Option<Rejection>,
+    /// See [`Reporter::take_warning`].
+    warning: Option<LiveError>,
     /// The last published entries that have proved usable, and whether the feed has gone back to them.
     usable: Option<Update>,
     has_retreated: bool,
+    /// See [`Reporter::set_reload_time`].
+    reload_time: Duration,
+    /// Set until the held overlay has worked after this time.
+    reloads_until: Option<Monotonic>,
+    /// When a panic last dropped a view.
+    panicked_at: Option<Monotonic>,
+    has_ended: bool,
 }
 
 impl Mark {
     pub fn is_overlay(&self) -> bool {
         self.rollout.is_some()
+    }
+
+    /// Whether an overlay gives the process other values than it would have anyway.
+    pub fn is_on_trial(&self) -> bool {
+        self.is_overlay() && !self.is_unaffected
     }
 
     pub(super) fn is_polled(&self) -> bool {
@@ -83,7 +105,14 @@ impl State {
     }
 
     fn reject(&mut self, mark: &Mark, key: Option<&str>, error: &str) {
-        let (key, error) = (key.map(str::to_owned).or(mark.key.clone()), error.chars().take(ERROR_CHARS_MAX).collect());
+        let key = key.map(str::to_owned).or(mark.key.clone());
+        let error = String::from_iter(error.chars().take(ERROR_CHARS_MAX));
+        if let Some(rollout) = mark.rollout.clone()
+            && self.rejection_of(mark).is_none()
+        {
+            let keys = key.clone().map_or_else(|| self.overlay_keys.clone(), |key| vec![key]);
+            self.warning = Some(LiveError::Rejected { rollout, keys, reason: error.clone() });
+        }
         let rejection = Some(Rejection { tag: mark.tag.clone(), rollout: mark.rollout.clone(), key, error });
         let slot = if mark.is_overlay() { &mut self.rejected_overlay } else { &mut self.rejected_published };
         // That of the newest entries must not give way to that of older ones.
@@ -92,13 +121,24 @@ impl State {
         }
     }
 
+    fn hold(&mut self, mark: &Mark, now: Monotonic) {
+        if self.held.rollout != mark.rollout || self.held.is_unaffected != mark.is_unaffected {
+            self.reloads_until = mark.is_on_trial().then(|| now.after(self.reload_time));
+            self.applied.take_if(|(old, _)| old.is_unaffected);
+        }
+        self.held = mark.clone();
+    }
+
     /// Applies the verdict to what is held.
     fn judge(&mut self, now: Monotonic) {
         let held = self.held.clone();
         match self.verdict.clone() {
+            // The overlay is not at fault, and the leader has to learn that it needs another canary.
+            None | Some(Err(_)) if held.is_unaffected => self.applied = Some((held, None)),
             None => {}
             Some(Err(error)) => self.reject(&held, None, &error),
             Some(Ok(())) => {
+                self.reloads_until.take_if(|end| *end <= now);
                 self.rejected_published.take_if(|it| it.tag == held.tag);
                 let same = self.applied.take().filter(|(old, _)| old.is(&held.tag, &held.rollout));
                 self.applied = Some((held, same.and_then(|(_, since)| since).or(Some(now))));
@@ -113,7 +153,9 @@ impl State {
     }
 
     fn report(&self, now: Monotonic) -> InstanceReport {
-        let applied = self.applied.clone().filter(|(mark, _)| mark.is_polled()).map(|(mark, since)| {
+        let applied = self.applied.clone().filter(|(mark, _)| mark.is_polled() && self.reloads_until.is_none());
+        let unaffected = applied.as_ref().is_some_and(|(mark, _)| mark.is_unaffected);
+        let applied = applied.map(|(mark, since)| {
             let time = since.filter(|_| self.verdict == Some(Ok(()))).map_or(Duration::ZERO, |since| now.since(since));
             AppliedValues {
                 tag: mark.tag,
@@ -123,14 +165,45 @@ impl State {
             }
         });
         let rejected = self.rejection_of(&self.seen).or(self.rejected_overlay.as_ref()).filter(|it| !it.tag.is_empty());
-        InstanceReport { applied, rejected: rejected.cloned(), ..self.own.clone() }
+        InstanceReport { applied, rejected: rejected.cloned(), unaffected, ..self.own.clone() }
     }
 }
 
 impl Reporter {
     pub(super) fn new(client: &Client, selection: &Selection, cache: Option<CacheWriter>) -> Reporter {
         let state = watch::Sender::new(State::default());
-        Reporter(Arc::new(Shared { client: client.clone(), selection: selection.clone(), cache, state }))
+        Reporter(Arc::new(Shared {
+            client: client.clone(),
+            selection: selection.clone(),
+            cache,
+            state,
+            evidence: Evidence::default(),
+            log: OnceLock::new(),
+        }))
+    }
+
+    /// `log` gets a warning for each rollout that this process rejects.
+    pub fn log_rejections(&self, log: fn(LiveError)) {
+        self.0.log.get_or_init(|| log);
+    }
+
+    /// The process checks nothing but that it has written a file.
+    pub fn set_unchecked(&self) {
+        self.change(|state, _| state.own.unchecked = true);
+    }
+
+    /// The application may keep its old values for this long. An overlay counts as applied only if it works after that.
+    pub fn set_reload_time(&self, time: Duration) {
+        self.change(|state, _| state.reload_time = time);
+    }
+
+    /// Counts a request of the application. This sends no report.
+    pub fn record(&self, ok: bool) {
+        self.0.evidence.record(ok);
+    }
+
+    pub(super) fn evidence(&self) -> &Evidence {
+        &self.0.evidence
     }
 
     pub(super) fn name(&self, InstanceName { name, labels }: InstanceName) -> Result<(), Error> {
@@ -151,21 +224,36 @@ impl Reporter {
             change(state, now);
             before != (state.report(now), state.must_retreat())
         });
+        if let Some(log) = self.0.log.get() {
+            self.take_warning().into_iter().for_each(log);
+        }
+    }
+
+    /// The rejection of a rollout that has not been logged yet.
+    pub(in crate::client) fn take_warning(&self) -> Option<LiveError> {
+        let mut warning = None;
+        self.0.state.send_if_modified(|state| {
+            warning = state.warning.take();
+            false
+        });
+        warning
     }
 
     /// The application gets other values. Whether they work is not known yet.
     pub fn starts(&self, mark: &Mark) {
-        self.change(|state, _| {
-            (state.held, state.verdict) = (mark.clone(), None);
+        self.change(|state, now| {
+            state.hold(mark, now);
+            state.verdict = None;
             // After an abort, the old tag would make it look current.
             state.applied.take_if(|(old, _)| old.rollout != mark.rollout);
+            state.judge(now);
         });
     }
 
     /// These entries give the application the values that it has.
     pub fn continues(&self, mark: &Mark) {
         self.change(|state, now| {
-            state.held = mark.clone();
+            state.hold(mark, now);
             state.judge(now);
         });
     }
@@ -219,17 +307,31 @@ impl Reporter {
         self.0.state.borrow().usable.clone()
     }
 
-    pub(in crate::client) fn is_panicking(&self) -> bool {
-        self.0.client.inner.host.transport.is_panicking()
+    /// Takes note if the current thread is panicking.
+    pub(in crate::client) fn notice_panic(&self) {
+        if self.0.client.inner.host.transport.is_panicking() {
+            self.change(|state, now| state.panicked_at = Some(now));
+        }
     }
 
-    /// Sends the last report. Without one, the process counts as silent after a while.
-    pub async fn ends(&self, is_clean: bool) {
+    /// Sends the last report, once. Without one, the process counts as silent after a while.
+    pub async fn ends(&self, mut is_clean: bool) {
         let Some(seen) = self.seen() else { return };
-        let report = InstanceReport { seen: Some(seen), leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
-        if let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) {
-            let _ =
-                self.0.client.exchange(&Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call }).await;
+        if self.0.state.borrow().has_ended {
+            return;
+        }
+        self.change(|state, now| {
+            state.has_ended = true;
+            is_clean &= state.panicked_at.is_none_or(|at| now.since(at) > PANIC_SHUTDOWN_MAX);
+        });
+        loop {
+            let seen = Some(seen.clone());
+            let report = InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
+            let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) else { return };
+            let call = Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call };
+            if !self.0.evidence.negotiate(&self.0.client.exchange(&call).await) {
+                return;
+            }
         }
     }
 
@@ -242,8 +344,13 @@ impl Reporter {
     pub(super) fn receive(&self, update: &mut Update, problem: Option<&LiveError>) {
         self.change(|state, _| {
             let before = update.published.as_deref().or(state.usable.as_ref()).filter(|_| problem.is_none());
-            let changed = before.and_then(|before| only_difference(&before.entries, &update.entries));
-            update.mark.key = update.mark.key.take().or(changed);
+            let changed = before.map(|before| before.changed_keys(update)).unwrap_or_default();
+            if let [only] = &changed[..] {
+                update.mark.key.get_or_insert_with(|| only.clone());
+            }
+            if update.mark.is_overlay() {
+                state.overlay_keys = changed;
+            }
             (state.seen, state.has_retreated) = (update.mark.clone(), false);
             problem.iter().for_each(|problem| state.reject(&update.mark, None, &problem.to_string()));
         });
@@ -264,12 +371,6 @@ impl Reporter {
         });
         let mut changes = self.0.state.subscribe();
         let report = changes.borrow_and_update().report(self.0.client.inner.host.clock.now());
-        (report, async move { drop(changes.changed().await) })
+        (self.0.evidence.adapt(report), async move { drop(changes.changed().await) })
     }
-}
-
-fn only_difference(before: &[Entry], after: &[Entry]) -> Option<String> {
-    let [before, after] = [before, after].map(|all| BTreeSet::from_iter(all.iter().map(|it| (&it.key, &it.value))));
-    let mut keys = BTreeSet::from_iter(before.symmetric_difference(&after).map(|(key, _)| *key));
-    keys.pop_first().filter(|_| keys.is_empty()).cloned()
 }

@@ -61,7 +61,7 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
     },
     {
       title: "Environment variables",
-      text: "Replace env with your command. It gets db.url as DB_URL. With --watch, it is restarted after each change.",
+      text: "Replace env with your command. It gets db.url as DB_URL. With --watch, it is restarted after each change. Then add --health-url http://localhost:8080/health, so that a rollout stops a value that breaks it.",
       kind: "shell",
       lines: [`confman run --namespace ${namespace} -- env`],
     },

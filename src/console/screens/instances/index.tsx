@@ -51,7 +51,9 @@ function Reports({ namespace }: { namespace: string }): VNode {
                 Applications appear here while they follow this namespace with{" "}
                 <a href={link("connect", { ns: namespace })}>an SDK</a>, or like this:
               </p>
-              <Code text={`confman run --namespace ${namespace} --watch -- ./app`} />
+              <Code
+                text={`confman run --namespace ${namespace} --watch --health-url http://localhost:8080/health -- ./app`}
+              />
             </Empty>
           )}
         </>
