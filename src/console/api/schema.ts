@@ -372,6 +372,10 @@ export interface components {
             };
             /** @description Whether the stages are those of a policy. */
             rolloutIsDefault?: boolean;
+            /** @description The number of outcomes that each stage waits for. */
+            rolloutMinOutcomes?: number;
+            /** @description Whether a policy requires these stages, until it is published. */
+            rolloutRequired?: boolean;
             /** @description Whether an entry has changed since it was written. It must be edited before it can be published. */
             stale: boolean;
             state: components["schemas"]["ChangeState"];
@@ -592,6 +596,8 @@ export interface components {
             reason: string;
             /** @description Its stages. An edit without this member keeps them, and `null` removes them. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description The number of outcomes that each stage waits for. An edit without this member keeps it, and 0 removes it. */
+            rolloutMinOutcomes?: number;
         };
         /** @description The new content of a change. It needs at least one item in `ops` or `keep`. */
         EditRequest: {
@@ -618,6 +624,8 @@ export interface components {
             reason: string;
             /** @description Its stages. An edit without this member keeps them, and `null` removes them. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description The number of outcomes that each stage waits for. An edit without this member keeps it, and 0 removes it. */
+            rolloutMinOutcomes?: number;
         };
         /** @description One entry. */
         Entry: {
@@ -900,6 +908,8 @@ export interface components {
         Instance: {
             /** @description The time since its last report. Absent if no node has one. */
             ageMs?: number;
+            /** @description Why a canary no longer takes part: `rejected`, `crashed`, `vanished`, `restarted`, `failed-requests`, `left` or `unaffected`. Later versions may add more. */
+            fate?: string;
             /** @description Of a canary while its change rolls: whether it counts for the stage. */
             healthy?: boolean;
             labels: {
@@ -908,6 +918,8 @@ export interface components {
             /** @example shop-7f9c */
             name: string;
             namespace: components["schemas"]["NamespacePath"];
+            /** @description The requests that its live processes have recorded since they started. */
+            outcomes?: components["schemas"]["Outcomes"];
             principal: components["schemas"]["Principal"];
             /** @description How many of them report. */
             processes: number;
@@ -947,6 +959,8 @@ export interface components {
              * @example shop-7f9c
              */
             name: string;
+            /** @description The requests that the process has served since its start. Send this member and the next two only after a response with `X-Confman-Report-Level`. */
+            outcomes?: components["schemas"]["Outcomes"];
             /**
              * @description Random, and new after each start.
              * @example 9b1e44d0
@@ -960,6 +974,10 @@ export interface components {
              * @example 0
              */
             sequence?: number;
+            /** @description The overlay of `applied` makes no difference to the process, so its health says nothing about the change. */
+            unaffected?: boolean;
+            /** @description The process checks nothing but that it has written a file. */
+            unchecked?: boolean;
         };
         /**
          * @description The state of an instance. `current`: All its processes run the values that they should. `outdated`: One of them runs other values, or none yet. `rejected`: One of them cannot use its values. `silent`: It has not reported for 30 seconds, or has crashed. `left`: It has said goodbye.
@@ -1152,6 +1170,11 @@ export interface components {
         };
         /** @enum {string} */
         OnStale: "redirect";
+        /** @description How many requests have succeeded and failed in an application. */
+        Outcomes: {
+            failed: number;
+            ok: number;
+        };
         /**
          * @description At most 256 bytes of UTF-8.
          * @example payments@example.org
@@ -1347,6 +1370,10 @@ export interface components {
             revision: components["schemas"]["Revision"];
             /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description The number of outcomes that each stage waits for. A request without it keeps what the policy has. */
+            rolloutMinOutcomes?: number;
+            /** @description Whether all writes must go through these stages. A request without it keeps what the policy has. */
+            rolloutRequired?: boolean;
             schemas: {
                 [key: string]: unknown;
             };
@@ -1414,7 +1441,7 @@ export interface components {
             oldest?: string;
             /** @description Of a transaction: the number of the operation, from 0. */
             op?: number;
-            /** @description Of change-required: the namespace with the policy. */
+            /** @description Of change-required and rollout-required: the namespace with the policy. */
             policy?: string;
             /** @description Of quota-exceeded: the namespace with the quota. */
             quota?: string;
@@ -1433,7 +1460,7 @@ export interface components {
              * @description The kind of problem. Its name never changes.
              * @enum {string}
              */
-            type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable";
+            type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable" | "https://confman/errors/rollout-required";
             /** @description Of invalid-request: the query parameter that the path does not accept. */
             unknownParameter?: string;
             /** @description Of version-unknown: the version that is not in the history of this cluster. */
@@ -1534,6 +1561,8 @@ export interface components {
              */
             principals: string[];
             processes: number;
+            /** @description What the rollout would not see: labels that match no instance, a name that many processes share, and instances that check nothing. */
+            warnings?: string[];
         };
         /**
          * @description The `X-Request-ID` of the request.
@@ -1690,6 +1719,10 @@ export interface components {
             required?: string[];
             /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description The number of outcomes that each stage waits for. A request without it keeps what the policy has. */
+            rolloutMinOutcomes?: number;
+            /** @description Whether all writes must go through these stages. A request without it keeps what the policy has. */
+            rolloutRequired?: boolean;
             /**
              * @description A JSON Schema for each pattern of keys. `*` matches any characters. By default {}.
              * @example {}

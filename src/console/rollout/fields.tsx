@@ -41,7 +41,7 @@ export function RolloutFields({ of, autofocus }: { of: RolloutForm; autofocus?: 
       <Field
         label="Stages"
         autofocus={autofocus}
-        hint="Like 5%:5m:zone=a, 50%:10m. Each is a share of the instances, with an optional time and labels. If empty, the change gets the default stages of its policy, if any."
+        hint="Like 5%:5m:zone=a, 100%:10m. Each is a share of the instances, with an optional time and labels. If empty, the change gets the default stages of its policy, if any."
         problem={of.problem}
         {...of.bind("stages")}
       />

@@ -11,19 +11,26 @@ const NAMES_MAX = 3;
 /** The states of instances and canaries. Those that need attention are first. */
 export const TONES = {
   rejected: "danger",
+  crashed: "danger",
+  vanished: "danger",
+  restarted: "danger",
+  "with failed requests": "danger",
   silent: "warning",
   outdated: "warning",
   baking: undefined,
   current: "success",
   healthy: "success",
   left: undefined,
+  unaffected: undefined,
 } satisfies Record<string, Tone | undefined>;
 
 type State = keyof typeof TONES;
 const STATES = Object.keys(TONES) as State[];
 
-/** Only the canaries of a rolling change are baking or healthy. */
-export function stateOf({ status, healthy }: Instance): State {
+/** Only the canaries of a rolling change are baking or healthy. A fate outlasts their later reports. */
+export function stateOf({ status, healthy, fate }: Instance): State {
+  const known = STATES.find((state) => state === (fate === "failed-requests" ? "with failed requests" : fate));
+  if (known) return known;
   return healthy ? "healthy" : healthy === false && status === "current" ? "baking" : status;
 }
 

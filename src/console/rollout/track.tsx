@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { Icon } from "../ui/icon";
+import { count } from "../ui/layout";
 import { labelPairs, type Rollout } from "./syntax";
 import "./style.css";
 
@@ -46,11 +47,16 @@ export function Track({ rollout: { stages = [] }, at }: { rollout: Rollout; at?:
 }
 
 /** `ifOpen` is the sentence for a rollout without principals. */
-export function termsText({ principals = [], timeout, toleratePercent }: Rollout, ifOpen: string): string {
+export function termsText(
+  { principals = [], timeout, toleratePercent }: Rollout,
+  ifOpen: string,
+  minOutcomes?: number,
+): string {
   const sentences = [
     principals.length > 0 ? `Only the instances of ${principals.join(", ")} can be canaries.` : ifOpen,
     timeout && `A stage may take ${timeout} beyond its time.`,
     toleratePercent && `${toleratePercent}% of the canaries may be unhealthy.`,
+    minOutcomes && `A stage waits for ${count(minOutcomes, "recorded request")}.`,
   ];
   return sentences.filter(Boolean).join(" ");
 }

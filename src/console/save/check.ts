@@ -9,18 +9,29 @@ export function slugOf(error: unknown): string {
   return error instanceof ApiError ? error.slug : "";
 }
 
-function dryRun(path: string, body: object, query: Query, signal: AbortSignal): Promise<unknown> {
-  return request("POST", path, { query: { ...query, dryRun: true }, body, signal });
+function dryRun<T>(path: string, body: object, query: Query, signal: AbortSignal): Promise<T> {
+  return request<T>("POST", path, { query: { ...query, dryRun: true }, body, signal });
 }
 
-/** Returns whether a policy wants approvals. Throws any other refusal. */
-export async function checkWrites(txns: Schemas["TxnRequest"][], signal: AbortSignal): Promise<boolean> {
+/** Why a policy refuses a direct write. One that needs approvals may need stages too. */
+export type Requirement = "approvals" | "stages";
+
+export function requirementOf(error: unknown): Requirement | undefined {
+  const slug = slugOf(error);
+  return slug === "change-required" ? "approvals" : slug === "rollout-required" ? "stages" : undefined;
+}
+
+/** Returns what a policy requires instead of these writes. Throws any other refusal. */
+export async function checkWrites(
+  txns: Schemas["TxnRequest"][],
+  signal: AbortSignal,
+): Promise<Requirement | undefined> {
   try {
     for (const txn of txns) await dryRun("txn", txn, TXN_QUERY, signal);
-    return false;
+    return undefined;
   } catch (error) {
-    if (slugOf(error) === "change-required") return true;
-    throw error;
+    if (!requirementOf(error)) throw error;
+    return requirementOf(error);
   }
 }
 
@@ -28,8 +39,11 @@ export async function checkOverride(txns: Schemas["TxnRequest"][], signal: Abort
   for (const txn of txns) await dryRun("txn", txn, { ...TXN_QUERY, override: "dry run" }, signal);
 }
 
-/** A write that lacks approvals is refused before its schemas are checked. A draft is not. */
-export async function checkChange(txns: Schemas["TxnRequest"][], signal: AbortSignal): Promise<void> {
+/** A write that lacks approvals is refused before its schemas are checked. A draft is not. Returns that draft. */
+export async function checkChange(
+  txns: Schemas["TxnRequest"][],
+  signal: AbortSignal,
+): Promise<Schemas["ChangeRequest"] | undefined> {
   if (txns.length > 1) throw new Error("A change has at most 512 entries or 4 MiB. Save fewer at a time.");
-  for (const txn of txns) await dryRun("changes", { ...txn, reason: "dry run" }, {}, signal);
+  return txns[0] && dryRun<Schemas["ChangeRequest"]>("changes", { ...txns[0], reason: "dry run" }, {}, signal);
 }

@@ -5,13 +5,15 @@ import { useMemo, useState } from "preact/hooks";
 import { ApiError, randomId, request, type Schemas } from "../api/client";
 import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
+import { rulesOf } from "../api/policies";
+import type { Rollout } from "../rollout/syntax";
 import { Button, Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
 import { Failure, Loading, messageOf, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
-import { checkChange, checkOverride, checkWrites, slugOf, TXN_QUERY } from "./check";
+import { checkChange, checkOverride, checkWrites, type Requirement, requirementOf, slugOf, TXN_QUERY } from "./check";
 import { type Edit, own } from "./edit";
 import { Notes, Skipped } from "./notes";
 import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
@@ -19,12 +21,19 @@ import { Questions } from "./questions";
 import { Steps } from "./steps";
 import { NO_TERMS, termsIn } from "./terms";
 
+const HINTS = {
+  approvals: "A policy wants a review of this.",
+  stages: "A policy requires stages. The edits are published when their rollout has passed.",
+};
+const REPAIR_HINT =
+  "A policy requires stages. Taking back the latest write is immediate. Older values and secrets are rolled out.";
+
 export interface Saved {
   /** The id of a change, if the edits were proposed. */
   change?: string;
   /** Whether that change was to be published at once. Its page says how that goes. */
   isStarted?: boolean;
-  /** The reason, if an admin has skipped the approvals. */
+  /** The reason, if an admin has skipped the approvals or stages. */
   override?: string;
 }
 
@@ -59,11 +68,14 @@ export function SaveDialog(props: Props): VNode {
   const { plan, shown } = planning;
   const form = useUnsent(title, { reason: "", wantsChange: false, ...NO_TERMS });
   const { reason, wantsChange } = form.values;
-  const [needsReview, setNeedsReview] = useState(false);
+  const [requirement, setRequirement] = useState<Requirement>();
+  const [requiredStages, setRequiredStages] = useState<Rollout>();
+  const rules = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]).data;
+  const mayRepair = requirement === "stages" && wanted.rollback !== undefined;
   const [wantsOverride, setWantsOverride] = useState(false);
-  const overrides = needsReview && wantsOverride;
-  const proposes = needsReview ? !overrides : wantsChange;
-  const { terms, problem, fields } = termsIn(form);
+  const overrides = requirement !== undefined && wantsOverride;
+  const proposes = requirement ? !overrides : wantsChange;
+  const { terms, problem, fields } = termsIn(form, requiredStages);
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
   const progress = useMemo(() => ({ done: 0, key: randomId() }), [plan]);
@@ -80,10 +92,14 @@ export function SaveDialog(props: Props): VNode {
         throw new Error("Somebody has changed these entries.");
       }
       const rest = plan.transactions.slice(progress.done);
-      const isRefused = await checkWrites(rest, signal).catch(noticeConflict);
-      if (!signal.aborted) setNeedsReview(isRefused);
-      if (isRefused && wantsOverride) await checkOverride(rest, signal).catch(noticeConflict);
-      else if (isRefused || wantsChange) await checkChange(rest, signal).catch(noticeConflict);
+      const found = await checkWrites(rest, signal).catch(noticeConflict);
+      if (!signal.aborted) setRequirement(found);
+      if (found && wantsOverride) {
+        await checkOverride(rest, signal).catch(noticeConflict);
+      } else if (found || wantsChange) {
+        const draft = await checkChange(rest, signal).catch(noticeConflict);
+        if (!signal.aborted) setRequiredStages(draft?.rolloutRequired ? draft.rollout : undefined);
+      }
       return true;
     },
     [plan, wantsChange, wantsOverride],
@@ -105,11 +121,11 @@ export function SaveDialog(props: Props): VNode {
       }
     } catch (error) {
       if (error instanceof ApiError && !error.isTemporary) progress.key = randomId();
-      if (slugOf(error) === "change-required") check.reload();
+      if (requirementOf(error)) check.reload();
       if (progress.done > 0) toast(`${progress.done} of ${transactions.length} transactions were saved.`);
       noticeConflict(error);
     }
-    if (change && isStarted) await publish(change);
+    if (change && isStarted) await publish(change, mayRepair);
     else toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
     if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
@@ -154,11 +170,17 @@ export function SaveDialog(props: Props): VNode {
             kind={overrides || verb ? "danger" : "primary"}
             {...{ whyNot, busy }}
           >
-            {proposes ? "Propose change" : `${verb ?? "Save"}${overrides ? " without approvals" : ""}`}
+            {proposes ? "Propose change" : `${verb ?? "Save"}${overrides ? ` without ${requirement}` : ""}`}
           </Button>
-          {proposes && !needsReview && (
+          {proposes && requirement !== "approvals" && (
             <Button submit name="start" {...{ whyNot, busy }}>
-              {terms.publishAt ? "Schedule" : terms.rollout ? "Start rollout" : "Publish now"}
+              {terms.publishAt
+                ? "Schedule"
+                : mayRepair
+                  ? "Restore"
+                  : terms.rollout || requirement || rules?.hasStages
+                    ? "Start rollout"
+                    : "Publish now"}
             </Button>
           )}
         </>
@@ -169,12 +191,15 @@ export function SaveDialog(props: Props): VNode {
       <Failure error={action.error} />
       <Notes tone="danger" notes={problems} />
       <Questions of={planning} />
-      {!needsReview && shown && (
+      {!requirement && shown && (
         <Checkbox
           label="Propose a change: for a review, a schedule, a rollout, or a revert unless confirmed"
           checked={wantsChange}
           onInput={(wantsChange) => form.set({ wantsChange })}
         />
+      )}
+      {!requirement && !proposes && rules?.hasStages && !rules.requiresStages && rules.approvals === 0 && (
+        <Notice tone="warning">Saving skips the stages of a policy. Propose a change to roll this out.</Notice>
       )}
       {(proposes || overrides) && (
         <Field
@@ -185,13 +210,13 @@ export function SaveDialog(props: Props): VNode {
           hint={
             overrides
               ? "This takes effect at once. The audit log records why."
-              : needsReview
-                ? "A policy wants a review of this."
-                : undefined
+              : mayRepair
+                ? REPAIR_HINT
+                : requirement && HINTS[requirement]
           }
         />
       )}
-      {needsReview && !lacks("admin", wanted.namespace) && (
+      {requirement && !lacks("admin", wanted.namespace) && (
         <Checkbox label="Override the policy as an admin" checked={wantsOverride} onInput={setWantsOverride} />
       )}
       {proposes && fields}
@@ -209,8 +234,13 @@ export function SaveDialog(props: Props): VNode {
 }
 
 /** The change exists even if this fails, so it must not be proposed again. */
-async function publish({ id, digest }: Schemas["ChangeRequest"]): Promise<void> {
-  await request("POST", `changes/${id}/publish`, { body: { digest }, idempotencyKey: randomId() }).catch(
-    (error: unknown) => toast(`The change is saved, but publishing it has failed. ${messageOf(error)}`),
-  );
+async function publish({ id, digest }: { id: string; digest: string }, mayRepair: boolean): Promise<void> {
+  try {
+    const body = { digest, noRollout: mayRepair || undefined };
+    await request("POST", `changes/${id}/publish`, { body, idempotencyKey: randomId() });
+  } catch (error) {
+    // Only the cluster knows whether it is a repair.
+    if (mayRepair && error instanceof ApiError && error.status === 403) return publish({ id, digest }, false);
+    toast(`The change is saved, but publishing it has failed. ${messageOf(error)}`);
+  }
 }

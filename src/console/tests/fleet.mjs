@@ -24,6 +24,7 @@ export class Fleet {
     for (const report of this.reports) {
       report.sequence++;
       const response = await fetch(this.url, { method: "POST", headers, body: JSON.stringify(report) });
+      if (response.status === 204) continue;
       const { tag, revision, rollout, detail } = await response.json();
       if (response.ok) report.applied = { tag, revision, rollout };
       else if (response.status < 500) throw new Error(detail);
@@ -34,6 +35,11 @@ export class Fleet {
   reject(name, why) {
     const report = this.reports.find((it) => it.name === name);
     report.rejected = { tag: report.applied.tag, rollout: report.applied.rollout, ...why };
+  }
+
+  /** Makes a process report a crash on its current values. */
+  crash(name) {
+    this.reports.find((it) => it.name === name).crashed = true;
   }
 
   async stop() {

@@ -122,6 +122,57 @@ test("a proposal gets stages, and its rollout is advanced, rejected and aborted"
   await see(page, /^The rollout was aborted at stage 1 of 2: More errors\.$/);
 });
 
+test("required stages turn a save into a rollout, and only an override or a repair skips them", async (t) => {
+  const { revision } = await cluster.set("till", { pool: "10" });
+  const fleet = await Fleet.start(cluster, app, "till", ["a"]);
+  t.after(() => fleet.stop());
+  await cluster.api("PUT policies/till", { rollout: { stages: [{ percent: 5 }], principals: ["app"] } });
+  const page = await cluster.open("entries?ns=till");
+  const dialog = page.getByRole("dialog");
+  const press = (name) => page.locator("[aria-busy=false]").and(button(dialog, name)).click();
+  await page.locator("button.entries-value").click();
+  await page.getByLabel("Value of pool", { exact: true }).fill("0");
+  await page.getByRole("button", { name: /^Review/ }).click();
+  await see(dialog, "Saving skips the stages");
+  await button(dialog, "Back").click();
+
+  await show(page, "policies?prefix=till");
+  await button(page, "Edit").click();
+  await page.getByLabel("Default stages").fill("50%:1h, 100%:1h, 100%:1h:zone=none");
+  await page.getByLabel("Require these stages").check();
+  await page.getByLabel("Minimum outcomes").fill("50");
+  await press("Save policy");
+  await says(page.getByRole("main"), /These stages are required[^]*50 recorded requests/);
+
+  await show(page, "entries?ns=till");
+  await see(page, "Needs stages");
+  await page.getByRole("button", { name: /^Review/ }).click();
+  await says(dialog, /A policy requires stages[^]*50%\s+for 1h/);
+  await page.getByLabel("Reason").fill("Smaller pool");
+  await press("Start rollout");
+  const card = page.getByRole("region", { name: "Rollout" });
+  await says(card, /1 baking/);
+  await submit(page, "Advance…", "Advance", { "Reason for the override": "In a hurry" });
+  await says(card, /Stage 2 of 3[^]*1 baking/);
+  fleet.crash("a");
+  await says(card, /Aborted at stage 2[^]*a\s+crashed/);
+
+  const next = await Fleet.start(cluster, app, "till", ["b"]);
+  t.after(() => next.stop());
+  await button(page, "Publish…").click();
+  await see(dialog.locator(".notice.warning"), "zone=none");
+  await page.getByLabel("Publish without stages").check();
+  await page.getByLabel("Reason for the override").fill("A false alarm");
+  await press("Publish to all");
+  await button(page, "Revert…").waitFor();
+
+  await show(page, `history?ns=till&at=${revision}`);
+  await button(page, "Restore this moment").click();
+  await page.getByLabel("Reason").fill("It was no false alarm");
+  await press("Restore");
+  await eventually(async () => assert.equal((await cluster.api("GET config/till/-/pool")).value, "10"));
+});
+
 test("10,000 instances are read page by page, and only the visible ones are rendered", async () => {
   const page = await cluster.open("instances?ns=empty");
   await see(page, "No instance reports");

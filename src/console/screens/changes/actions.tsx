@@ -154,7 +154,7 @@ export function Actions({ change, policies, onDone }: Props): VNode {
           <Button icon="history" whyNot={noEdit} onClick={open(Schedule)}>
             Schedule…
           </Button>
-          {!change.reverts && (
+          {!change.reverts && !(change.rolloutRequired && change.rolloutIsDefault) && (
             <Button whyNot={noEdit} onClick={open(EditStages)}>
               Stages…
             </Button>

@@ -43,7 +43,9 @@ export function Revert(props: StepProps): VNode {
       <p>
         {needsReview && !overrides
           ? "A policy requires approvals, so this creates a new draft."
-          : "This takes effect at once."}
+          : change.rolloutRequired && !overrides
+            ? "This takes effect at once. If the change was itself a revert, this creates a draft with the required stages."
+            : "This takes effect at once."}
       </p>
       {needsReview && !lacksFor("admin", change) && (
         <Checkbox

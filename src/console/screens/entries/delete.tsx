@@ -6,7 +6,7 @@ import { pathOf, randomId, request, type Schemas } from "../../api/client";
 import { heirsOf } from "../../api/environments";
 import { lacks } from "../../api/me";
 import { reloadNamespaces } from "../../api/namespaces";
-import { slugOf } from "../../save/check";
+import { requirementOf } from "../../save/check";
 import { type Saved, SaveEdits } from "../../save/dialog";
 import { own } from "../../save/edit";
 import { keysText } from "../../save/notes";
@@ -23,11 +23,11 @@ interface Props {
   details: Schemas["Namespace"];
   entries: EntryMap;
   drafts: Drafts;
-  needsApprovals: boolean;
+  needsChange: boolean;
   onClose: () => void;
 }
 
-export function DeleteNamespace({ details, entries, drafts, needsApprovals, onClose }: Props): VNode {
+export function DeleteNamespace({ details, entries, drafts, needsChange, onClose }: Props): VNode {
   const { path: namespace, parents } = details;
   const { values, bind } = useForm({ name: "", override: "" });
   const [isReviewing, setReviewing] = useState(false);
@@ -64,7 +64,7 @@ export function DeleteNamespace({ details, entries, drafts, needsApprovals, onCl
     );
   }
   // A change cannot remove parents.
-  const needsOverride = needsApprovals && parents && edits.length === 0 && !obstacle;
+  const needsOverride = needsChange && parents && edits.length === 0 && !obstacle;
   const whyNot = obstacle ?? (values.name.trim() === namespace ? undefined : "Type the name of the namespace.");
   return (
     <Dialog
@@ -81,10 +81,10 @@ export function DeleteNamespace({ details, entries, drafts, needsApprovals, onCl
         This deletes the namespace{edits.length > 0 && ` and its ${count(edits.length, "entry", "entries")}`}. Its
         history and the namespaces below it remain.
       </p>
-      {needsApprovals && edits.length > 0 && !obstacle && (
+      {needsChange && edits.length > 0 && !obstacle && (
         <Notice>
-          A policy wants a review. Propose the deletion of the entries now, and delete the empty namespace once that is
-          published.
+          A policy wants a review or stages. Propose the deletion of the entries now, and delete the empty namespace
+          once that is published.
         </Notice>
       )}
       {obstacle ? (
@@ -93,7 +93,7 @@ export function DeleteNamespace({ details, entries, drafts, needsApprovals, onCl
         <Field autofocus label="Name" hint={`Type ${namespace} to confirm.`} {...bind("name")} />
       )}
       <Failure error={error} />
-      {(needsOverride || slugOf(error) === "change-required" || values.override) && (
+      {(needsOverride || requirementOf(error) || values.override) && (
         <Field
           required
           label="Reason for the override"

@@ -179,6 +179,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           )}
           {whyNotWrite && <Badge title={whyNotWrite}>Read only</Badge>}
           {rules && rules.approvals > 0 && <Badge tone="accent">Needs {count(rules.approvals, "approval")}</Badge>}
+          {rules?.requiresStages && <Badge tone="accent">Needs stages</Badge>}
         </div>
         <ImportButton whyNot={whyNot} onImport={(text) => setOpen({ text })} />
         <Button whyNot={whyNot} onClick={() => setOpen({ text: {} })}>
@@ -229,7 +230,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
               {...shared}
               details={details.data}
               entries={entries}
-              needsApprovals={Boolean(rules?.approvals)}
+              needsChange={Boolean(rules?.approvals || rules?.requiresStages)}
             />
           )}
         </>
@@ -238,7 +239,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
         <NamespaceDialog
           namespace={namespace}
           details={details.data ?? null}
-          needsApprovals={Boolean(rules?.approvals)}
+          needsChange={Boolean(rules?.approvals || rules?.requiresStages)}
           onClose={() => {
             close();
             details.reload();

@@ -6,6 +6,7 @@ import { ApiError, get, pathOf, type Query, randomId, request, type Schemas } fr
 import { heirsOf } from "../../api/environments";
 import { lacks, me } from "../../api/me";
 import { namespaceProblem, namespaces, reloadNamespaces } from "../../api/namespaces";
+import { requirementOf } from "../../save/check";
 import { TextDiff } from "../../save/diff";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
@@ -62,11 +63,11 @@ function textOf({ description, owner, parents }: Values): string {
 interface Props {
   namespace: string;
   details: Details;
-  needsApprovals: boolean;
+  needsChange: boolean;
   onClose: () => void;
 }
 
-export function NamespaceDialog({ namespace, details, needsApprovals, onClose }: Props): VNode {
+export function NamespaceDialog({ namespace, details, needsChange, onClose }: Props): VNode {
   const [base, setBase] = useState({ details, isNewer: false });
   // Only the fields that were typed in replace those of somebody who was faster.
   const [typed, setTyped] = useState<Partial<Values>>({});
@@ -83,7 +84,7 @@ export function NamespaceDialog({ namespace, details, needsApprovals, onClose }:
   const hasNewParents = parents.join(", ") !== stored.parents;
   const problem = hasNewParents ? parents.map(namespaceProblem).find(Boolean) : undefined;
   const [wasRefused, setRefused] = useState(false);
-  const needsOverride = hasNewParents && (needsApprovals || wasRefused);
+  const needsOverride = hasNewParents && (needsChange || wasRefused);
   const whyNotParents = lacks("admin", namespace);
   const save = async (): Promise<void> => {
     try {
@@ -98,7 +99,7 @@ export function NamespaceDialog({ namespace, details, needsApprovals, onClose }:
         idempotencyKey: randomId(),
       });
     } catch (error) {
-      if (error instanceof ApiError && error.slug === "change-required") setRefused(true);
+      if (requirementOf(error)) setRefused(true);
       if (!(error instanceof ApiError) || error.status !== 412) throw error;
       return setBase({ details: await readDetails(namespace, { consistency: "linearizable" }), isNewer: true });
     }
@@ -149,7 +150,7 @@ export function NamespaceDialog({ namespace, details, needsApprovals, onClose }:
           label="Reason for the override"
           required
           {...reason.bind("override")}
-          hint="A policy requires approvals here. New parents take effect without them, and the audit log records why."
+          hint="A policy requires approvals or stages here. New parents take effect without them, and the audit log records why."
         />
       )}
       <Failure error={error} />

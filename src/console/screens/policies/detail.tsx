@@ -17,17 +17,22 @@ export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approva
     : `${approvals} required, ${selfApproval ? "authors count" : "not from authors"}`;
 }
 
-function DefaultRollout({ rollout }: { rollout: Schemas["Rollout"] }): VNode {
+function DefaultRollout({ rollout, rolloutRequired, rolloutMinOutcomes }: Policy): VNode | null {
+  if (!rollout) return null;
   return (
     <>
       <h2>Rollouts</h2>
       {Boolean(rollout.stages?.length) && (
         <>
-          <p>A change without stages of its own gets these. A direct write has none.</p>
+          <p>
+            {rolloutRequired
+              ? "These stages are required. A direct write is refused, unless it is a repair or an admin overrides it."
+              : "A change without stages of its own gets these. A direct write has none."}
+          </p>
           <Track rollout={rollout} />
         </>
       )}
-      <p>{termsText(rollout, "This policy does not limit the principals of canaries.")}</p>
+      <p>{termsText(rollout, "This policy does not limit the principals of canaries.", rolloutMinOutcomes)}</p>
     </>
   );
 }
@@ -98,7 +103,7 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
     <>
       <h2>Approvals</h2>
       <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
-      {policy.rollout && <DefaultRollout rollout={policy.rollout} />}
+      <DefaultRollout {...policy} />
       <Check key={policy.revision} prefix={prefix} />
       {policy.schemas.map(({ pattern, text }) => (
         <section class="card stack">

@@ -14,17 +14,17 @@ import { Prompt, reveal } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
 import { type Policy, policyPath, readPolicy } from "./policy";
-import { useDefaultRollout } from "./rollout";
+import { requestOf, type RolloutSettings, useDefaultRollout } from "./rollout";
 import { isDoubtful, policyText, type Schema, schemasProblem } from "./source";
 import { Violations } from "./violations";
 
 const LINEARIZABLE = { headers: { "X-Confman-Consistency": "linearizable" } };
 
-function summary(policy: Pick<Policy, "approvals" | "selfApproval" | "schemas" | "rollout"> | null): string {
+function summary(policy: (Pick<Policy, "approvals" | "selfApproval" | "schemas"> & RolloutSettings) | null): string {
   if (!policy) return "";
   const schemas = policy.schemas.map(({ pattern, text }) => `${pattern}: ${text}\n`);
   const rollout = policy.rollout
-    ? `rollout: ${stagesText(policy.rollout.stages)} ${termsText(policy.rollout, "")}\n`
+    ? `${policy.rolloutRequired ? "required " : ""}rollout: ${stagesText(policy.rollout.stages)} ${termsText(policy.rollout, "", policy.rolloutMinOutcomes)}\n`
     : "";
   return `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n${rollout}${schemas.join("")}`;
 }
@@ -45,11 +45,8 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const { values, set, bind } = useForm(initial);
   const { prefix, selfApproval, schemas } = trimmed(values);
   const approvals = Number(values.approvals);
-  const defaults = useDefaultRollout(of?.rollout);
-  // Without the member, the node keeps the rollout.
-  const rollout = defaults.isEdited ? defaults.rollout : undefined;
+  const defaults = useDefaultRollout(of);
   const meant = schemas.map(trimmed);
-  const body = policyText({ approvals, selfApproval, rollout }, meant);
   const [literal, setLiteral] = useState(() => initial.schemas.map(({ pattern }) => pattern));
   const doubtful = meant.find(({ pattern }) => isDoubtful(pattern) && !literal.includes(pattern));
   const doubt = doubtful && `Correct or confirm the pattern ${doubtful.pattern}`;
@@ -59,6 +56,9 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const [refusal, setRefusal] = useState<{ of: string; violations: Schemas["Violation"][] }>();
   const [forced, setForced] = useState<typeof refusal>();
   const newer = conflict?.prefix === prefix ? conflict.stored : undefined;
+  // Without these members, the node keeps them.
+  const rollout = defaults.isEdited ? requestOf(defaults.settings, newer ?? of) : {};
+  const body = policyText({ approvals, selfApproval, ...rollout }, meant);
   const violations = refusal?.of === prefix + body ? refusal.violations : undefined;
   const force = violations !== undefined && forced === refusal;
   const save = async (): Promise<void> => {
@@ -105,7 +105,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
       <Field
         label="Approvals"
         autofocus={!!of}
-        hint="How many principals must approve a change. With 0, entries can be written directly."
+        hint="How many principals must approve a change. From 1 on, entries cannot be written directly."
         problem={approvalsProblem}
         {...bind("approvals")}
       />
@@ -160,10 +160,11 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
           <TextDiff
             before={summary(newer)}
             after={summary({
+              ...newer,
               approvals,
               selfApproval,
               schemas: meant,
-              rollout: defaults.isEdited ? rollout : newer?.rollout,
+              ...rollout,
             })}
           />
         </div>
@@ -192,7 +193,7 @@ export function DeletePolicy(props: { prefix: string; onClose: () => void; onDel
   };
   return (
     <Prompt danger title={`Delete the policy of ${prefix}?`} action="Delete policy" work={remove} onClose={onClose}>
-      <p>Writes then skip its approvals, schemas and default stages. Entries, changes and other policies remain.</p>
+      <p>Writes then skip its approvals, schemas and stages. Entries, changes and other policies remain.</p>
     </Prompt>
   );
 }

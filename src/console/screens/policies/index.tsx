@@ -15,7 +15,11 @@ import "./style.css";
 const COLUMNS: Column<Schemas["Policy"]>[] = [
   { title: "Namespace", width: "24%", cell: ({ prefix }) => <a href={link("policies", { prefix })}>{prefix}</a> },
   { title: "Approvals", width: "25%", cell: approvalsText },
-  { title: "Default stages", optional: true, cell: ({ rollout }) => stagesText(rollout?.stages) },
+  {
+    title: "Stages",
+    optional: true,
+    cell: (it) => (it.rolloutRequired ? "Required: " : "") + stagesText(it.rollout?.stages),
+  },
   { title: "Schemas for", cell: ({ schemas }) => <code>{Object.keys(schemas).join(", ")}</code> },
   {
     title: "Changed",

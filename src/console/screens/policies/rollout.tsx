@@ -1,43 +1,59 @@
 // The fields for the default rollout of a policy. Unlike that of a change, it can have principals without stages.
 
 import type { VNode } from "preact";
+import type { Schemas } from "../../api/client";
 import { rolloutIn, rolloutTexts } from "../../rollout/fields";
-import { durationMs, type Rollout } from "../../rollout/syntax";
+import { durationMs } from "../../rollout/syntax";
 import { Track } from "../../rollout/track";
-import { Field, useForm } from "../../ui/controls";
+import { Checkbox, Field, useForm } from "../../ui/controls";
 import { trimmed } from "../../ui/trimmed";
 
+/** Null, false and 0 remove a member. */
+export type RolloutSettings = Pick<Schemas["SetPolicyRequest"], "rollout" | "rolloutRequired" | "rolloutMinOutcomes">;
+
 interface DefaultRollout {
-  /** Null removes it. */
-  rollout: Rollout | null;
+  settings: RolloutSettings;
   isEdited: boolean;
   problem?: string;
   fields: VNode;
 }
 
 /** A hook. */
-export function useDefaultRollout(old?: Rollout | null): DefaultRollout {
+export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
+  const old = policy?.rollout;
   const initial = {
     ...rolloutTexts(old),
     timeout: old?.timeout ?? "",
     tolerate: old?.toleratePercent ? `${old.toleratePercent}%` : "",
+    outcomes: `${policy?.rolloutMinOutcomes ?? ""}`,
+    isRequired: policy?.rolloutRequired ?? false,
   };
-  const { values, bind } = useForm(initial);
-  const { timeout, tolerate } = trimmed(values);
+  const { values, set, bind } = useForm(initial);
+  const { timeout, tolerate, outcomes, isRequired } = trimmed(values);
   const parsed = rolloutIn({ values, bind }, old);
   const [stages, principals] = [parsed.rollout?.stages ?? [], parsed.principals ?? []];
   const rollout = { stages, principals, timeout: timeout || undefined, toleratePercent: parseInt(tolerate) || 0 };
   const badTimeout = timeout && !durationMs(timeout) ? "Use a number and a unit: 30s, 10m, 1h." : undefined;
   const badShare = /^((\d\d?|100) *%)?$/.test(tolerate) ? undefined : "Enter a share like 10%.";
+  const badCount = /^\d{0,9}$/.test(outcomes) ? undefined : "Enter a whole number.";
+  const badStages =
+    parsed.problem ?? (isRequired && stages.length === 0 ? "Name the stages that are required." : undefined);
   const fields = (
     <>
       <Field
         label="Default stages"
-        hint="For changes without stages of their own, like 5%:5m:zone=a, 50%:10m. A direct write has none."
-        problem={parsed.problem}
+        hint="Like 5%:5m:zone=a, 100%:10m. A last stage of 100% catches late crashes before the value is published."
+        problem={badStages}
         {...bind("stages")}
       />
       {stages.length > 0 && <Track rollout={rollout} />}
+      {(stages.length > 0 || isRequired) && (
+        <Checkbox
+          label="Require these stages: refuse direct writes, and changes with other stages"
+          checked={isRequired}
+          onInput={(isRequired) => set({ isRequired })}
+        />
+      )}
       <div class="policies-terms">
         <Field
           label="Principals of canaries"
@@ -60,15 +76,32 @@ export function useDefaultRollout(old?: Rollout | null): DefaultRollout {
               problem={badShare}
               {...bind("tolerate")}
             />
+            <Field
+              label="Minimum outcomes"
+              placeholder="0"
+              hint="A stage waits until its canaries have recorded this many requests."
+              problem={badCount}
+              {...bind("outcomes")}
+            />
           </>
         )}
       </div>
     </>
   );
   return {
-    rollout: stages.length > 0 ? rollout : principals.length > 0 ? { principals } : null,
+    settings: {
+      rollout: stages.length > 0 ? rollout : principals.length > 0 ? { principals } : null,
+      rolloutRequired: isRequired,
+      rolloutMinOutcomes: stages.length > 0 ? Number(outcomes) : 0,
+    },
     isEdited: JSON.stringify(values) !== JSON.stringify(initial),
-    problem: parsed.problem ?? (stages.length > 0 ? (badTimeout ?? badShare) : undefined),
+    problem: badStages ?? (stages.length > 0 ? (badTimeout ?? badShare ?? badCount) : undefined),
     fields,
   };
+}
+
+/** Leaves out the members of version 0.5.0 that neither side uses. During an upgrade, the leader may refuse them. */
+export function requestOf(settings: RolloutSettings, stored?: RolloutSettings | null): RolloutSettings {
+  const isUsed = [settings, stored].some((it) => it?.rolloutRequired || it?.rolloutMinOutcomes);
+  return isUsed ? settings : { rollout: settings.rollout };
 }

@@ -12,13 +12,21 @@ const TILES_MAX = 24;
 export function Canaries({ id }: { id: string }): VNode {
   const { data, error, reload } = useInstances(`changes/${id}/instances`);
   const { items = [], unreachable = [] } = data ?? {};
-  // If all fit, each keeps its place while its state changes.
-  const shown = items.length > TILES_MAX ? worstFirst(items).slice(0, TILES_MAX) : items;
   return (
     <>
       <Failure error={error} retry={reload} />
       <Unreachable nodes={unreachable} />
       <Rejections items={items} />
+      <Tiles items={items} />
+    </>
+  );
+}
+
+function Tiles({ items }: { items: Instance[] }): VNode {
+  // If all fit, each keeps its place while its state changes.
+  const shown = items.length > TILES_MAX ? worstFirst(items).slice(0, TILES_MAX) : items;
+  return (
+    <>
       {items.length > 0 && (
         <>
           <Tally items={items} />
@@ -50,7 +58,7 @@ function Tile({ canary }: { canary: Instance }): VNode {
   );
 }
 
-/** The canaries that have rejected an aborted rollout, as long as the nodes have those reports. */
+/** The canaries that have dropped out of an aborted rollout, with their errors as long as the nodes have those reports. */
 export function Culprits({ id, rollout }: { id: string; rollout?: string }): VNode {
   const { data, error, reload } = useInstances(`changes/${id}/instances`, 10_000);
   return (
@@ -58,6 +66,7 @@ export function Culprits({ id, rollout }: { id: string; rollout?: string }): VNo
       <Failure error={error} retry={reload} />
       <Unreachable nodes={data?.unreachable ?? []} />
       <Rejections items={data?.items.filter(({ rejected }) => rejected?.rollout === rollout) ?? []} />
+      <Tiles items={data?.items.filter(({ fate }) => fate) ?? []} />
     </>
   );
 }

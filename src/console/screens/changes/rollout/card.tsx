@@ -40,8 +40,10 @@ export function RolloutCard({ change, children }: { change: Change; children: Co
       {progress && <Canaries key={`${progress.rollout} ${progress.stage} ${canaries}`} id={id} />}
       {end?.state === "aborted" && <Culprits id={id} rollout={lastProgress?.rollout} />}
       <small class="muted">
-        {change.rolloutIsDefault && "These are the default stages of a policy. "}
-        {termsText(rollout, "The instances of any reader can be canaries.")}
+        {change.rolloutRequired
+          ? "A policy requires these stages. "
+          : change.rolloutIsDefault && "These are the default stages of a policy. "}
+        {termsText(rollout, "The instances of any reader can be canaries.", change.rolloutMinOutcomes)}
       </small>
     </section>
   );

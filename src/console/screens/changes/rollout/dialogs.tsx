@@ -9,10 +9,11 @@ import { Unreachable } from "../../../rollout/reports";
 import { Track } from "../../../rollout/track";
 import { Checkbox, Field } from "../../../ui/controls";
 import { count, Notice } from "../../../ui/layout";
-import { Loaded, useLoad } from "../../../ui/load";
+import { Loaded, messageOf, useLoad } from "../../../ui/load";
 import { localTime } from "../clock";
 import { EditWarning, Frame, recordedRevisions, type StepProps } from "../dialogs";
 import { type Change, lacksFor, namespacesOf, type Policy, rewrite, takeStep } from "../steps";
+import { useOverride } from "./override";
 
 const PRINCIPALS_NAMED_MAX = 10;
 
@@ -56,14 +57,16 @@ export function Publish(props: StepProps): VNode {
     [],
     3000,
   );
+  const override = useOverride(change, "the change takes back the latest write, or no instance can be a canary");
   const action = noRollout ? "Publish to all" : publishAt ? "Schedule rollout" : "Start rollout";
-  const work = (): Promise<Change> => takeStep(change, "publish", { digest, noRollout });
+  const work = (): Promise<Change> =>
+    takeStep(change, "publish", { digest, noRollout }, noRollout ? override.query : {});
   return (
     <Frame {...props} title="Publish this change?" action={action} danger={noRollout} work={work}>
       <Track rollout={rollout} />
       <Loaded of={list}>{(list) => <Forecast {...list} />}</Loaded>
       {publishAt && <p>It starts on {localTime(publishAt)}.</p>}
-      {lacksFor("publisher", change) ? (
+      {lacksFor("publisher", change) && !change.rolloutRequired ? (
         <p class="muted">Only a publisher can skip the stages.</p>
       ) : (
         <Checkbox label="Publish without stages" checked={noRollout} onInput={setNoRollout} />
@@ -73,12 +76,13 @@ export function Publish(props: StepProps): VNode {
           All clients get the change at once. The audit log records that you skipped the stages.
         </Notice>
       )}
+      {noRollout && override.field}
     </Frame>
   );
 }
 
 function Forecast({ reporting, unreachable }: Schemas["InstanceList"]): VNode {
-  const { names = 0, processes = 0, principals = [] } = reporting ?? {};
+  const { names = 0, processes = 0, principals = [], warnings = [] } = reporting ?? {};
   return (
     <>
       <Unreachable nodes={unreachable} />
@@ -91,6 +95,11 @@ function Forecast({ reporting, unreachable }: Schemas["InstanceList"]): VNode {
           {principals.length <= PRINCIPALS_NAMED_MAX && ` (${principals.join(", ")})`}.
         </Notice>
       )}
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          {messageOf(warning)}
+        </Notice>
+      ))}
       <p>Canaries are picked from the instances that report. Other clients get the change at the end.</p>
     </>
   );
@@ -101,7 +110,8 @@ export function Advance(props: StepProps): VNode {
   const { change } = props;
   const { rollout, stage = 0 } = change.progress ?? {};
   const next = change.rollout?.stages?.[stage];
-  const work = (): Promise<Change> => takeStep(change, "advance", { rollout, stage });
+  const override = useOverride(change, "the stage has no time, or its time is over");
+  const work = (): Promise<Change> => takeStep(change, "advance", { rollout, stage }, override.query);
   return (
     <Frame {...props} title={`Pass stage ${stage}?`} action={next ? "Advance" : "Advance and publish"} work={work}>
       <p>
@@ -110,6 +120,7 @@ export function Advance(props: StepProps): VNode {
           ? `The next one has ${next.percent}% of the instances.`
           : "It is the last one: all clients get the change."}
       </p>
+      {override.field}
     </Frame>
   );
 }
