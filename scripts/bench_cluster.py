@@ -40,6 +40,8 @@ def raw_request(method: str, path: str, headers: str = "", body: str = "") -> by
 class Cluster:
     """Three running nodes, and the ports for a fourth one. `wrapper` is a command that runs each node."""
 
+    connections_max = 10_000
+
     def __init__(
         self, stack: contextlib.ExitStack, binary: str, client: str, wrapper: Sequence[str] = (), settings: str = ""
     ) -> None:
@@ -60,7 +62,7 @@ class Cluster:
         config = self.folder / f"{node}.toml"
         config.write_text(
             f'cluster = "bench"\nnode = {node}\ndataDir = "{node}"\n'
-            f'[http]\nlisten = "127.0.0.1:{self.ports[node]}"\nconnectionsMax = 10000\n'
+            f'[http]\nlisten = "127.0.0.1:{self.ports[node]}"\nconnectionsMax = {self.connections_max}\n'
             'headerTimeout = "1h"\nidleTimeout = "1h"\n'
             f'[peer]\nlisten = "127.0.0.1:{self.peers[node]}"\n'
             f'[[auth.apiKeys]]\nname = "bench"\nrole = "admin"\nkey = "{KEY}"\n{self.settings}'

@@ -3,7 +3,9 @@
 They read every byte of a response, and parse only its beginning.
 """
 
+import contextlib
 import json
+import multiprocessing
 import random
 import re
 import select
@@ -12,11 +14,17 @@ import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from multiprocessing.connection import Connection
 
 LENGTH = re.compile(rb"content-length: (\d+)")
 VERSION = re.compile(rb"x-confman-version: (\S+)")
 MARK = re.compile(rb'"tag":"(\w+)"(?:,"rollout":"([^"]+)")?')
+REPORT_LEVEL = b"x-confman-report-level: "
 POLL_SECONDS = 5
+# The requests that an instance records between two polls. One of them fails.
+OUTCOMES_PER_POLL = 500
+# Each instance is an open file.
+INSTANCES_PER_PROCESS_MAX = 10_000
 
 
 @dataclass
@@ -29,6 +37,7 @@ class Instance:
     rollout: str | None = None
     since: float = 0
     is_watching: bool = False
+    sends_outcomes: bool = False
     # The beginning of the response that is arriving, and the number of its missing bytes.
     start: bytes = b""
     missing: int = 0
@@ -41,17 +50,17 @@ class Fleet:
         self.ports, self.request, self.reports = ports, request, reports
         self.instances: dict[int, Instance] = {}
         self.events, self.buffer = select.epoll(), bytearray(1 << 20)
-        self.deliveries = self.refusals = self.moves = 0
+        self.deliveries = self.refusals = self.moves = self.reports_with_outcomes = 0
 
     def close(self) -> None:
         self.events.close()
         for instance in self.instances.values():
             instance.connection.close()
 
-    def grow(self, count: int) -> None:
+    def grow(self, count: int, first: int = 0) -> None:
         """Spreads the starts over the time of a poll."""
         for number in range(count):
-            self.connect(Instance(f"app-{number}"))
+            self.connect(Instance(f"app-{first + number}"))
             if number % 50 == 0:
                 self.run_for(50 * POLL_SECONDS / count)
         self.run_until(lambda: self.deliveries >= count)
@@ -80,6 +89,9 @@ class Fleet:
             applied = {"tag": it.seen, "forMs": int((time.monotonic() - it.since) * 1000)}
             applied |= {"rollout": it.rollout} if it.rollout else {}
             report = {"name": it.name, "process": "1", "sequence": it.sequence, "labels": {"zone": "a"}}
+            if it.sends_outcomes:
+                report["outcomes"] = {"ok": it.sequence * (OUTCOMES_PER_POLL - 1), "failed": it.sequence}
+                self.reports_with_outcomes += 1
             body = json.dumps(report | ({"seen": it.seen, "applied": applied} if it.seen else {}))
             path = f"instances/app?effective=true&delta=true&wait={POLL_SECONDS}s"
             it.connection.sendall(self.request("POST", path, "Content-Type: application/json\r\n", body))
@@ -107,6 +119,8 @@ class Fleet:
             self.connect(it)
 
     def take(self, it: Instance) -> None:
+        if it.start.startswith(b"HTTP/1.1 20"):
+            it.sends_outcomes = REPORT_LEVEL in it.start
         if it.start.startswith(b"HTTP/1.1 4"):
             sys.exit(f"unexpected response: {it.start!r}")
         elif not it.start.startswith(b"HTTP/1.1 200"):
@@ -120,3 +134,37 @@ class Fleet:
                 it.since = time.monotonic()
             it.seen, it.rollout, it.is_watching = mark[1].decode(), rollout, not self.reports
             self.deliveries += 1
+
+
+class FleetProcesses:
+    """A fleet of any size that runs in other processes, until `stack` is closed."""
+
+    def __init__(self, stack: contextlib.ExitStack, ports: list[int], request: Callable[..., bytes], count: int) -> None:
+        self.pipes: list[Connection] = []
+        for first in range(0, count, INSTANCES_PER_PROCESS_MAX):
+            numbers = range(first, min(count, first + INSTANCES_PER_PROCESS_MAX))
+            pipe, theirs = multiprocessing.Pipe()
+            process = multiprocessing.Process(target=play, args=(ports, request, numbers, theirs))
+            process.start()
+            theirs.close()
+            stack.callback(process.join)
+            stack.callback(process.kill)
+            self.pipes.append(pipe)
+            # It responds when its instances have their entries.
+            self.failed_polls()
+
+    def failed_polls(self) -> int:
+        """The polls that were refused, or have lost their connection."""
+        for pipe in self.pipes:
+            pipe.send(None)
+        return sum(int(pipe.recv()) for pipe in self.pipes)
+
+
+def play(ports: list[int], request: Callable[..., bytes], numbers: range, pipe: Connection) -> None:
+    fleet = Fleet(ports, request, reports=True)
+    fleet.grow(len(numbers), numbers.start)
+    while True:
+        fleet.run_for(0.2)
+        if pipe.poll():
+            pipe.recv()
+            pipe.send(fleet.refusals + fleet.moves)
