@@ -246,7 +246,7 @@ fn rollback_in_stages(
 ) -> Result<RolledBack, Failure> {
     let op = options.run(async |client| restoring_op(&client, namespace, key, revision).await)?;
     let written = staged::run_op(options, op)?;
-    match written.entry() {
+    match written.entry(options) {
         Some(entry) => Ok(RolledBack::Set(Written { created: entry.version == 1, now: entry.into() })),
         None if written.is_unchanged() => Err(not_found(namespace, key)),
         None => Ok(RolledBack::Deleted(Deleted { revision: written.revision() })),

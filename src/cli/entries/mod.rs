@@ -372,7 +372,7 @@ pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
         Some(written) => (verb(written.created), written.now),
         None => {
             let written = staged::run_op(options, TxnOp::set(namespace.clone(), key.clone(), new.into()))?;
-            let entry = written.entry().ok_or_else(|| not_found(namespace, key))?;
+            let entry = written.entry(options).ok_or_else(|| not_found(namespace, key))?;
             (if written.is_unchanged() { "unchanged" } else { verb(entry.version == 1) }, entry)
         }
     };

@@ -45,11 +45,14 @@ impl StagedWrite {
     }
 
     /// The entry of the first operation, without the value of a secret. `None` after a delete.
-    pub fn entry(&self) -> Option<Entry> {
-        self.entry_of(self.change.diff.first()?)
+    pub fn entry(&self, options: &WriteOptions) -> Option<Entry> {
+        let derived = self.entry_of(self.change.diff.first()?)?;
+        let Entry { namespace, key, revision, .. } = &derived;
+        // Only the stored entry says who has passed the last stage. The write has succeeded even if this read fails.
+        let stored = options.run(async |client| Ok(client.masked().entry(namespace, key, Some(revision)).await?));
+        Some(stored.ok().flatten().unwrap_or(derived))
     }
 
-    /// This needs no further request, which could fail after the publication.
     fn entry_of(&self, item: &ChangeDiff) -> Option<Entry> {
         let (new, base) = (item.proposed.clone()?, item.base.as_ref());
         let Some(published_at) = &self.change.published_at else { return base.cloned() };

@@ -87,7 +87,11 @@ fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
     let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
     let running = canaries.iter().filter(|it| it.processes > 0 && it.rollout.as_ref() == rollout).count();
     let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
-    if canaries.is_empty() { stage } else { format!("{stage}: {running} running it, {healthy} healthy") }
+    match canaries.iter().filter(|it| it.fate.is_some()).count() {
+        _ if canaries.is_empty() => stage,
+        0 => format!("{stage}: {running} running it, {healthy} healthy"),
+        out => format!("{stage}: {running} running it, {healthy} healthy, {out} dropped out"),
+    }
 }
 
 /// The canaries of the current or last rollout. A command works without them.
