@@ -392,6 +392,23 @@ impl View for Overlay<'_> {
         Ok(Some(state).filter(is_kept))
     }
 
+    fn previous_state(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, StoreError> {
+        let range = history::range(self.group, namespace, key);
+        let stored = self.store.scan(&range, 1, Direction::Backward)?.pop().map(|(row_key, _)| row_key);
+        let own = self
+            .rows
+            .borrow()
+            .range(range.start..range.end)
+            .rfind(|(_, row)| row.now().is_some())
+            .map(|(row_key, _)| row_key.clone());
+        // If the batch has trimmed the last row, no earlier one counts either.
+        let Some(last) = stored.max(own) else { return Ok(None) };
+        let Some(row) = self.peek(&last)? else { return Ok(None) };
+        let state =
+            history::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| e.in_store(self.store_name))?;
+        self.key_at(namespace, key, state.revision())
+    }
+
     fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, StoreError> {
         let Some(row) = self.read(namespaces::key(self.group, namespace))? else {
             return Ok(None);

@@ -92,6 +92,11 @@ impl CurrentRows {
         self.rows.change(&Vec::from_iter(changes));
     }
 
+    /// Whether a range of current rows has a row. It reads no value.
+    pub(super) fn has_any(&self, range: &KeyRange) -> bool {
+        !self.rows.scan(range, 1, Direction::Forward).is_empty()
+    }
+
     fn holds(&self, key: &[u8]) -> bool {
         is_current(self.group, key)
     }

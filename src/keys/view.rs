@@ -118,6 +118,11 @@ impl StateView {
         (!memory.missed()).then_some(outcome)
     }
 
+    /// False if the rows in memory show that there is no resource of this kind.
+    pub(crate) fn may_have<R: Resource>(&self) -> bool {
+        self.state.current.as_ref().is_none_or(|rows| rows.has_any(&resources::range(self.group, R::KIND.byte)))
+    }
+
     /// The same state, for one read of the history of many keys, or of many audit events, in this order.
     pub fn reading_ahead(&self, direction: Direction) -> StateView {
         StateView { view: Arc::new(ReadAhead::new(self.view.clone(), self.group, direction)), ..self.clone() }

@@ -7,6 +7,7 @@ mod inheritance;
 mod namespaces;
 mod policies;
 mod quotas;
+mod required_stages;
 mod resources;
 mod reviews;
 mod secrets;
@@ -40,6 +41,10 @@ pub trait View {
     /// The state of a key that a revision created, if history still has it. This includes the current state. The oldest
     /// one is the live state at the history floor, however far trimming has progressed.
     fn key_at(&self, namespace: &Namespace, key: &Key, revision: LogId) -> Result<Option<KeyState>, Self::Error>;
+    /// The state that the current one of a key has replaced, if [`View::key_at`] has it.
+    fn previous_state(&self, _namespace: &Namespace, _key: &Key) -> Result<Option<KeyState>, Self::Error> {
+        Ok(None)
+    }
     /// A namespace's current state or tombstone.
     fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, Self::Error>;
     fn api_key(&self, name: &ApiKeyName) -> Result<Option<ApiKeyState>, Self::Error>;
@@ -230,6 +235,9 @@ impl<V: View> Transition<'_, V> {
         }
         let outcome = self.execute_op()?;
         let outcome = self.use_quotas(Quotas::Enforced)?.unwrap_or(outcome);
+        if matches!((&self.command.write.op, &outcome), (Op::Rollback { .. }, Outcome::Set { .. } | Outcome::Deleted)) {
+            self.mark_as_reverted()?;
+        }
         self.tell_reviewed_heirs()?;
         Ok(outcome)
     }

@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use super::codec::annexes;
 use super::latest::{Content, Entry, Op, Policies, Txn, TxnOp};
+use super::required_stages::RolloutTerms;
 use super::rollout::Rollout;
 use super::{
-    ApprovalTerms, ApprovingKey, Compare, Digest, Edits, Namespace, Record, Resource, ResourceKind, Role, RolloutPlan,
-    Scope,
+    ApprovalTerms, ApprovingKey, CanaryRecords, Compare, Digest, Edits, Namespace, Record, Resource, ResourceKind,
+    Role, RolloutPlan, Scope,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -56,6 +57,11 @@ pub struct ChangeRequest {
     /// What its edits have replaced. It is kept only while the change request is pending.
     #[serde(skip)]
     pub(crate) last_edits: Option<Edits>,
+    /// Those of the last attempt of `rollout`.
+    #[serde(skip)]
+    pub(crate) canary_records: CanaryRecords,
+    #[serde(skip)]
+    pub(crate) rollout_terms: RolloutTerms,
 }
 
 /// Stored: the order is fixed.
@@ -108,6 +114,19 @@ pub enum Qualifier {
     NoRollout,
     /// The node that publishes has found no instance that could be a canary.
     NoInstances,
+    /// Like `NoRollout`, and the node that publishes has found no instance that could give evidence.
+    NoEvidence,
+    /// The number of outcomes that a draft asks of each stage, and what `Plan` would have. Other edits keep the number.
+    MinOutcomes(u64, Option<Option<RolloutPlan>>),
+}
+
+impl Qualifier {
+    fn level(&self) -> Level {
+        match self {
+            Qualifier::Key(_) | Qualifier::Plan(_) | Qualifier::NoRollout | Qualifier::NoInstances => Level::TEAMS,
+            Qualifier::NoEvidence | Qualifier::MinOutcomes(..) => Level::EVIDENCE,
+        }
+    }
 }
 
 /// Stored: the order is fixed.
@@ -185,7 +204,7 @@ impl Resource for ChangeRequest {
         ],
     };
 
-    annexes!(TEAMS: [terms, rollout, last_edits]);
+    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records]);
 }
 
 impl Resource for OpenChange {
@@ -257,7 +276,7 @@ impl Review {
 
     /// See [`Op::level`].
     pub(super) fn level(&self) -> Level {
-        let of_step = if self.qualifier.is_some() { Level::TEAMS } else { Level::REVIEWS };
+        let of_step = self.qualifier.as_ref().map_or(Level::REVIEWS, Qualifier::level);
         self.draft().map_or(of_step, |draft| draft.txn.level().max(of_step))
     }
 }
@@ -272,6 +291,9 @@ impl ChangeRequest {
     /// The change request in a record, after a restore that may have stopped its timer.
     pub fn of(record: &Record, restored: Option<LogIndex>) -> ChangeRequest {
         let mut change: ChangeRequest = record.body();
+        if let Some(attempt) = &mut change.rollout.attempt {
+            attempt.plan.min_outcomes = change.rollout_terms.attempt_min_outcomes;
+        }
         if change.timer.take_if(|timer| !timer.runs(restored)).is_some() {
             let notice = if change.state == ChangeState::Scheduled {
                 change.state = ChangeState::Draft;
@@ -290,6 +312,15 @@ impl ChangeRequest {
         let covered = (&draft.txn, revisions, draft.publish_at, draft.confirm_within, edits);
         let bytes = plan.map_or_else(|| postcard::to_stdvec(&covered), |plan| postcard::to_stdvec(&(&covered, plan)));
         Digest::of("change", &bytes.expect("plain data into memory always encodes"))
+    }
+
+    /// Sets the number of outcomes of a draft with a new digest. The digest then covers it too.
+    pub(super) fn ask_for_outcomes(&mut self, min_outcomes: u64) {
+        self.rollout_terms = RolloutTerms { min_outcomes, ..RolloutTerms::default() };
+        if min_outcomes > 0 {
+            self.digest =
+                Digest::of("change with outcomes", &[&self.digest.0[..], &min_outcomes.to_be_bytes()].concat());
+        }
     }
 
     /// The principals whose approvals count under these policies.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::approvals::Shortfall;
 use super::codec::encoded_bytes;
 use super::latest::{ChangeRequest, Entry, KeyState, Policies, TxnOp, View, lineage_in};
+use super::required_stages::RolloutTerms;
 use super::rollout::RolloutSummary;
 use super::{CHANGE_BYTES_MAX, Compare, Edits, Key, Namespace, Reach, Record};
 use crate::base::{Level, LogId, WallTime};
@@ -72,6 +73,7 @@ impl ChangeView {
         let terms = std::mem::take(&mut change.terms);
         let rollout = std::mem::take(&mut change.rollout);
         let edits = change.last_edits.take();
+        change.canary_records.clear();
         let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
         let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
         let reach = if change.state.is_open() { Reach::of_each(view, change.draft.txn.ops())? } else { Vec::new() };
@@ -92,6 +94,7 @@ impl ChangeView {
         }
         shown.veil_old_values(view, applying)?;
         shown.rollout = rollout.summary(view, &shown.change)?;
+        shown.change.rollout_terms = RolloutTerms::default();
         // A receipt keeps the response to a step, and would keep the earlier values beyond their erasure.
         if applying.is_none()
             && let Some(edits) = edits

@@ -94,7 +94,7 @@ impl Write {
         self.op.level().max(of_credential).max(of_clearance)
     }
 
-    pub(super) fn override_reason(&self) -> Option<&String> {
+    pub(crate) fn override_reason(&self) -> Option<&String> {
         self.clearance.as_ref()?.override_reason.as_ref()
     }
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeState, Grant, Key, Namespace, Violation};
+use super::{ChangeState, Grant, Key, Namespace, Shortcut, Violation};
 
 /// See the module. Nothing has changed. Stored: add a new variant before the one that serde skips.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,6 +43,11 @@ pub enum Denial {
     SecretTooLarge(String),
     /// The node cannot use the master key with this id. It has not proposed the write.
     Locked(String),
+    /// The policy of this prefix requires stages.
+    RolloutRequired {
+        prefix: Namespace,
+        shortcut: Shortcut,
+    },
     /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure.
     #[serde(skip)]
     ChangeConflict {

@@ -7,6 +7,7 @@ mod api_key;
 mod apply;
 mod approvals;
 mod audit;
+mod canary;
 mod change_edits;
 mod change_request;
 mod change_view;
@@ -34,6 +35,8 @@ mod policy;
 mod quota;
 pub(crate) mod references;
 mod registry;
+mod repair;
+mod required_stages;
 mod resource;
 mod rollout;
 mod routes;
@@ -47,6 +50,8 @@ pub use approvals::ApprovingKey;
 #[cfg(feature = "node")]
 pub(crate) use audit::Trailer;
 pub use audit::{Action, AuditEvent, CHAIN_START, ChainHash, Digest, EventId, Notes, ParseEventIdError};
+#[doc(hidden)]
+pub use canary::{CanaryRecord, CanaryRecords, Endings, Fate, PastFailures, Retirement};
 #[cfg(feature = "node")]
 pub(crate) use change_edits::EarlierOp;
 pub(crate) use change_edits::Edits;
@@ -82,9 +87,13 @@ pub(crate) use new_checks::NewChecks;
 pub(crate) use new_checks::SchemaSet;
 pub use once::{Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, ReceiptPlace};
 pub use op::CursorKey;
+#[cfg(feature = "node")]
+pub(crate) use policy::Protection;
 pub use policy::{Checked, Clearance, SealedValues, Violation, key_matches};
 pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
+#[doc(hidden)]
+pub use required_stages::Shortcut;
 #[cfg(feature = "node")]
 pub(crate) use resource::encode as encode_resource;
 pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope};

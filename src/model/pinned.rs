@@ -7,6 +7,7 @@ use super::latest::{
     Applied, ChangeRequest, ChangeView, ClosedChange, Command, Content, Denial, Draft, Entry, HeirPolicies, Hook, Op,
     OpenChange, Policy, Receipt,
 };
+use super::repair::RevertMark;
 use super::resource::{declaration, decode, encode};
 use super::rollout::Rollout;
 use super::{
@@ -78,6 +79,7 @@ fn resources() {
         check_bodies::<HeirRules>(pins);
         check_bodies::<EndedHook>(pins);
         check_bodies::<CanaryMark>(pins);
+        check_bodies::<RevertMark>(pins);
         for kind in ResourceKind::all() {
             pins.require(&format!("Body.{}", kind.byte));
         }

@@ -27,6 +27,12 @@ pub struct Policy {
     /// The default stages, and the principals of canaries.
     #[serde(skip)]
     pub rollout: Option<RolloutPlan>,
+    /// Whether all writes must go through these stages.
+    #[serde(skip)]
+    pub rollout_required: Option<bool>,
+    /// See [`RolloutPlan::min_outcomes`].
+    #[serde(skip)]
+    pub rollout_min_outcomes: Option<u64>,
 }
 
 impl Resource for Policy {
@@ -42,7 +48,7 @@ impl Resource for Policy {
         actions: &["policy.set", "policy.delete", "policy.override"],
     };
 
-    annexes!(TEAMS: [checks_formats, required, rollout]);
+    annexes!(TEAMS: [checks_formats, required, rollout], EVIDENCE: [rollout_required, rollout_min_outcomes]);
 
     fn describe(&self) -> String {
         let Policy { approvals, self_approval, schemas, .. } = self;
@@ -55,11 +61,18 @@ impl Resource for Policy {
     }
 
     fn replacing(self, before: Policy) -> Policy {
-        Policy {
+        let policy = Policy {
             checks_formats: self.checks_formats.or(before.checks_formats).filter(|checks| *checks),
             required: self.required.or(before.required).filter(|keys| !keys.is_empty()),
             rollout: self.rollout.or(before.rollout).filter(|plan| *plan != RolloutPlan::default()),
+            rollout_required: self.rollout_required.or(before.rollout_required).filter(|required| *required),
+            rollout_min_outcomes: self.rollout_min_outcomes.or(before.rollout_min_outcomes).filter(|min| *min > 0),
             ..self
+        };
+        if policy.has_stages() {
+            policy
+        } else {
+            Policy { rollout_required: None, rollout_min_outcomes: None, ..policy }
         }
     }
 
@@ -68,13 +81,44 @@ impl Resource for Policy {
     }
 }
 
+/// What a write to a namespace must go through.
+#[cfg(feature = "node")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Protection {
+    pub approvals: u32,
+    pub requires_stages: bool,
+}
+
+#[cfg(feature = "node")]
+impl Protection {
+    /// The demands of both.
+    pub fn and(self, other: Protection) -> Protection {
+        Protection {
+            approvals: self.approvals.max(other.approvals),
+            requires_stages: self.requires_stages || other.requires_stages,
+        }
+    }
+
+    pub fn covers(self, other: Protection) -> bool {
+        self.and(other) == self
+    }
+}
+
 impl Policy {
+    #[cfg(feature = "node")]
+    pub(crate) fn protection(&self) -> Protection {
+        Protection { approvals: self.approvals, requires_stages: self.requires_stages() }
+    }
+
     /// The optional fields that are set, for the audit log.
     fn describe_options(&self) -> String {
         let formats = self.checks_formats.map(|checks| format!(", checkFormats: {checks}"));
         let required = self.required.as_ref().map(|keys| Vec::from_iter(keys.iter().map(Key::as_str)).join(" "));
         let rollout = self.rollout.as_ref().map(RolloutPlan::describe);
-        formats.into_iter().chain(required.map(|keys| format!(", required: {keys}"))).chain(rollout).collect()
+        let required = required.map(|keys| format!(", required: {keys}"));
+        let binds = self.rollout_required.map(|binds| format!(", rolloutRequired: {binds}"));
+        let min_outcomes = self.rollout_min_outcomes.map(|min| format!(", rolloutMinOutcomes: {min}"));
+        [formats, required, rollout, binds, min_outcomes].into_iter().flatten().collect()
     }
 }
 
@@ -209,7 +253,7 @@ pub fn key_matches(pattern: &str, key: &str) -> bool {
 /// How a write deals with policies and secrets, and what the leader has prepared for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Clearance {
-    /// Why an admin writes without approvals.
+    /// Why an admin writes without approvals, or without required stages.
     pub override_reason: Option<String>,
     /// The leader only reports what the write would do. Such a write is never in the log.
     pub is_dry_run: bool,

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::latest::{ChangeRequest, ClosedChange, HeirPolicies, Hook, Op, OpenChange, Policy, View};
+use super::repair::RevertMark;
 use super::{
     Action, CanaryMark, Digest, EndedHook, Erasure, FailedChange, Grants, HeirRules, Inheritance, Keyring, Missing,
     Namespace, Role, Routes, codec,
@@ -29,6 +30,7 @@ static KINDS: &[Declared] = &[
     declared::<HeirRules>(),
     declared::<EndedHook>(),
     declared::<CanaryMark>(),
+    declared::<RevertMark>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

@@ -9,8 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::inheritance::descendants_of;
-use super::latest::{ChangeRequest, ClosedChange, Draft, Policy, View};
-use super::{Namespace, Resource, ResourceId, ResourceKind, Timer};
+use super::latest::{ChangeRequest, ClosedChange, Draft, Policies, View};
+use super::{CanaryRecords, Namespace, Resource, ResourceId, ResourceKind, Timer};
 use crate::base::{Level, LogId, WallTime};
 
 /// The maximum number of canaries of a change request.
@@ -30,6 +30,9 @@ pub struct RolloutPlan {
     pub tolerate_percent: u8,
     /// Whose instances can be canaries. Empty for all.
     pub principals: BTreeSet<String>,
+    /// The number of outcomes that each stage waits for. Policies and change requests store it beside the plan.
+    #[serde(skip)]
+    pub min_outcomes: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +79,10 @@ pub enum RolloutStep {
     Amend(StageId, Option<WallTime>, Canaries),
     /// The leader ends the attempt. The readers of each namespace of the change request may see the reason.
     Fail(StageId, String),
+    /// The leader records a later deadline, new canaries, and what it has found out about others.
+    Revise(StageId, Option<WallTime>, CanaryRecords),
+    /// Like `Fail`, with the last records of some canaries.
+    FailWith(StageId, String, CanaryRecords),
 }
 
 /// What a change request stores about its rollout.
@@ -116,6 +123,12 @@ pub(crate) struct RolloutSummary {
     pub is_default: bool,
     /// Of the last attempt, with the number of its canaries.
     pub progress: Option<(Progress, usize)>,
+    /// Whether a policy requires the stages of a pending change request. The summary is encoded as JSON.
+    #[serde(default, skip_serializing_if = "super::codec::is_default")]
+    pub is_required: bool,
+    /// The number in the plan, whose encoding omits it.
+    #[serde(default, skip_serializing_if = "super::codec::is_default")]
+    pub min_outcomes: u64,
 }
 
 /// A small row for each namespace with canaries. Its revision changes when they do. Its namespaces are those of the
@@ -153,12 +166,12 @@ impl RolloutPlan {
         self.stages.get(id.number.checked_sub(1)? as usize)
     }
 
-    /// The stages of the innermost policy above a namespace that has stages, and likewise the principals.
+    /// The stages of the innermost policy above a namespace that has stages, and likewise the principals. Policies that
+    /// require stages take precedence.
     pub(crate) fn of_policies<V: View>(view: &V, namespace: &Namespace) -> Result<RolloutPlan, V::Error> {
         let mut plan = RolloutPlan::default();
-        for prefix in BTreeSet::from_iter(namespace.with_parents()) {
-            let policy = view.resource(Policy::KIND.byte, prefix.as_str())?;
-            let Some(inner) = policy.and_then(|it| it.body::<Policy>().rollout) else { continue };
+        let policies = Policies::above(view, [namespace])?;
+        for inner in policies.0.values().filter_map(|(_, policy)| policy.plan()).chain(policies.required_plan()) {
             let principals = if inner.principals.is_empty() { &plan } else { &inner }.principals.clone();
             plan = RolloutPlan { principals, ..if inner.stages.is_empty() { plan } else { inner } };
         }
@@ -189,8 +202,13 @@ impl RolloutStep {
         use RolloutStep::*;
         match self {
             Advance(stage) | Pick(stage, ..) | Pass(stage, ..) | Amend(stage, ..) | Fail(stage, _) => Some(*stage),
+            Revise(stage, ..) | FailWith(stage, ..) => Some(*stage),
             Abort(_) => None,
         }
+    }
+
+    pub(super) fn level(&self) -> Level {
+        if matches!(self, RolloutStep::Revise(..) | RolloutStep::FailWith(..)) { Level::EVIDENCE } else { Level::TEAMS }
     }
 
     /// Whether more instances get the values, so that all checks of publishing are repeated.
@@ -205,18 +223,32 @@ impl Rollout {
         Rollout { plan, ..Rollout::default() }
     }
 
-    /// The plan by which a change request would roll now. A revert is a repair, and has none.
+    /// The plan by which a change request would roll now. A revert has none, unless stages are required and it is no
+    /// repair.
     pub fn plan_for<V: View>(&self, view: &V, change: &ChangeRequest) -> Result<Option<RolloutPlan>, V::Error> {
-        if change.reverts.is_some() || view.level() < Level::TEAMS {
+        let changed = change.draft.changed();
+        let required = Policies::above(view, &changed)?.required_plan();
+        let is_required = required.is_some();
+        let is_exempt = if is_required { change.is_repairing_revert() } else { change.reverts.is_some() };
+        if is_exempt || view.level() < Level::TEAMS {
             return Ok(None);
         }
-        let (mut plan, mut principals) = (self.plan.clone(), BTreeSet::new());
-        for namespace in change.draft.changed() {
-            let mut default = RolloutPlan::of_policies(view, &namespace)?;
-            principals.append(&mut default.principals);
+        let mut plan = required.or_else(|| self.plan.clone());
+        let mut principals = Vec::new();
+        for namespace in &changed {
+            let mut default = RolloutPlan::of_policies(view, namespace)?;
+            principals.push(std::mem::take(&mut default.principals));
             plan = plan.or(Some(default).filter(|default| !default.stages.is_empty()));
         }
-        Ok(plan.map(|plan| if plan.principals.is_empty() { RolloutPlan { principals, ..plan } } else { plan }))
+        let Some(mut plan) = plan else { return Ok(None) };
+        // The principals of one namespace must not keep another one from having canaries.
+        if is_required && principals.iter().any(BTreeSet::is_empty) {
+            plan.principals.clear();
+        } else if is_required || plan.principals.is_empty() {
+            plan.principals = principals.into_iter().flatten().collect();
+        }
+        plan.min_outcomes = plan.min_outcomes.max(change.rollout_terms.min_outcomes);
+        Ok(Some(plan))
     }
 
     pub fn summary<V: View>(&self, view: &V, change: &ChangeRequest) -> Result<Option<RolloutSummary>, V::Error> {
@@ -226,11 +258,20 @@ impl Rollout {
             attempt => attempt.as_ref().map(|attempt| attempt.plan.clone()),
         };
         let progress = self.attempt.as_ref().map(|attempt| (attempt.progress, attempt.count()));
-        Ok(plan.map(|plan| RolloutSummary { plan, is_default: self.plan.is_none(), progress }))
+        let Some(plan) = plan else { return Ok(None) };
+        let is_required = change.state.is_pending() && Policies::above(view, &change.draft.changed())?.require_stages();
+        let is_default = self.plan.as_ref().is_none_or(|own| own.stages != plan.stages);
+        Ok(Some(RolloutSummary { min_outcomes: plan.min_outcomes, plan, is_default, progress, is_required }))
     }
 }
 
 impl RolloutAttempt {
+    /// The time of the current stage.
+    #[cfg(feature = "node")]
+    pub fn bake(&self) -> Option<Duration> {
+        self.plan.stage(self.progress.stage)?.bake
+    }
+
     pub fn count(&self) -> usize {
         self.canaries.values().map(BTreeMap::len).sum()
     }

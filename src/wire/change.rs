@@ -35,6 +35,10 @@ pub struct DraftRequest {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "object_or_null")]
     #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
     pub rollout: Option<Option<Rollout>>,
+    /// The number of outcomes that each stage waits for. An edit without this member keeps it, and 0 removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
+    pub rollout_min_outcomes: Option<u64>,
 }
 
 /// The new content of a change. It needs at least one item in `ops` or `keep`.
@@ -74,13 +78,26 @@ pub struct EditRequest {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "object_or_null")]
     #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
     pub rollout: Option<Option<Rollout>>,
+    /// The number of outcomes that each stage waits for. An edit without this member keeps it, and 0 removes it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
+    pub rollout_min_outcomes: Option<u64>,
 }
 
 /// An edit that keeps no operation.
 impl From<DraftRequest> for EditRequest {
     fn from(draft: DraftRequest) -> EditRequest {
-        let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout } = draft;
-        EditRequest { reason, ops, keep: Vec::new(), compare, publish_at, confirm_within, rollout }
+        let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout, rollout_min_outcomes } = draft;
+        EditRequest {
+            reason,
+            ops,
+            keep: Vec::new(),
+            compare,
+            publish_at,
+            confirm_within,
+            rollout,
+            rollout_min_outcomes,
+        }
     }
 }
 
@@ -208,6 +225,14 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub rollout_is_default: bool,
+    /// Whether a policy requires these stages, until it is published.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_required: bool,
+    /// The number of outcomes that each stage waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
+    pub rollout_min_outcomes: Option<u64>,
     /// Only while it is rolling out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<RolloutProgress>>", extend("examples" = [])))]

@@ -28,7 +28,7 @@ pub(crate) mod object;
 mod op;
 mod plan;
 mod policy;
-mod problem;
+pub(crate) mod problem;
 mod quota;
 pub(crate) mod rollout;
 mod search;

@@ -36,6 +36,14 @@ pub struct SetPolicyRequest {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::object_or_null")]
     #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
     pub rollout: Option<Option<super::Rollout>>,
+    /// Whether all writes must go through these stages. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_required: Option<bool>,
+    /// The number of outcomes that each stage waits for. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
+    pub rollout_min_outcomes: Option<u64>,
 }
 
 /// The rules for a namespace and all namespaces below it.
@@ -64,6 +72,14 @@ pub struct Policy {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::object_or_null")]
     #[cfg_attr(feature = "node", schemars(schema_with = "super::rollout::rollout_or_null"))]
     pub rollout: Option<Option<super::Rollout>>,
+    /// Whether all writes must go through these stages. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_required: Option<bool>,
+    /// The number of outcomes that each stage waits for. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
+    #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
+    pub rollout_min_outcomes: Option<u64>,
     /// Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]

@@ -9,6 +9,9 @@ pub const PROBLEM_CONTENT_TYPE: &str = "application/problem+json";
 /// What a problem's `type` begins with; the slug follows.
 pub const TYPE_BASE: &str = "https://confman/errors/";
 
+/// The slug of a write that would skip required stages. It is newer than [`Slug`], which cannot grow.
+pub(crate) const ROLLOUT_REQUIRED: &str = "rollout-required";
+
 /// An error answer (RFC 9457).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -46,6 +49,17 @@ impl Problem {
             request_id,
             members,
         }
+    }
+
+    /// Whether a policy requires stages that the request would skip. This problem has no [`Slug`].
+    pub fn is_rollout_required(&self) -> bool {
+        self.type_uri.strip_prefix(TYPE_BASE) == Some(ROLLOUT_REQUIRED)
+    }
+
+    /// Turns a problem of the kind [`Slug::ChangeRequired`] into its counterpart for stages.
+    #[cfg(feature = "node")]
+    pub(crate) fn into_rollout_required(self) -> Problem {
+        Problem { type_uri: format!("{TYPE_BASE}{ROLLOUT_REQUIRED}"), title: "Rollout required".to_owned(), ..self }
     }
 
     /// The slug, where it is one that this release knows.

@@ -16,6 +16,11 @@ pub(crate) fn whole_or_null<'de, D: Deserializer<'de>>(from: D) -> Result<Option
     Ok(Option::<Whole>::deserialize(from)?.map(|Whole(number)| number))
 }
 
+/// Reads a whole number of a member that may be absent, but not null.
+pub(crate) fn some_whole<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
+    whole(from).map(Some)
+}
+
 struct Whole(u64);
 
 impl<'de> Deserialize<'de> for Whole {

@@ -1,9 +1,10 @@
 //! Instances and rollouts. `docs.rs` runs the guide, and the simulator has the faults.
 
-mod commands;
 mod cases;
+mod commands;
 mod fleet;
 mod programs;
+mod required;
 
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use crate::support::http::Answer;
 use crate::support::{Cluster, SuchThat, wait_for};
 use crate::user::{User, draft, refused, set, text};
 
-const SHORT_WAITS: &str = "[rollouts]\nleaderWait = \"100ms\"\nnodeWait = \"100ms\"\n";
+pub const SHORT_WAITS: &str = "[rollouts]\nleaderWait = \"100ms\"\nnodeWait = \"100ms\"\n";
 
 fn one_node() -> Cluster {
     let mut cluster = Cluster::prepare(1, &format!("{KEY_FILE}{SHORT_WAITS}"));
@@ -23,7 +24,7 @@ fn one_node() -> Cluster {
 
 impl User<'_> {
     /// A poll that does not wait, of the instance `one` unless the report has a name.
-    fn poll(&self, path: &str, mut report: Value) -> Answer {
+    pub fn poll(&self, path: &str, mut report: Value) -> Answer {
         for (member, value) in [("name", json!("one")), ("process", json!("1")), ("sequence", json!(1))] {
             report.as_object_mut().unwrap().entry(member).or_insert(value);
         }
@@ -37,7 +38,7 @@ impl User<'_> {
         values
     }
 
-    fn overlay(&self, path: &str) -> Value {
+    pub fn overlay(&self, path: &str) -> Value {
         wait_for("an overlay", || self.apply(path).such_that(|values| values["rollout"].is_string()))
     }
 

@@ -21,6 +21,7 @@ DEPENDS_ON_STATE = {
     "idempotency-mismatch": "the same idempotency key is drawn for two requests",
     "invalid-cursor": "a cursor is opaque and signed: none can be made up",
     "change-required": "a policy with approvals was set a moment before",
+    "rollout-required": "a policy with required stages was set a moment before",
     "schema-violation": "a schema was set a moment before, or is set over values that it refuses",
     "hook-not-allowed": "no receiver is allowed here: a URL that is drawn at random must never be called",
     "compacted": "a moment is drawn from before what is kept",
@@ -122,6 +123,11 @@ def reads_no_write(sent, kind):
     return kind == "invalid-request" and mode == "read-your-writes" and not has_version
 
 
+def requires_absent_stages(sent, kind):
+    """The options of stages need stages, in the request or in the policy that it replaces."""
+    return kind == "invalid-request" and b"the policy has no stages" in sent.answer
+
+
 def pages_a_file(sent, kind):
     """`format` gives a whole file, and takes nothing that is about pages."""
     return kind == "invalid-request" and "format" in sent.query and {"limit", "cursor", "fields"} & sent.query.keys()
@@ -217,6 +223,6 @@ def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
-RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
+RULES = [says_two_things, reads_no_write, requires_absent_stages, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
          is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces,
          asks_for_no_plan, shapes_no_such_file, has_no_such_key]

@@ -174,6 +174,8 @@ points! {
     LargeValue = "a value of twenty kilobytes was written",
     /// A policy refused a direct write, because it requires approvals.
     ChangeRequired = "a write needed a change request",
+    /// A policy refused a request that would have skipped its stages.
+    RolloutRequired = "a request needed stages",
     /// A schema refused a value.
     SchemaViolated = "a schema refused a value",
     /// New parents, or the deletion of a parent, were refused.

@@ -54,7 +54,7 @@ impl Audit<'_> {
 
     pub fn event(&self, number: usize) -> Value {
         let change = &self.state.changes[number];
-        let Change { stamp, action, namespace, id, before, after, notes } = change;
+        let Change { stamp, action, namespace, id, before, after, notes, .. } = change;
         let key = match id {
             Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) | Id::Hook(key) => Some(key),
             Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) | Id::Keyring => None,
@@ -115,7 +115,16 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
         Id::Quota(_) => format!("{} {}", row["maxEntries"], row["maxBytes"]),
         Id::Key(_) | Id::Group(_) | Id::Keyring | Id::Event(_) => describe(row),
         Id::Policy(_) => {
-            json!(["required", "approvals", "selfApproval", "schemas", "rollout"].map(|it| &row[it])).to_string()
+            let members = [
+                "required",
+                "approvals",
+                "selfApproval",
+                "schemas",
+                "rollout",
+                "rolloutRequired",
+                "rolloutMinOutcomes",
+            ];
+            json!(members.map(|it| &row[it])).to_string()
         }
         Id::Hook(_) => {
             format!("{} {} {} {} {}", row["effective"], row["namespace"], row["actions"], row["format"], row["values"])

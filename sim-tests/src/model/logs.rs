@@ -28,6 +28,8 @@ pub struct Logged {
     pub form: Option<Box<Content>>,
     /// The node of a publishing has found no instance.
     pub lacks_instances: bool,
+    /// The same for a publishing without stages.
+    pub lacks_evidence: bool,
 }
 
 /// What the leader says that it has checked against schemas. The model finds the violations itself.

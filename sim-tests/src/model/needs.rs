@@ -205,7 +205,7 @@ fn has_many_steps(state: &State, op: &Op, is_logged: bool) -> bool {
         Op::Read(Read::Violations(_)) => true,
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
         // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
-        Op::Write(Write::Step(id, Step::Publish(_))) => may_have_stages(state, id),
+        Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
         _ => op.is_of_instances(),
     }
 }

@@ -109,6 +109,7 @@ impl Http<'_> {
                 publish_at,
                 confirm_within,
                 rollout: body.get("rollout").cloned(),
+                min_outcomes: body["rolloutMinOutcomes"].as_u64(),
             })
         };
         let or = |member: &str, default: Value| body.get(member).cloned().unwrap_or(default);
@@ -165,6 +166,7 @@ impl Http<'_> {
                 let policy = json!({
                     "approvals": or("approvals", json!(0)), "selfApproval": or("selfApproval", json!(false)),
                     "schemas": or("schemas", json!({})), "required": body["required"], "rollout": body["rollout"],
+                    "rolloutRequired": body["rolloutRequired"], "rolloutMinOutcomes": body["rolloutMinOutcomes"],
                 });
                 Write::SetPolicy {
                     path: (*path).to_owned(),

@@ -120,6 +120,7 @@ pub struct Draft {
     pub confirm_within: Option<String>,
     /// `None` keeps the stages, and `null` removes them.
     pub rollout: Option<Value>,
+    pub min_outcomes: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

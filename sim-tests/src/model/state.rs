@@ -56,6 +56,8 @@ pub struct Change {
     pub after: Option<Arc<Value>>,
     /// Further members of its audit event.
     pub notes: Vec<(&'static str, Value)>,
+    /// Whether it is a revert or a rollback under required stages.
+    pub is_revert: bool,
 }
 
 /// A state: the last index of each group. It has nothing of the groups that it does not name.
@@ -169,7 +171,7 @@ impl State {
         }
         self.rows.entry(id.clone()).or_default().push(self.changes.len());
         let (stamp, namespace, after) = (stamp.clone(), namespace.to_owned(), after.map(Arc::new));
-        self.changes.push(Change { stamp, action, namespace, id, before, after, notes: Vec::new() });
+        self.changes.push(Change { stamp, action, namespace, id, before, after, notes: Vec::new(), is_revert: false });
     }
 
     /// Adds a member to the audit events of the changes from this one on.

@@ -51,7 +51,10 @@ impl Writing<'_> {
         if !matches!(write, Write::Step(..)) {
             self.obeys_quotas(first)?;
         }
-        self.tell_reviewed_heirs(first);
+        if let Write::RollBack(..) = write {
+            self.mark_reverts(first);
+        }
+        self.tell_reviewed_heirs(first, write);
         Ok(expected)
     }
 

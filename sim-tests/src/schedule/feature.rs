@@ -20,6 +20,8 @@ const LEADING_DIGIT: u64 = 1_000_000_000_000_000;
 pub const GROUP_SEEDS: Range<u64> = LEADING_DIGIT..2 * LEADING_DIGIT;
 /// These seeds are in liveness mode.
 pub const LIVENESS_SEEDS: Range<u64> = 5 * LEADING_DIGIT..6 * LEADING_DIGIT;
+/// These seeds have many fleets, and nothing else.
+pub(super) const FLEET_SEEDS: Range<u64> = 6 * LEADING_DIGIT..7 * LEADING_DIGIT;
 
 /// A run never leaves out these kinds of a feature, because the others need them.
 const BASIC: [&str; 7] = ["propose", "approve", "publish", "setParents", "tree", "spring", "plan"];
@@ -45,6 +47,8 @@ pub enum Feature {
     Applications,
     /// Instances and stages, with reviews and applications
     Rollouts,
+    /// Rollouts to fleets, with the times of production
+    Fleets,
     /// Splits and moves
     Groups,
     /// Added, removed and replaced nodes
@@ -78,7 +82,7 @@ impl Feature {
             Members => 22,
             Rollouts => 18,
             Upgrade | Damage | Drill | Liveness => 8,
-            Long => 4,
+            Long | Fleets => 4,
         }
     }
 
@@ -86,7 +90,7 @@ impl Feature {
     pub fn excludes(self, other: Feature) -> bool {
         use Feature::*;
         match (self.min(other), self.max(other)) {
-            (Rollouts | Groups | Liveness, Liveness) => false,
+            (Rollouts | Fleets | Groups | Liveness, Liveness) => false,
             (Members | Upgrade, Damage) | (_, Liveness) => true,
             _ => false,
         }
@@ -101,6 +105,7 @@ impl Feature {
             3 => (&[Parents, Secrets], Some(seed % 2 == 1)),
             4 => (&[Consul], Some(seed % 2 == 1)),
             5 => (&[Liveness], Some(seed % 4 == 3)),
+            6 => (&[Fleets], None),
             _ => (&[], None),
         }
     }
@@ -110,6 +115,7 @@ impl Feature {
         use Feature::*;
         let (of_digit, has_groups) = Feature::of_digit(seed);
         let is_drawn = |feature: &&Feature| match (feature, has_groups) {
+            _ if FLEET_SEEDS.contains(&seed) => false,
             (Groups, Some(has_groups)) => has_groups,
             (Liveness, _) if !of_digit.is_empty() => false,
             _ => stream(seed, &format!("schedule/feature/{feature:?}")).random_ratio(feature.percent(), 100),
@@ -130,6 +136,7 @@ impl Feature {
             Feature::Files => workload.shares.contains_key(&Share::Format),
             Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
             Feature::Rollouts => workload.has_rollouts(),
+            Feature::Fleets => schedule.fleets.is_some(),
             Feature::Groups => schedule.groups.as_ref().is_some_and(|plan| !plan.steps.is_empty()),
             Feature::Members => schedule.changes_members(),
             Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
@@ -165,7 +172,7 @@ impl Feature {
             Feature::Spring => (SPRING_KINDS, &[]),
             Feature::Files => (&[], &[(Format, &[80]), (Gzip, &[20, 70])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
-            Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90])]),
+            Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
             Feature::Plans => (PLAN_KINDS, &[]),
             _ => (&[], &[]),
         }

@@ -140,6 +140,8 @@ pub enum Share {
     Rival,
     /// A draft has stages. So has a policy, less often.
     Rollout,
+    /// A policy requires its stages, and a step of a change request tries to skip them.
+    Required,
     /// While a node checks a policy, parents or a draft, another client sets a value that most schemas refuse.
     Race,
 }

@@ -58,6 +58,12 @@ pub const REVIEW_KINDS: &[Kind] = &[
         if d.has_option(Share::Rollout) && d.one_in(2) {
             body["rollout"] = if d.one_in(3) { json!({}) } else { d.stages() };
         }
+        if d.has_option(Share::Required) {
+            body["approvals"] = d.pick(&[0, 0, 0, 1]).into();
+            body["rollout"] = d.stages();
+            body["rolloutRequired"] = (!d.one_in(6)).into();
+            body["rolloutMinOutcomes"] = u8::from(d.one_in(8)).into();
+        }
         Plain::put(d.of_a_parent("policies"), body).asking("force", (!d.one_in(3)).then_some(true))
     }),
     ("deletePolicy", 1, |d| Plain::delete(d.of_a_parent("policies"))),
@@ -91,6 +97,10 @@ impl Draw<'_> {
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
         } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
             drawn.secret = self.recent(&self.memory.reviewers).unwrap_or(drawn.secret);
+        }
+        if ["/publish", "/advance"].iter().any(|it| drawn.plain.path.ends_with(it)) && self.has_option(Share::Required)
+        {
+            drawn.plain = drawn.plain.asking("override", self.one_in(2).then_some(self.id));
         }
         let is_write = drawn.plain.method != Method::GET && !drawn.plain.path.ends_with("/test");
         if is_of_resource && is_write && self.has_option(Share::Teams) {
@@ -148,7 +158,10 @@ impl Draw<'_> {
         let Some(change) = self.change(suits) else { return self.propose() };
         let digest = if self.one_in(4) { change.digests.first() } else { change.digests.last() };
         let body = match step {
-            "publish" if self.has_option(Share::Rollout) && self.one_in(6) => {
+            "publish"
+                if (self.has_option(Share::Rollout) && self.one_in(6))
+                    || (self.has_option(Share::Required) && self.one_in(2)) =>
+            {
                 Some(json!({ "digest": digest, "noRollout": true }))
             }
             "advance" => Some(
@@ -195,7 +208,9 @@ impl Draw<'_> {
         let mut draft = json!({
             "reason": self.id, "ops": ops, "compare": compare, "publishAt": publish_at, "confirmWithin": confirm_within,
         });
-        if self.has_option(Share::Rollout) {
+        if self.has_option(Share::Required) {
+            draft["rolloutMinOutcomes"] = u8::from(self.one_in(8)).into();
+        } else if self.has_option(Share::Rollout) {
             draft["rollout"] = if self.one_in(8) { Value::Null } else { self.stages() };
         }
         draft

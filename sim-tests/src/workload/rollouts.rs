@@ -9,6 +9,11 @@ use crate::model::ADMIN;
 pub const ROLLOUT_KINDS: &[Kind] = &[
     ("advance", 2, |d| d.step("advance", |it| it.progress.is_object())),
     ("abort", 1, |d| d.step("abort", |it| it.progress.is_object())),
+    ("repair", 2, |d| {
+        let previous = d.memory.revisions.get(&d.name).and_then(|all| all.iter().nth_back(1)).copied();
+        let body = json!({ "revision": previous.unwrap_or_else(|| d.version()).to_string() });
+        Plain::post(d.below("rollback"), Some(body))
+    }),
     ("canaries", 1, |d| {
         let id = d.change(|it| it.progress.is_object()).map_or("0".repeat(16), |change| change.id);
         Plain::get(format!("/api/v1/changes/{id}/instances")).asking("limit", d.limit())

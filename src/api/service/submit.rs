@@ -10,7 +10,7 @@ use crate::api::groups::write::Writes;
 use crate::api::latest::WriteError;
 use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault};
-use crate::base::{LogId, SessionToken};
+use crate::base::{Level, LogId, SessionToken};
 use crate::model::latest::{Applied, Denial, Op, Step, Write};
 use crate::model::{
     Checked, Clearance, Condition, Credential, Fingerprint, Grants, IdempotencyKey, Key, Missing, Namespace, Once,
@@ -28,7 +28,7 @@ pub struct Submission {
     pub condition: Condition,
     /// Ignored in a dry run.
     pub idempotency_key: Option<IdempotencyKey>,
-    /// Why the write cannot wait for approvals.
+    /// Why the write cannot wait for approvals or stages.
     pub override_reason: Option<String>,
     pub is_dry_run: bool,
     /// The entries that must become secrets (true), or must not be (false). The others remain what they are.
@@ -162,6 +162,15 @@ impl Submissions {
                 .map_err(|_| WriteError::NoLeader)?
         {
             review.qualifier = Some(Qualifier::NoInstances);
+        }
+        // A failed look at the instances must not hold up a publishing that needs no exemption.
+        if request.operation.override_reason().is_none()
+            && let Op::Review(review) = &mut request.operation.op
+            && review.qualifier == Some(Qualifier::NoRollout)
+            && self.groups.main().level() >= Level::EVIDENCE
+            && Box::pin(self.rollouts.lacks_evidence(&review.home, &review.id)).await.unwrap_or(false)
+        {
+            review.qualifier = Some(Qualifier::NoEvidence);
         }
         self.writes.route(request).await
     }

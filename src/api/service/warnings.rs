@@ -17,13 +17,18 @@ use crate::base::Level;
 use crate::base::limits::limits;
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::latest::{Applied, Entry, Op, Outcome, Txn};
-use crate::model::{ChangeState, Grants, HeirRules, Key, Namespace, Role, Rule, Violation, key_matches};
+use crate::model::latest::{Applied, Entry, Op, Outcome, Policies, Policy, Txn, View};
+use crate::model::{ChangeState, Grants, HeirRules, Inheritance, Key, Namespace, Role, Rule, Violation, key_matches};
 
 limits! {
     /// How long the response to a write waits for its warnings.
     WARNINGS_WAIT: Duration = Duration::from_secs(1);
+    /// The number of descendants whose policies are searched for stages after a write.
+    DESCENDANTS_SEARCHED_MAX: usize = 64;
 }
+
+/// The end of the warning for a direct write under a policy with stages.
+const SKIPPED_STAGES: &str = "has stages, and this direct write has skipped them. Propose a change to use them";
 
 /// The entries of a write. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
@@ -56,10 +61,11 @@ impl Written {
     /// The warnings that need no schema, and the values for the advisory schemas of descendants.
     fn read(&self, view: &StateView) -> Result<(Vec<String>, Subject), StoreError> {
         let (mut warnings, mut subject) = (Vec::new(), Subject::default());
+        let has_policies = view.may_have::<Policy>();
         for (namespace, keys) in &self.keys {
             let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
             ancestors.namespaces.remove(0);
-            let advisory = HeirRules::of(&state, namespace)?.advisory;
+            let advisory = if has_policies { HeirRules::of(&state, namespace)?.advisory } else { BTreeMap::new() };
             for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
                 let inherited = view.read_effective_entry(&ancestors, key)?;
                 let Some(Entry { content, .. }) = view.read_entry(namespace, key)? else {
@@ -83,7 +89,24 @@ impl Written {
                 }
             }
         }
+        if has_policies && view.level() >= Level::EVIDENCE {
+            let staged = self.optional_stages(&model_view(view))?;
+            warnings.extend(staged.map(|prefix| format!("the policy of {prefix} {SKIPPED_STAGES}")));
+        }
         Ok((warnings, subject))
+    }
+
+    /// The prefix of a policy with stages that it does not require, above these namespaces or their descendants.
+    fn optional_stages<V: View>(&self, state: &V) -> Result<Option<Namespace>, V::Error> {
+        let mut reached = Vec::from_iter(self.keys.keys().cloned());
+        let reached_max = reached.len() + DESCENDANTS_SEARCHED_MAX.get();
+        let mut next = 0;
+        while let Some(parent) = reached.get(next) {
+            reached.extend(Inheritance::children_of(state, parent, reached_max - reached.len())?);
+            next += 1;
+        }
+        let mut policies = Policies::above(state, &reached)?.0.into_iter();
+        Ok(policies.find(|(_, (_, policy))| policy.has_stages() && !policy.requires_stages()).map(|(prefix, _)| prefix))
     }
 }
 
@@ -123,7 +146,13 @@ impl Warnings {
                 None => Box::pin(self.gateway.ask(group, &Wanted::default(), written)).await,
             }
         };
-        host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await.and_then(Result::ok).unwrap_or_default()
+        let found = host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await;
+        let mut warnings = found.and_then(Result::ok).unwrap_or_default();
+        // The request to a replica does not say whether the write was direct.
+        if matches!(outcome, Outcome::Reviewed { .. }) {
+            warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));
+        }
+        warnings
     }
 }
 

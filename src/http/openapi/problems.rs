@@ -11,11 +11,15 @@ use crate::http::request::session;
 use crate::http::response::problem::LOCATION;
 use crate::http::response::shape::VERSION;
 use crate::http::response::stale;
+use crate::wire::problem::ROLLOUT_REQUIRED;
 use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
 /// The status of a request that arrived too slowly. The server itself sends it, as a problem of type
 /// `invalid-request`.
 const TOO_SLOW: u16 = 408;
+
+/// The meaning of `rollout-required`. An endpoint declares that problem as [`Slug::ChangeRequired`].
+const STAGES_REQUIRED: &str = "A policy requires stages that the request would skip. Nothing was written.";
 
 /// The headers that only problems have.
 pub(super) const HEADERS: &[Header] = &[
@@ -109,8 +113,13 @@ pub(super) fn response(status: u16, slugs: &[Slug]) -> Value {
     let example = |slug: &Slug| {
         (slug.to_string(), json!({ "$ref": format!("#/components/examples/{}", example_name(status, *slug)) }))
     };
-    let examples: Map<String, Value> = slugs.iter().map(example).collect();
-    let meanings: Vec<String> = slugs.iter().map(|slug| format!("`{slug}`: {}", meaning(status, *slug))).collect();
+    let mut examples: Map<String, Value> = slugs.iter().map(example).collect();
+    let mut meanings: Vec<String> = slugs.iter().map(|slug| format!("`{slug}`: {}", meaning(status, *slug))).collect();
+    if slugs.contains(&Slug::ChangeRequired) {
+        let example = json!({ "$ref": format!("#/components/examples/{ROLLOUT_REQUIRED}") });
+        examples.insert(ROLLOUT_REQUIRED.to_owned(), example);
+        meanings.push(format!("`{ROLLOUT_REQUIRED}`: {STAGES_REQUIRED}"));
+    }
 
     json!({
         "description": meanings.join(" "),
@@ -128,10 +137,17 @@ pub(super) fn examples() -> Value {
     let mut examples: Map<String, Value> =
         Slug::ALL.iter().map(|slug| (slug.to_string(), example(slug.status(), *slug))).collect();
     examples.insert(example_name(TOO_SLOW, Slug::InvalidRequest), example(TOO_SLOW, Slug::InvalidRequest));
+    let mut stages = problem(403, Slug::ChangeRequired).into_rollout_required();
+    stages.detail = stages.detail.replace("approvals", "stages");
+    examples.insert(ROLLOUT_REQUIRED.to_owned(), json!({ "summary": STAGES_REQUIRED, "value": stages }));
     Value::Object(examples)
 }
 
 fn example(status: u16, slug: Slug) -> Value {
+    json!({ "summary": meaning(status, slug), "value": problem(status, slug) })
+}
+
+fn problem(status: u16, slug: Slug) -> wire::Problem {
     let mut members = Map::new();
     match slug {
         Slug::NotLeader => drop(members.insert("leader".to_owned(), "http://10.0.0.1:7400".into())),
@@ -155,7 +171,7 @@ fn example(status: u16, slug: Slug) -> Value {
     if status == TOO_SLOW {
         problem.status = status;
     }
-    json!({ "summary": meaning(status, slug), "value": problem })
+    problem
 }
 
 /// What the problem means for the client.

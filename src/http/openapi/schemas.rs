@@ -12,6 +12,7 @@ use serde_json::{Map, Value, json};
 use super::forms::{self, Form, reference};
 use crate::http::endpoint::Media;
 use crate::http::routes::endpoints;
+use crate::wire::problem::ROLLOUT_REQUIRED;
 use crate::wire::{FailedCompare, Rollout, Slug, TYPE_BASE, Violation};
 
 /// All schemas by name, and the generator of references to them.
@@ -200,7 +201,8 @@ fn refuse_null(member: &mut Map<String, Value>) {
 
 /// Written by hand, because the members of a problem depend on its type.
 fn problem() -> Value {
-    let types: Vec<String> = Slug::ALL.iter().map(|slug| format!("{TYPE_BASE}{slug}")).collect();
+    let slugs = Slug::ALL.iter().map(|slug| slug.as_str()).chain([ROLLOUT_REQUIRED]);
+    let types: Vec<String> = slugs.map(|slug| format!("{TYPE_BASE}{slug}")).collect();
     let text = |description: &str| json!({ "type": "string", "description": description });
     let number = |description: &str| json!({ "type": "integer", "minimum": 0, "description": description });
     json!({
@@ -225,7 +227,7 @@ fn problem() -> Value {
                 "description": "Of invalid-value: the keys that the format cannot represent. Of change-stale: those that \
                  have changed."
             },
-            "policy": text("Of change-required: the namespace with the policy."),
+            "policy": text("Of change-required and rollout-required: the namespace with the policy."),
             "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden or compacted: the secret." },
             "from": text("Of not-found: the namespace from which the entry is inherited."),
             "tag": text("Of a poll whose entries cannot be read: with it as `seen`, the next poll waits for a change."),

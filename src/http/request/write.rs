@@ -48,8 +48,8 @@ pub(crate) const DRY_RUN: Parameter = in_query(
 pub(crate) const OVERRIDE: Parameter = in_query(
     "override",
     || serde_json::json!({ "type": "string", "minLength": 1, "maxLength": NOTE_CHARS_MAX.get() }),
-    "Why the write cannot wait for approvals. It requires the role admin on each policy that wants them. The audit log \
-     shows the reason. Schemas still apply.",
+    "Why the write cannot wait for approvals or stages. It requires the role admin on each policy that wants them. The \
+     audit log shows the reason. Schemas still apply.",
 );
 
 limits! {

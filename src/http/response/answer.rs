@@ -237,6 +237,7 @@ fn give_problem_its_body(response: &mut Response, context: &Context, method: &Me
     let instance = context.uri.path().to_owned();
     let request_id = context.request_id.to_string();
     let body = wire::Problem::new(problem.slug, problem.detail, instance, request_id, problem.members);
+    let body = if problem.is_rollout_required { body.into_rollout_required() } else { body };
     *response.status_mut() = StatusCode::from_u16(body.status).expect("the table of slugs has valid status codes");
     let bytes = serde_json::to_vec(&body).expect("a problem is plain data with string keys");
     let headers = response.headers_mut();

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::problem::Problem;
 use crate::api::Caller;
 use crate::model::latest::Denial;
-use crate::model::{CHANGE_BYTES_MAX, Missing, Violation};
+use crate::model::{CHANGE_BYTES_MAX, Missing, Namespace, Shortcut, Violation};
 use crate::wire::{self, Slug};
 
 pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
@@ -21,6 +21,7 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
                 .rest_advice(&advice)
                 .member("policy", prefix.to_string())
         }
+        Denial::RolloutRequired { prefix, shortcut } => rollout_required(&prefix, shortcut),
         Denial::Violations(ref found)
             if let [one] = &found[..]
                 && one.message == Violation::REQUIRED =>
@@ -67,6 +68,25 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             refuse(Slug::ChangeConflict, why).member("state", state.as_str())
         }
     }
+}
+
+fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
+    let emergency = format!("In an emergency, an admin of {prefix} can add ?override=REASON");
+    let (why, advice) = match shortcut {
+        Shortcut::DirectWrite => {
+            ("", format!("Propose a change with POST /api/v1/changes, and publish it. {emergency}"))
+        }
+        Shortcut::Parents => {
+            (", and a change of parents has none", format!("An admin of {prefix} can add ?override=REASON"))
+        }
+        Shortcut::OwnPlan => (", so a change cannot name its own", "Omit the member rollout".to_owned()),
+        Shortcut::NoRollout => (", and this change is no repair", format!("Publish it without noRollout. {emergency}")),
+        Shortcut::EarlyAdvance => (", and the time of this stage has not passed", emergency),
+    };
+    let detail = format!("nothing was written: the policy of {prefix} requires stages{why}");
+    let mut problem = Problem::new(Slug::ChangeRequired, detail);
+    problem.is_rollout_required = true;
+    problem.rest_advice(&format!(". {advice}")).member("policy", prefix.to_string())
 }
 
 pub(crate) fn violations(found: Vec<Violation>, advice: &str) -> Problem {

@@ -28,6 +28,8 @@ const RETRY_AFTER: HeaderValue = HeaderValue::from_static("1");
 #[derive(Clone, Debug)]
 pub struct Problem {
     pub(crate) slug: Slug,
+    /// Whether the type is `rollout-required`, which [`Slug`] lacks. The slug is then [`Slug::ChangeRequired`].
+    pub(super) is_rollout_required: bool,
     pub(crate) detail: String,
     pub(crate) members: Map<String, Value>,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -40,6 +42,7 @@ impl Problem {
     pub(crate) fn new(slug: Slug, detail: impl Into<String>) -> Problem {
         Problem {
             slug,
+            is_rollout_required: false,
             detail: with_short_quotes(&detail.into()),
             members: Map::new(),
             headers: Vec::new(),

@@ -15,8 +15,10 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
     let approvals_missing =
         missing.map(|it| MissingApprovals { namespace: it.namespace.to_string(), count: it.count }).collect();
     let mut inherited = shown.inherited.into_iter();
+    let rollout_required = shown.rollout.as_ref().is_some_and(|summary| summary.is_required);
+    let rollout_min_outcomes = shown.rollout.as_ref().map(|summary| summary.min_outcomes).filter(|min| *min > 0);
     let (rollout, rollout_is_default, progress) = match shown.rollout {
-        Some(RolloutSummary { plan, is_default, progress }) => {
+        Some(RolloutSummary { plan, is_default, progress, .. }) => {
             (Some(shown_plan(plan)), is_default, progress.map(shown_progress))
         }
         None => (None, false, None),
@@ -85,6 +87,8 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
         approvals_missing,
         rollout,
         rollout_is_default,
+        rollout_required,
+        rollout_min_outcomes,
         progress,
         last_progress,
         edited: change.last_edits.map(edited),

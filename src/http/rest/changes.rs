@@ -42,6 +42,7 @@ const PROBLEMS: &[Slug] = &[
     Slug::InvalidValue,
     Slug::PayloadTooLarge,
     Slug::PreconditionFailed,
+    Slug::ChangeRequired,
     Slug::SchemaViolation,
     Slug::ApprovalMissing,
     Slug::ChangeStale,
@@ -121,7 +122,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "publishChange",
         summary: "Publish a change",
         description: "Writes all of it at one revision, or nothing. A change with `publishAt` is scheduled. One with \
-                      `rollout` is scheduled while it rolls out, and is refused if no instance could be its canary.",
+                      `rollout` is scheduled while it rolls out, and is refused if no instance could be its canary. \
+                      Where stages are required, `noRollout` needs `override`, unless the change is a repair or no \
+                      instance can be a canary.",
+        parameters: &[ID, OVERRIDE],
         body: &[json::<PublishRequest>()],
         ..step("/api/v1/changes/{id}/publish", Role::Writer, |s, c| Box::pin(publish(s, c)))
     },
@@ -135,7 +139,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "revertChange",
         summary: "Revert a change",
         description: "Restores what it has replaced, unless an entry has changed since. Where approvals are needed, this \
-                      creates a draft, unless the change is still unconfirmed, or with `override`.",
+                      creates a draft, unless the change is still unconfirmed, or with `override`. So does the revert of \
+                      a revert where stages are required.",
         parameters: &[ID, OVERRIDE],
         answers: &[STEPPED, CREATED],
         ..step("/api/v1/changes/{id}/revert", Role::Writer, |s, c| Box::pin(make(s, c, Step::Revert)))
@@ -184,7 +189,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 const EXAMPLE: &str = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
 
 async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<(Draft, Secrecy), Problem> {
-    let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout: _ } = asked;
+    let DraftRequest { reason, ops, compare, publish_at, confirm_within, .. } = asked;
     let time = |text: String| {
         WallTime::parse(&text).ok_or_else(|| Problem::invalid("publishAt is a time like 2030-01-02T03:04:05Z"))
     };
@@ -202,28 +207,36 @@ pub(super) fn duration(member: &str, text: Option<String>) -> Result<Option<Dura
     text.map(parse).transpose()
 }
 
-/// Converts the member `rollout` of a draft.
-fn plan(rollout: Option<Option<wire::Rollout>>) -> Result<Option<Qualifier>, Problem> {
-    rollout.map(|plan| plan.map(rollouts::with_stages).transpose().map(Qualifier::Plan)).transpose()
+/// Converts the members `rollout` and `rolloutMinOutcomes` of a draft.
+async fn plan(
+    state: &HttpState,
+    rollout: Option<Option<wire::Rollout>>,
+    min_outcomes: Option<u64>,
+) -> Result<Option<Qualifier>, Problem> {
+    let plan = rollout.map(|plan| plan.map(rollouts::with_stages).transpose()).transpose()?;
+    Ok(match rollouts::min_outcomes(state, min_outcomes).await? {
+        Some(min) => Some(Qualifier::MinOutcomes(min, plan)),
+        None => plan.map(Qualifier::Plan),
+    })
 }
 
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let mut asked: DraftRequest = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
-    let plan = plan(asked.rollout.take())?;
+    let plan = plan(&state, asked.rollout.take(), asked.rollout_min_outcomes).await?;
     let (draft, secrecy) = draft(&state, &call.query, asked).await?;
     send(&state, call, Review { qualifier: plan, ..Review::create(draft) }.into(), secrecy).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
-    let EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within, rollout } =
+    let EditRequest { reason, mut ops, keep, compare, publish_at, confirm_within, rollout, rollout_min_outcomes } =
         body::json(state.host(), &call.headers, body, EXAMPLE).await?;
-    let plan = plan(rollout)?;
+    let plan = plan(&state, rollout, rollout_min_outcomes).await?;
     let sent = ops.len();
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key }| wire::TxnOp::Delete { namespace, key }));
-    let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout: None };
+    let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, ..DraftRequest::default() };
     let (mut draft, secrecy) = draft(&state, &call.query, asked).await?;
     if draft.txn.ops().len() > sent {
         resources::require(&state, Level::TEAMS).await?;

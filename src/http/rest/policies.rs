@@ -106,7 +106,16 @@ impl Served for Policy {
 }
 
 fn of_wire(record: Record) -> wire::latest::Policy {
-    let Policy { approvals, self_approval, schemas, checks_formats, required, rollout } = record.body();
+    let Policy {
+        approvals,
+        self_approval,
+        schemas,
+        checks_formats,
+        required,
+        rollout,
+        rollout_required,
+        rollout_min_outcomes,
+    } = record.body();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
     wire::latest::Policy {
         prefix: record.id.name,
@@ -119,6 +128,8 @@ fn of_wire(record: Record) -> wire::latest::Policy {
         check_formats: checks_formats,
         required: required.map(|keys| keys.iter().map(Key::to_string).collect()),
         rollout: rollout.map(rollouts::shown_plan).map(Some),
+        rollout_required,
+        rollout_min_outcomes,
         warnings: Vec::new(),
     }
 }
@@ -126,7 +137,9 @@ fn of_wire(record: Record) -> wire::latest::Policy {
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
-    let asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
+    let mut asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
+    asked.rollout_required = rollouts::unless_void(&state, asked.rollout_required).await?;
+    asked.rollout_min_outcomes = rollouts::min_outcomes(&state, asked.rollout_min_outcomes).await?;
     let hop = call.query.hop()?;
     let is_old = state.main().level() < Level::TEAMS;
     let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
@@ -135,6 +148,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         .await?;
     let op = Op::set_resource(prefix.as_str(), Some(prefix.clone()), &policy);
     let (reader, client) = (call.reader(&state), (&*call.headers, &*call.context, call.caller(), hop));
+    check_stages(&reader, &prefix, &policy).await?;
     let applied = match is_forced || policy.schemas.is_empty() {
         true => write(&state, client.0, call.context.clone(), call.caller.clone(), hop, op).await?,
         false => write_checked(&state, client, (&prefix, op), || check_added(&reader, &prefix, &policy)).await?,
@@ -147,10 +161,26 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     Ok(resources::tagged(resources::respond(&state, status, Some(revision), shown).await, revision))
 }
 
+async fn current(reader: &Reader<'_>, prefix: &Namespace) -> Result<Option<Record>, Problem> {
+    let found = reader.linearizable().await?.resource::<Policy>(prefix.as_str()).await?.1.found.pop();
+    Ok(if let Some(Found::Record(record)) = found { Some(record) } else { None })
+}
+
+/// Refuses the options of stages if the policy would have none, because apply would drop them.
+async fn check_stages(reader: &Reader<'_>, prefix: &Namespace, policy: &Policy) -> Result<(), Problem> {
+    let has_options = policy.requires_stages() || policy.rollout_min_outcomes > Some(0);
+    if !has_options || policy.has_stages() {
+        return Ok(());
+    }
+    if policy.rollout.is_none() && current(reader, prefix).await?.is_some_and(|it| it.body::<Policy>().has_stages()) {
+        return Ok(());
+    }
+    Err(Problem::invalid("the policy has no stages, so it can require neither stages nor outcomes"))
+}
+
 /// Checks the current entries against the schemas that the policy did not have.
 async fn check_added(reader: &Reader<'_>, prefix: &Namespace, policy: &Policy) -> Result<(), Problem> {
-    let before = reader.linearizable().await?.resource::<Policy>(prefix.as_str()).await?.1.found.pop();
-    let before = before.and_then(|found| if let Found::Record(record) = found { Some(record) } else { None });
+    let before = current(reader, prefix).await?;
     let (violations, _) = reader.violations(prefix, SchemaSet::added(policy.clone(), before.as_ref())).await?;
     if !violations.is_empty() {
         return Err(denial::violations(violations, "Correct these entries first").if_forced("makes the change anyway"));
@@ -161,12 +191,27 @@ async fn check_added(reader: &Reader<'_>, prefix: &Namespace, policy: &Policy) -
 async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, record: &Record) -> Vec<String> {
     let SchemaSet { texts, checks_formats } = SchemaSet::of(record);
     let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
-    warnings.extend(spring::weaker_sources(state, reader, prefix, record.body::<Policy>().approvals).await);
+    let policy: Policy = record.body();
+    warnings.extend(spring::weaker_sources(state, reader, prefix, policy.protection()).await);
+    if policy.requires_stages() && policy.rollout.is_some_and(|plan| plan.principals.is_empty()) {
+        warnings.push(format!(
+            "the policy of {prefix} names no principals of canaries. Without them, any reader can pass or abort a stage"
+        ));
+    }
     warnings
 }
 
 fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {
-    let SetPolicyRequest { approvals, self_approval, schemas, check_formats, required, rollout } = asked;
+    let SetPolicyRequest {
+        approvals,
+        self_approval,
+        schemas,
+        check_formats,
+        required,
+        rollout,
+        rollout_required,
+        rollout_min_outcomes,
+    } = asked;
     if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
         return Err(Problem::invalid(format!("a policy has at most {} required keys", REQUIRED_MAX.get())));
     }
@@ -184,7 +229,16 @@ fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {
     }
     let schemas = BTreeMap::from_iter(schemas.into_iter().map(|(pattern, schema)| (pattern, schema.to_string())));
     Schemas::compile(&schemas).map_err(|why| Problem::invalid(format!("invalid schemas: {why}")))?;
-    Ok(Policy { approvals, self_approval, schemas, checks_formats: check_formats, required, rollout })
+    Ok(Policy {
+        approvals,
+        self_approval,
+        schemas,
+        checks_formats: check_formats,
+        required,
+        rollout,
+        rollout_required,
+        rollout_min_outcomes,
+    })
 }
 
 async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {

@@ -5,6 +5,7 @@ use axum::response::Response;
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};
 use crate::api::latest::Found;
+use crate::base::Level;
 use crate::base::limits::limits;
 use crate::config::format_duration;
 use crate::http::HttpState;
@@ -12,7 +13,7 @@ use crate::http::endpoint::{Access, Endpoint, answer, json, reads};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{Secrecy, note};
+use crate::http::request::write::{OVERRIDE, Secrecy, note};
 use crate::http::response::problem::Problem;
 use crate::model::latest::{ChangeRequest, Op};
 use crate::model::{Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
@@ -21,6 +22,7 @@ use crate::wire::{AbortRequest, AdvanceRequest, InstanceList, Rollout, RolloutPr
 
 limits! {
     STAGES_MAX: usize = 16;
+    MIN_OUTCOMES_MAX: u64 = 1_000_000_000;
     PRINCIPALS_MAX: usize = 64;
     PRINCIPAL_CHARS_MAX: usize = 512;
 }
@@ -40,7 +42,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "advanceChange",
         summary: "Pass a stage without evidence",
         description: "After the last stage, the change is published. If a check of publishing fails, the rollout is \
-                      aborted, and the response is a draft with a `notice`.",
+                      aborted, and the response is a draft with a `notice`. A required stage needs `override` before \
+                      its time has passed.",
+        parameters: &[ID, OVERRIDE],
         body: &[json::<AdvanceRequest>()],
         ..step("/api/v1/changes/{id}/advance", Role::Publisher, |s, c| Box::pin(advance(s, c)))
     },
@@ -79,6 +83,24 @@ async fn make(state: &HttpState, mut call: Call, step: RolloutStep) -> Result<Re
     changes::send(state, call, Op::Rollout { home, id: change.id, step }, Secrecy::new()).await
 }
 
+/// Drops a member of format level 5 that is `false` or 0 below that level, where it has nothing to remove.
+pub(super) async fn unless_void<T: Default + PartialEq>(
+    state: &HttpState,
+    member: Option<T>,
+) -> Result<Option<T>, Problem> {
+    let removes = member == Some(T::default());
+    if removes && !state.main().has_level(Level::EVIDENCE).await? { Ok(None) } else { Ok(member) }
+}
+
+/// Checks the member `rolloutMinOutcomes`.
+pub(super) async fn min_outcomes(state: &HttpState, asked: Option<u64>) -> Result<Option<u64>, Problem> {
+    let max = MIN_OUTCOMES_MAX.get();
+    if asked > Some(max) {
+        return Err(Problem::invalid(format!("rolloutMinOutcomes is a number from 0 to {max}")));
+    }
+    unless_void(state, asked).await
+}
+
 /// The plan of a draft.
 pub(super) fn with_stages(rollout: Rollout) -> Result<RolloutPlan, Problem> {
     if rollout.stages.is_empty() {
@@ -110,10 +132,11 @@ pub(super) fn plan(Rollout { stages, timeout, tolerate_percent, principals }: Ro
         timeout: duration("timeout", timeout)?,
         tolerate_percent: percent("toleratePercent", 0, tolerate_percent)?,
         principals: principals.into_iter().collect(),
+        min_outcomes: 0,
     })
 }
 
-pub(super) fn shown_plan(RolloutPlan { stages, timeout, tolerate_percent, principals }: RolloutPlan) -> Rollout {
+pub(super) fn shown_plan(RolloutPlan { stages, timeout, tolerate_percent, principals, .. }: RolloutPlan) -> Rollout {
     let stage = |Stage { percent, bake, labels }| RolloutStage {
         percent: percent.into(),
         bake: bake.map(format_duration),

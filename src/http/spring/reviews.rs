@@ -1,4 +1,4 @@
-//! A Spring application gets more namespaces than that of its profile. They may need fewer approvals.
+//! A Spring application gets more namespaces than that of its profile. They may need fewer approvals, or no stages.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use super::address::{Address, SHARED};
 use crate::api::{PageRequest, Reader, Refusal};
 use crate::base::limits::limits;
 use crate::http::HttpState;
-use crate::model::Namespace;
+use crate::model::{Namespace, Protection};
 
 limits! {
     /// The number of namespaces of a policy whose sources are looked at, and how long that may take.
@@ -15,25 +15,25 @@ limits! {
     LOOK_TIME_MAX: Duration = Duration::from_secs(1);
 }
 
-/// Leaves out the sources that need fewer approvals than the strictest namespace of the application.
+/// Leaves out the sources that are less protected than one of the namespaces of the application.
 pub(super) async fn keep_reviewed(reader: &Reader<'_>, address: &mut Address) -> Result<(), Refusal> {
     let all = address.namespaces.iter().map(|named| named.namespace.clone()).collect();
-    let approvals = reader.linearizable().await?.approvals(&all).await?;
+    let protections = reader.linearizable().await?.protections(&all).await?;
     let own = address.namespaces.iter().filter(|named| !named.is_optional);
-    let needed = own.map(|named| approvals[&named.namespace]).max();
-    address.namespaces.retain(|named| Some(approvals[&named.namespace]) >= needed);
+    let needed = own.map(|named| protections[&named.namespace]).fold(Protection::default(), Protection::and);
+    address.namespaces.retain(|named| protections[&named.namespace].covers(needed));
     Ok(())
 }
 
-/// A warning for a policy that wants so many approvals.
+/// A warning for a policy that gives this protection.
 pub(crate) async fn weaker_sources(
     state: &HttpState,
     reader: &Reader<'_>,
     prefix: &Namespace,
-    needed: u32,
+    needed: Protection,
 ) -> Option<String> {
     let (host, interfaces) = (state.host(), state.interfaces());
-    if needed == 0 || !interfaces.spring || interfaces.spring_needs_reviews {
+    if needed == Protection::default() || !interfaces.spring || interfaces.spring_needs_reviews {
         return None;
     }
     let Some(Ok(weaker)) =
@@ -41,9 +41,10 @@ pub(crate) async fn weaker_sources(
     else {
         return Some("could not check the sources of Spring: check the policy again later".to_owned());
     };
+    let lack = if needed.requires_stages { "with fewer approvals or without stages" } else { "with fewer approvals" };
     (!weaker.is_empty()).then(|| {
         format!(
-            "Spring applications that read {prefix} also get values from {}, with fewer approvals. Set a policy there, or \
+            "Spring applications that read {prefix} also get values from {}, {lack}. Set a policy there, or \
              the setting protocols.springSources = \"reviewed\"",
             weaker.join(", ")
         )
@@ -52,7 +53,7 @@ pub(crate) async fn weaker_sources(
 
 /// Anybody who may write the namespace of an application can create it. Few teams use the shared ones, so those count
 /// only if they exist.
-async fn weaker(reader: &Reader<'_>, prefix: &Namespace, needed: u32) -> Result<Vec<String>, Refusal> {
+async fn weaker(reader: &Reader<'_>, prefix: &Namespace, needed: Protection) -> Result<Vec<String>, Refusal> {
     let mut covered = existing(reader, prefix).await?;
     covered.extend(covered.is_empty().then(|| prefix.clone()));
     let shared = |beside: &Namespace| {
@@ -67,8 +68,8 @@ async fn weaker(reader: &Reader<'_>, prefix: &Namespace, needed: u32) -> Result<
         sources.extend(existing(reader, &top).await?.into_iter().filter(is_source));
     }
     sources.retain(|source| !source.is_within(prefix));
-    let approvals = reader.approvals(&sources).await?.into_iter();
-    Ok(approvals.filter(|(_, approvals)| *approvals < needed).map(|(source, _)| source.to_string()).collect())
+    let protections = reader.protections(&sources).await?.into_iter();
+    Ok(protections.filter(|(_, given)| !given.covers(needed)).map(|(source, _)| source.to_string()).collect())
 }
 
 async fn existing(reader: &Reader<'_>, top: &Namespace) -> Result<BTreeSet<Namespace>, Refusal> {

@@ -108,7 +108,7 @@ impl<V: View> Transition<'_, V> {
         Ok(())
     }
 
-    /// After an override, adds an event to each descendant that needs approvals, and to the policies that want them.
+    /// After an override, adds an event to each descendant that needs approvals or stages, and to the policies that want them.
     pub(super) fn tell_reviewed_heirs(&mut self) -> Result<(), V::Error> {
         let Some(reason) = self.notes.override_reason.clone().filter(|_| self.has_teams()) else { return Ok(()) };
         let is_of_parents = matches!(self.command.write.op, Op::Settings(_));
@@ -119,14 +119,19 @@ impl<V: View> Transition<'_, V> {
         for source in &sources {
             for heir in descendants_of(self.view, source)? {
                 let policies = Policies::above(self.view, [&heir])?.0.into_iter();
-                let prefixes = policies.filter(|(_, (_, policy))| policy.approvals > 0).map(|(prefix, _)| prefix);
+                let skipped = policies.filter(|(_, (_, policy))| policy.approvals > 0 || policy.requires_stages());
+                let prefixes = skipped.map(|(prefix, _)| prefix);
                 for namespace in prefixes.flat_map(|prefix| [prefix, heir.clone()]).filter(|it| it != source) {
                     told.entry(namespace).or_default().insert(source.as_str());
                 }
             }
         }
         for (namespace, sources) in told {
-            let detail = Some(format!("changed without approvals: {}", Vec::from_iter(sources).join(", ")));
+            // Publishing can only override stages.
+            let is_direct = self.command.write.op.published_change().is_none();
+            let lacks_approvals = is_direct && Policies::above(self.view, [&namespace])?.approvals() > 0;
+            let skipped = if lacks_approvals { "approvals" } else { "stages" };
+            let detail = Some(format!("changed without {skipped}: {}", Vec::from_iter(sources).join(", ")));
             self.notes = Notes { override_reason: Some(reason.clone()), detail, change: None };
             self.record(ChangeDetails::bare(Policy::KIND.action("policy.override"), Some(&namespace), None));
         }

@@ -1,13 +1,13 @@
-//! Keeps inheritance sound when parents or policies change: no cycles, and no way round approvals or schemas.
+//! Keeps inheritance sound when parents or policies change: no cycles, and no way round approvals, stages or schemas.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
 use super::Transition;
 use crate::model::inheritance::{LEVELS_MAX, PARENTS_MAX, lineage_in, parents_of};
 use crate::model::latest::{Change, Denial, Outcome, Policies, Policy, View};
 use crate::model::resource::encode;
-use crate::model::{Inheritance, Missing, Namespace, NamespaceRecord, Record, Role};
+use crate::model::{Inheritance, Missing, Namespace, NamespaceRecord, Record, Role, Shortcut};
 
 pub(super) type Refusal<V> = Result<Option<Outcome>, <V as View>::Error>;
 
@@ -35,6 +35,9 @@ impl<V: View> Transition<'_, V> {
             separated => separated,
         };
         if let Some(refusal) = refusal.or_else(|| self.refused_without_approvals(&policies)) {
+            return Ok(Some(refusal));
+        }
+        if let Some(refusal) = self.refused_shortcut(&policies, Shortcut::Parents) {
             return Ok(Some(refusal));
         }
         if let Some(refusal) = self.refused_loss_of_parents(namespace, new)? {
@@ -84,7 +87,7 @@ impl<V: View> Transition<'_, V> {
         conflict(format!("{} inherits from {namespace}. Change its parents first", self.named(&child)))
     }
 
-    /// Why a change of the parent would need less of a review than one of its child.
+    /// Why a change of the parent would need less of a review, or weaker stages, than one of its child.
     fn way_round(
         &self,
         (parent, of_parent): (&Namespace, &Policies),
@@ -94,8 +97,16 @@ impl<V: View> Transition<'_, V> {
             ("approvals", of_parent.approvals(), of_child.approvals()),
             ("approvals besides the author's", of_parent.approvals_of_others(), of_child.approvals_of_others()),
         ];
-        let (what, has, needs) = counts.into_iter().find(|(_, has, needs)| has < needs)?;
         let (parent, child) = (self.named(parent), self.named(child));
+        let Some((what, has, needs)) = counts.into_iter().find(|(_, has, needs)| has < needs) else {
+            let required = of_child.required_plan()?;
+            let weakness =
+                of_parent.required_plan().map_or(Some("are not required"), |plan| plan.weakness(&required))?;
+            return Some(format!(
+                "{child} would require stages, and the stages of its parent {parent} {weakness}. A parent must require \
+                 at least the stages of its children"
+            ));
+        };
         Some(format!(
             "{child} would need {needs} {what}, and its parent {parent} only {has}. A parent needs at least as many as its \
              children"
@@ -105,13 +116,13 @@ impl<V: View> Transition<'_, V> {
     /// Passes the rules of a policy on to the ancestors of its namespaces, or returns why it is refused. `None` deletes
     /// the policy.
     pub(super) fn inherit_policy(&mut self, prefix: &Namespace, record: Option<&Record>) -> Refusal<V> {
-        let policy = record.map(Record::body::<Policy>);
+        let policy = record.map(|record| Policy { schemas: BTreeMap::new(), required: None, ..record.body() });
         let policies = |namespace: &Namespace| {
             let mut all = Policies::above(self.view, [namespace])?;
             all.0.remove(prefix);
             let new = policy.as_ref().filter(|_| namespace.is_within(prefix));
-            if let Some(&Policy { approvals, self_approval, .. }) = new {
-                all.0.insert(prefix.clone(), (self.at, Policy { approvals, self_approval, ..Policy::default() }));
+            if let Some(new) = new {
+                all.0.insert(prefix.clone(), (self.at, new.clone()));
             }
             Ok(all)
         };

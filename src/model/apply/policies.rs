@@ -1,4 +1,4 @@
-//! Checks a write against its policies: approvals, schemas and required keys.
+//! Checks a write against its policies: approvals, stages, schemas and required keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
@@ -28,6 +28,9 @@ impl<V: View> Transition<'_, V> {
             _ => return Ok(None),
         };
         if let Some(refusal) = self.refused_without_approvals(&policies) {
+            return Ok(Some(refusal));
+        }
+        if let Some(refusal) = self.refused_without_stages(&policies)? {
             return Ok(Some(refusal));
         }
         match &write.op {

@@ -1,7 +1,9 @@
 //! The steps of change requests.
 
 mod approvals;
+mod canaries;
 mod records;
+mod required_stages;
 mod rollouts;
 
 use std::collections::BTreeSet;
@@ -14,11 +16,12 @@ use crate::model::change_view::moved;
 use crate::model::latest::{
     ChangeRequest, Denial, Draft, Entry, KeyState, OpenChange, Outcome, Policies, Review, Step, Txn, TxnOp, View,
 };
+use crate::model::required_stages::RolloutTerms;
 use crate::model::resource::require_all;
 use crate::model::rollout::Rollout;
 use crate::model::{
-    ApprovalTerms, CHANGE_BYTES_MAX, ChangeState, Comment, Compare, Digest, Edits, Key, Missing, Namespace, Qualifier,
-    Record, Resource, ResourceId, Role, RolloutPlan, Timer, Violation,
+    ApprovalTerms, CHANGE_BYTES_MAX, CanaryRecords, ChangeState, Comment, Compare, Digest, Edits, Key, Missing,
+    Namespace, Qualifier, Record, Resource, ResourceId, Role, RolloutPlan, Shortcut, Timer, Violation,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -108,9 +111,13 @@ impl<V: View> Transition<'_, V> {
 
     fn step(&mut self, Review { home, id, step, qualifier }: &Review) -> Stepped<Outcome, V> {
         use ChangeState as State;
-        let plan = if let Some(Qualifier::Plan(plan)) = qualifier { Some(plan.clone()) } else { None };
+        let (plan, min_outcomes) = match qualifier {
+            Some(Qualifier::Plan(plan)) => (Some(plan.clone()), None),
+            Some(Qualifier::MinOutcomes(min, plan)) => (plan.clone(), Some(*min)),
+            _ => (None, None),
+        };
         if let Step::Create(draft) = step {
-            return self.create(home, draft, plan.flatten(), None);
+            return self.create(home, draft, plan.flatten(), min_outcomes.unwrap_or_default(), None);
         }
         let mut subject = self.find(home, id)?;
         let (actor, now, changed) = (&self.command.actor, self.effects.log_time, subject.change.draft.changed());
@@ -128,6 +135,7 @@ impl<V: View> Transition<'_, V> {
             Step::Edit(draft) => {
                 subject.must_be(&[State::Draft, State::Scheduled])?;
                 let (base, change) = (self.base_of(draft, None)?, &mut subject.change);
+                self.may_name_plan(draft, plan.as_ref().and_then(Option::as_ref))?;
                 change.edits += 1;
                 let plan = plan.unwrap_or(change.rollout.plan.take());
                 change.digest = ChangeRequest::digest_of(draft, &base, change.edits, plan.as_ref());
@@ -136,6 +144,8 @@ impl<V: View> Transition<'_, V> {
                 change.last_edits = self.has_teams().then_some(edits);
                 change.terms = ApprovalTerms::default();
                 change.rollout = Rollout::planned(plan);
+                change.ask_for_outcomes(min_outcomes.unwrap_or(change.rollout_terms.min_outcomes));
+                change.canary_records.clear();
                 change.writers.insert(actor.clone());
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
@@ -157,6 +167,7 @@ impl<V: View> Transition<'_, V> {
                 subject.must_have(digest)?;
                 self.may_publish(&subject)?;
                 self.choose_rollout(&mut subject, qualifier.as_ref())?;
+                subject.change.canary_records.clear();
                 match subject.change.draft.publish_at {
                     Some(due) if self.has_teams() && now > due.after(LATE_MAX) => {
                         let why = format!(
@@ -180,16 +191,14 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Revert => {
                 subject.must_be(&[State::Unconfirmed, State::Published])?;
-                let policies = Policies::above(self.view, &changed)?;
-                let needs_approvals = subject.change.state == State::Published && policies.approvals() > 0;
-                if needs_approvals && self.command.write.override_reason().is_some() {
-                    unless(self.refused_without_approvals(&policies))?;
-                } else if needs_approvals && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing()) {
+                if self.revert_needs_draft(&subject.change)?
+                    && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing())
+                {
                     self.must_be_current(&subject, subject.change.left())?;
                     let ops = granted(self.kept_secrets(txn.ops(), subject.source())?)?.into_owned();
                     let txn = Txn::new(Vec::new(), ops).expect("the names are the same");
                     let draft = Draft { reason: format!("Revert {id}"), txn, publish_at: None, confirm_within: None };
-                    return self.create(home, &draft, None, Some(&subject));
+                    return self.create(home, &draft, None, 0, Some(&subject));
                 }
                 self.revert(&mut subject)?
             }
@@ -220,6 +229,23 @@ impl<V: View> Transition<'_, V> {
         }
         // Those who followed the old draft learn that it has changed.
         Ok(self.conclude(&subject, action, detail, &(&changed | &subject.change.draft.changed()), false)?)
+    }
+
+    /// Whether a revert must wait for approvals or stages. An override of them is checked here.
+    fn revert_needs_draft(&mut self, change: &ChangeRequest) -> Stepped<bool, V> {
+        if change.state == ChangeState::Unconfirmed {
+            return Ok(false);
+        }
+        let policies = Policies::above(self.view, &change.draft.changed())?;
+        let needs_stages = self.revert_needs_stages(change)?;
+        if self.command.write.override_reason().is_none() {
+            return Ok(needs_stages || policies.approvals() > 0);
+        }
+        unless(self.refused_without_approvals(&policies))?;
+        if needs_stages {
+            unless(self.refused_shortcut(&policies, Shortcut::DirectWrite))?;
+        }
+        Ok(false)
     }
 
     /// The change request of a step.
@@ -255,15 +281,17 @@ impl<V: View> Transition<'_, V> {
         home: &Namespace,
         draft: &Draft,
         plan: Option<RolloutPlan>,
+        min_outcomes: u64,
         reverted: Option<&Subject>,
     ) -> Stepped<Outcome, V> {
         let (reverts, source) = (reverted.map(|it| it.id.name.clone()), reverted.and_then(Subject::source));
         let (base, author) = (self.base_of(draft, source)?, self.command.actor.clone());
+        self.may_name_plan(draft, plan.as_ref())?;
         let open = self.view.resources(OpenChange::KIND.byte, OPEN_MAX)?;
         let own = open.iter().filter(|record| record.body::<OpenChange>().author == author).count();
         unless(too_many("open changes of one author", own, OPEN_OF_AUTHOR_MAX))?;
         unless(too_many("open changes in a group", open.len(), OPEN_MAX))?;
-        let change = ChangeRequest {
+        let mut change = ChangeRequest {
             digest: ChangeRequest::digest_of(draft, &base, 0, plan.as_ref()),
             draft: draft.clone(),
             base,
@@ -281,7 +309,13 @@ impl<V: View> Transition<'_, V> {
             terms: ApprovalTerms::default(),
             rollout: Rollout::planned(plan),
             last_edits: None,
+            canary_records: CanaryRecords::new(),
+            rollout_terms: RolloutTerms::default(),
         };
+        change.ask_for_outcomes(min_outcomes);
+        if let Some(reverted) = reverted {
+            change.rollout_terms.is_staged_revert = self.revert_needs_stages(&reverted.change)?;
+        }
         let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
         let subject = Subject { id, stored: None, change, marked: BTreeSet::new() };
         Ok(self.conclude(&subject, "change.create", None, &draft.changed(), true)?)
@@ -366,6 +400,9 @@ impl<V: View> Transition<'_, V> {
         self.must_be_revertible(change)?;
         self.perform(change.draft.txn.ops())?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
+        if self.is_revert(change)? {
+            self.mark_as_reverted()?;
+        }
         change.timer = change.draft.confirm_within.map(|within| self.timer(now.after(within)));
         change.state = if change.timer.is_some() { ChangeState::Unconfirmed } else { ChangeState::Published };
         (change.published, change.notice) = (Some((self.at, now)), None);
@@ -396,6 +433,7 @@ impl<V: View> Transition<'_, V> {
         let change = &mut subject.change;
         let quotas = if change.state == ChangeState::Unconfirmed { Quotas::Counted } else { Quotas::Enforced };
         unless(self.use_quotas(quotas)?)?;
+        self.mark_as_reverted()?;
         (change.state, change.timer, change.notice) = (ChangeState::Reverted, None, None);
         Ok("change.revert")
     }

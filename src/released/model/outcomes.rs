@@ -110,6 +110,7 @@ twin_enums!(Denial {
 } to_latest {
     Self::TooMany { what, max: 0 } => latest::Denial::ChangeConflict { why: what },
 } to_released {
+    Self::RolloutRequired { prefix, .. } => Denial::ChangeRequired { prefix, approvals: 0 },
     Self::ChangeConflict { why } => Denial::TooMany { what: why, max: 0 },
 });
 

@@ -16,7 +16,9 @@ pub struct Policy {
     pub schemas: BTreeMap<String, String>,
 }
 
-twin_structs!(Policy { approvals, self_approval, schemas } added { checks_formats, required, rollout });
+twin_structs!(Policy { approvals, self_approval, schemas } added {
+    checks_formats, required, rollout, rollout_required, rollout_min_outcomes,
+});
 
 #[derive(Clone, Debug, Default)]
 pub struct Policies(pub BTreeMap<Namespace, (LogId, Policy)>);

@@ -85,7 +85,7 @@
 <     }
 <   ],
 <   "formats": {
-<     "level": 4
+<     "level": 5
 <   },
 <   "alarms": []
 < }
@@ -198,5 +198,5 @@ The cluster is new, so there is no upgrade to finish.
 < content-type: application/json
 <
 < {
-<   "level": 4
+<   "level": 5
 < }

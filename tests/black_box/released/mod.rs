@@ -8,6 +8,7 @@ mod commands;
 mod data;
 mod interface;
 mod record;
+mod rollouts;
 mod teams;
 mod upgrade;
 

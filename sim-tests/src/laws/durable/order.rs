@@ -50,6 +50,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         return Logged::default();
     };
     let lacks_instances = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoInstances));
+    let lacks_evidence = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoEvidence));
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
@@ -89,5 +90,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, does, checked, sealed, restored, form, lacks_instances }
+    Logged { stamp, does, checked, sealed, restored, form, lacks_instances, lacks_evidence }
 }

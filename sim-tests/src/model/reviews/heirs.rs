@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::policies::{Policies, schemas};
 use super::{items, matches};
 use crate::model::Expected;
-use crate::model::request::{Content, Name, Role, Write, is_within};
+use crate::model::request::{Content, Name, Role, Step, Write, is_within};
 use crate::model::state::{Change, Id, text};
 use crate::model::writes::Writing;
 
@@ -162,7 +162,7 @@ impl Writing<'_> {
     }
 
     /// An override among the changes from `first` on is an event of each reviewed descendant, and of its policies.
-    pub(in crate::model) fn tell_reviewed_heirs(&mut self, first: usize) {
+    pub(in crate::model) fn tell_reviewed_heirs(&mut self, first: usize, write: &Write) {
         let has = |change: &Change, member| change.notes.iter().any(|it| it.0 == member && it.1.is_string());
         let is_inherited =
             |it: &Change| matches!(it.id, Id::Entry(_)) || (it.action == "namespace.set" && has(it, "detail"));
@@ -171,8 +171,10 @@ impl Writing<'_> {
             self.state.changes[first..].iter().filter(|it| has(it, "override") && is_inherited(it))
         {
             for heir in self.state.descendants(source, &now) {
-                let reviewed =
-                    Policies::above(self.state, &now, [heir]).0.into_iter().filter(|it| it.1["approvals"] != 0);
+                let reviewed = Policies::above(self.state, &now, [heir])
+                    .0
+                    .into_iter()
+                    .filter(|it| it.1["approvals"] != 0 || it.1["rolloutRequired"] == true);
                 for namespace in reviewed.flat_map(|(prefix, _)| [prefix, heir.to_owned()]).filter(|it| it != source) {
                     told.entry(namespace).or_default().insert(source.clone());
                 }
@@ -181,7 +183,10 @@ impl Writing<'_> {
         for (namespace, sources) in told {
             let (number, sources) = (self.state.changes.len(), Vec::from_iter(sources).join(", "));
             self.state.change(self.stamp, "policy.override", &namespace, Id::Event(None), None);
-            self.state.note(number, "detail", format!("changed without approvals: {sources}").into());
+            let publishes = matches!(write, Write::Step(_, step) if *step != Step::Revert);
+            let is_reviewed = Policies::above(self.state, &now, [namespace.as_str()]).approvals() > 0;
+            let skipped = if is_reviewed && !publishes { "approvals" } else { "stages" };
+            self.state.note(number, "detail", format!("changed without {skipped}: {sources}").into());
             self.state.note(number, "override", self.override_reason.into());
         }
     }

@@ -6,11 +6,14 @@
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
-//! | `rollouts.rs`, `instances.rs` | its stages; what its canaries get, and what they have proved |
+//! | `rollouts.rs`, `instances.rs` | its stages, and what its canaries get |
+//! | `canaries.rs` | the shares of its stages, and what its canaries have proved |
+//! | `required.rs` | the stages that policies require, their overrides, and repairs |
 //! | `violations.rs` | the checks of current values against schemas |
 //! | `hooks.rs` | hooks as rows, and the messages that their receivers must get |
 //! | `reads.rs` | the responses that no log entry decides |
 
+mod canaries;
 mod changes;
 mod edits;
 mod heirs;
@@ -18,13 +21,15 @@ mod hooks;
 mod instances;
 mod policies;
 mod reads;
+mod required;
 mod rollouts;
 mod steps;
 mod violations;
 
+pub use canaries::Polls;
 pub(super) use changes::{check_split, show_again};
 pub(super) use heirs::Heirs;
-pub(super) use rollouts::may_have_stages;
+pub(super) use rollouts::{Decision, may_have_stages};
 
 /// Whether a text matches a pattern, in which `*` stands for any characters.
 fn matches(pattern: &str, text: &str) -> bool {

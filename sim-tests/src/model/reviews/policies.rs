@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman::base::LogId;
 use serde_json::{Value, json};
 
+use super::required::is_weaker;
 use super::{items, matches};
 use crate::model::Expected;
 use crate::model::logs::Checked;
@@ -73,6 +74,10 @@ impl Writing<'_> {
         row["required"] = json!(Some(required).filter(|keys| !items(keys).is_empty()));
         let rollout = if row["rollout"].is_null() { &before["rollout"] } else { &row["rollout"] };
         row["rollout"] = json!(Some(rollout).filter(|it| **it != json!({})));
+        for member in ["rolloutRequired", "rolloutMinOutcomes"] {
+            let given = if row[member].is_null() { &before[member] } else { &row[member] };
+            row[member] = json!(Some(given).filter(|it| **it != false && **it != 0 && row["rollout"].is_object()));
+        }
         let (status, detail) = (if before.is_null() { 201 } else { 200 }, describe(&before, &row));
         (row["prefix"], row["updatedAt"], row["updatedBy"]) = (json!(path), self.stamp.time(), json!(self.stamp.actor));
         self.state.change(self.stamp, "policy.set", path, id.clone(), Some(row));
@@ -92,7 +97,11 @@ impl Writing<'_> {
     /// Whether a change of a parent would need less of a review than one of its child.
     pub(in crate::model) fn evades_review(&self, parent: &str, child: &str) -> bool {
         let [parent, child] = [parent, child].map(|it| Policies::above(self.state, &self.now(), [it]));
-        parent.approvals() < child.approvals() || parent.approvals_of_others() < child.approvals_of_others()
+        parent.approvals() < child.approvals()
+            || parent.approvals_of_others() < child.approvals_of_others()
+            || child
+                .required_plan()
+                .is_some_and(|needs| parent.required_plan().is_none_or(|has| is_weaker(&has, &needs)))
     }
 
     /// Checks that these namespaces take a direct write. Returns its reason if it has overridden their approvals.
@@ -118,7 +127,10 @@ impl Writing<'_> {
             Write::Txn { ops, .. } => ops.iter().map(|(name, _)| name).collect(),
             _ => return Ok(None),
         };
-        let overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
+        let mut overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
+        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)?) {
+            overridden = overridden.or(self.obeys_stages(names.iter().map(|name| name.0.as_str()))?);
+        }
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,

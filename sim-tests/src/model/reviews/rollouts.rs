@@ -1,22 +1,31 @@
 //! The stages of a change request. Its row has `plan`, the stages of its draft, `skipped`, and `attempt`, the last one with
-//! its `plan`, `startedAt`, `progress` and `canaries`. A canary is its namespace, its name and its principal.
+//! its `plan`, `startedAt`, `progress`, `canaries` and their `fates`. A canary is its namespace, its name and its
+//! principal.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman::base::WallTime;
-use confman::model::{Canaries, RolloutStep};
+use confman::model::{Canaries, CanaryRecords, Fate, RolloutStep};
 use serde_json::{Value, json};
 
 use super::changes::{changed, is_in};
 use super::items;
 use super::policies::Policies;
+use super::required::{is_weaker, plan_of_policy};
 use super::steps::{Stepped, enter, push, require};
 use crate::model::Expected;
 use crate::model::pattern::variable;
-use crate::model::request::{Role, Step, is_within};
+use crate::model::request::{Step, is_within};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::Writing;
+
+/// A step of the leader, with the attempt before and after it.
+pub struct Decision {
+    pub before: Value,
+    pub after: Value,
+    pub has_passed: bool,
+}
 
 pub fn is_rolling(change: &Value) -> bool {
     is_in(change, &["scheduled"]) && change["attempt"].is_object()
@@ -26,25 +35,44 @@ fn number(attempt: &Value) -> usize {
     attempt["progress"]["stage"].as_u64().unwrap_or(0) as usize
 }
 
+/// The plan of the current stage.
+pub fn stage(attempt: &Value) -> &Value {
+    &attempt["plan"]["stages"][number(attempt) - 1]
+}
+
+/// Why a canary gets the published values again.
+pub fn fate<'a>(attempt: &'a Value, canary: &Value) -> Option<&'a str> {
+    attempt["fates"][canary.to_string()].as_str()
+}
+
 /// The time of the current stage.
 pub fn bake(attempt: &Value) -> Option<Duration> {
-    humantime::parse_duration(text(&attempt["plan"]["stages"][number(attempt) - 1]["bake"])).ok()
+    humantime::parse_duration(text(&stage(attempt)["bake"])).ok()
 }
 
 /// The plan by which a change request would roll.
 fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
     let defaults = |member: &'static str| {
-        changed(change).into_iter().filter_map(move |namespace| {
-            let mut plans = Policies::above(state, cut, [namespace]).0.into_values().map(|policy| &policy["rollout"]);
+        changed(change).into_iter().map(move |namespace| {
+            let policies = Policies::above(state, cut, [namespace]);
+            let mut plans = policies.0.values().copied().map(plan_of_policy).chain(policies.required_plan());
             plans.rfind(|plan| !items(&plan[member]).is_empty())
         })
     };
-    let mut plan = Some(&change["plan"]).filter(|own| own.is_object()).or(defaults("stages").next())?.clone();
-    if change["plan"]["principals"].is_null() {
-        let all = BTreeSet::from_iter(defaults("principals").flat_map(|it| items(&it["principals"])).map(text));
-        plan["principals"] = json!(Some(all).filter(|all| !all.is_empty()));
+    let required = Policies::above(state, cut, changed(change)).required_plan();
+    let is_required = required.is_some();
+    let own = Some(change["plan"].clone()).filter(Value::is_object);
+    let mut plan = required.or(own).or_else(|| defaults("stages").flatten().next())?;
+    if is_required || change["plan"]["principals"].is_null() {
+        let naming = Vec::from_iter(defaults("principals"));
+        let all = BTreeSet::from_iter(naming.iter().flatten().flat_map(|it| items(&it["principals"])).map(text));
+        let is_open = all.is_empty() || (is_required && naming.contains(&None));
+        plan["principals"] = json!((!is_open).then_some(all));
     }
-    change["reverts"].is_null().then_some(plan)
+    plan["minOutcomes"] =
+        json!(plan["minOutcomes"].as_u64().max(change["minOutcomes"].as_u64()).filter(|min| *min > 0));
+    let is_exempt = if is_required { change["repairs"] == true } else { change["reverts"].is_string() };
+    (!is_exempt).then_some(plan)
 }
 
 /// Whether a change request, or a policy above its entries, has ever had stages.
@@ -65,10 +93,14 @@ pub fn show(change: &mut Value, state: &State, cut: &Cut) {
         _ => change["attempt"].get("plan").cloned(),
     };
     let member = if is_rolling(change) { "progress" } else { "lastProgress" };
-    let [own, attempt, _] = ["plan", "attempt", "skipped"].map(|hidden| change[hidden].take());
-    if let Some(plan) = plan {
+    let [own, attempt, ..] =
+        ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes"].map(|hidden| change[hidden].take());
+    if let Some(mut plan) = plan {
+        let is_required = Policies::above(state, cut, changed(change)).required_plan().is_some();
+        change["rolloutRequired"] = json!((is_required && is_in(change, &["draft", "scheduled"])).then_some(true));
+        change["rolloutMinOutcomes"] = plan["minOutcomes"].take();
+        change["rolloutIsDefault"] = json!((own["stages"] != plan["stages"]).then_some(true));
         (change["rollout"], change[member]) = (plan, attempt["progress"].clone());
-        change["rolloutIsDefault"] = json!(own.is_null().then_some(true));
     }
 }
 
@@ -85,7 +117,8 @@ fn is_at(change: &Value, named: &Value) -> bool {
 }
 
 impl Writing<'_> {
-    pub(super) fn choose_rollout(&self, change: &mut Value, skips: bool) -> Result<(), Expected> {
+    /// Returns the reason if it has overridden required stages.
+    pub(super) fn choose_rollout(&self, change: &mut Value, skips: bool) -> Result<Option<String>, Expected> {
         let has_plan = plan_of(change, self.state, &self.now()).is_some();
         require(
             !has_plan || self.logs.entry(self.stamp.at).is_none_or(|it| !it.lacks_instances),
@@ -93,12 +126,14 @@ impl Writing<'_> {
             "change-conflict",
         )?;
         (change["skipped"], change["attempt"]) = (json!(has_plan && skips), Value::Null);
-        let is_publisher = changed(change).iter().all(|it| self.caller.has(Role::Publisher, Some(it)));
-        require(is_publisher || !has_plan || !skips, 403, "forbidden")
+        if has_plan && skips { self.waive_stages(change) } else { Ok(None) }
     }
 
     pub(super) fn roll_or_publish(&mut self, change: &mut Value) -> Stepped {
         self.may_publish(change)?;
+        if self.requiring_stages(changed(change)).iter().any(|it| !items(&change["waived"]).contains(&json!(it))) {
+            change["skipped"] = false.into();
+        }
         let Some(plan) = plan_of(change, self.state, &self.now()).filter(|_| change["skipped"] != true) else {
             return self.publish(change);
         };
@@ -132,27 +167,40 @@ impl Writing<'_> {
             409,
             "change-conflict",
         )?;
+        let first = self.state.changes.len();
+        let overridden = if let Step::Advance(_) = step { self.may_advance(&change)? } else { None };
         let (action, comment) = match step {
             Step::Abort(_) => (self.abort(&mut change), Some(change["notice"].clone())),
             _ => (self.spread(&mut change, 1, self.stamp.time, None)?, None),
         };
-        Ok(self.store(change, action, comment, &Value::Null))
+        let stored = self.store(change, action, comment, &Value::Null);
+        self.state.note(first, "override", overridden.into());
+        Ok(stored)
     }
 
-    /// A decision of the leader. Returns the attempt as it was, if its stage has passed.
-    pub(in crate::model) fn decide(&mut self, id: &str, step: &RolloutStep) -> Result<Option<Value>, String> {
+    /// A decision of the leader. `None` if it has no effect.
+    pub(in crate::model) fn decide(&mut self, id: &str, step: &RolloutStep) -> Result<Option<Decision>, String> {
         use RolloutStep::*;
-        let (Pick(stage, ..) | Pass(stage, ..) | Amend(stage, ..) | Fail(stage, _)) = step else {
+        let (Pick(stage, ..)
+        | Pass(stage, ..)
+        | Amend(stage, ..)
+        | Revise(stage, ..)
+        | Fail(stage, _)
+        | FailWith(stage, ..)) = step
+        else {
             unreachable!("{step:?}")
         };
         let named = json!({ "rollout": stage.rollout.to_string(), "stage": stage.number });
         let found = self.state.latest(&Id::Change(id.to_owned())).filter(|change| is_at(change, &named));
         let Some((mut change, attempt)) = found.map(|it| (it.clone(), it["attempt"].clone())) else { return Ok(None) };
+        if let Revise(.., records) | FailWith(.., records) = step {
+            self.revise(&mut change, records);
+        }
         let done = match step {
             Pick(..) if attempt["progress"]["bakingSince"].is_string() => return Ok(None),
             Pick(_, at, canaries) => self.spread(&mut change, 0, *at, Some(canaries)),
             Pass(_, at, canaries) => self.spread(&mut change, 1, *at, canaries.as_ref()),
-            Amend(_, deadline, _) => {
+            Amend(_, deadline, _) | Revise(_, deadline, _) => {
                 let later = WallTime::parse(text(&attempt["progress"]["deadline"])).max(*deadline);
                 change["attempt"]["progress"]["deadline"] = json!(later.map(|time| time.to_string()));
                 Ok("change.progress")
@@ -169,8 +217,25 @@ impl Writing<'_> {
                 self.stamp.at
             ));
         }
+        let after = change["attempt"].clone();
         self.store(change, action, None, &Value::Null);
-        Ok(matches!(step, Pass(..)).then_some(attempt))
+        Ok(Some(Decision { before: attempt, after, has_passed: matches!(step, Pass(..)) }))
+    }
+
+    /// Records fates. An instance without one becomes a canary.
+    fn revise(&self, change: &mut Value, records: &CanaryRecords) {
+        for (namespace, records) in records {
+            let is_reached = self.reaches(change, namespace.as_str());
+            let attempt = &mut change["attempt"];
+            for (id, record) in records {
+                let canary = json!([namespace.as_str(), id.name, id.principal]);
+                attempt["fates"][canary.to_string()] = json!(record.fate().map(Fate::as_str));
+                if is_reached && record.fate().is_none() && !items(&attempt["canaries"]).contains(&canary) {
+                    push(&mut attempt["canaries"], canary);
+                }
+            }
+            attempt["progress"]["canaries"] = json!(items(&attempt["canaries"]).len());
+        }
     }
 
     fn abort(&self, change: &mut Value) -> &'static str {
@@ -183,6 +248,8 @@ impl Writing<'_> {
     fn spread(&mut self, change: &mut Value, stages: usize, at: WallTime, canaries: Option<&Canaries>) -> Stepped {
         let stage = number(&change["attempt"]) + stages;
         let done = self.may_publish(change).and_then(|()| {
+            let required = Policies::above(self.state, &self.now(), changed(change)).required_plan();
+            require(!required.is_some_and(|it| is_weaker(&change["attempt"]["plan"], &it)), 409, "change-conflict")?;
             if stage > items(&change["attempt"]["plan"]["stages"]).len() {
                 return self.publish(change);
             }

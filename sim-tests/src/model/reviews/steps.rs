@@ -46,6 +46,11 @@ impl Writing<'_> {
         self.create(&draft.ops[0].0.0, draft, None)
     }
 
+    fn may_name_plan(&self, draft: &Draft) -> Result<(), Expected> {
+        let is_free = self.requiring_stages(draft.ops.iter().map(|(name, _)| name.0.as_str())).is_empty();
+        require(is_free || draft.rollout.as_ref().is_none_or(Value::is_null), 403, "rollout-required")
+    }
+
     pub(in crate::model) fn step(&mut self, id: &str, step: &Step) -> Result<Expected, Expected> {
         let before = self.existing(&Id::Change(id.to_owned()))?.clone();
         if changes::may_be_removed(&before, self.floor.most) && !self.took_effect {
@@ -73,9 +78,11 @@ impl Writing<'_> {
             must_be(&change, &["draft"])?;
             require(change["digest"] == *digest, 412, "precondition-failed")?;
         }
+        let first = self.state.changes.len();
+        let mut overridden = None;
         if let Step::Publish(_) | Step::PublishAtOnce(_) = step {
             self.may_publish(&change)?;
-            self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?;
+            overridden = self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?;
         }
         if matches!(step, Step::Approve(_) | Step::Comment(_)) && change["edited"]["by"] != actor {
             change["reviewed"] = true.into();
@@ -84,6 +91,7 @@ impl Writing<'_> {
             Step::Edit(draft) => {
                 must_be(&change, &["draft", "scheduled"])?;
                 self.write_draft(&mut change, draft, None)?;
+                change["repairs"] = false.into();
                 change["edited"] =
                     json!({ "by": actor, "timestamp": now, "entries": edits::replaced(&before, &change) });
                 change["reviewed"] = false.into();
@@ -122,14 +130,15 @@ impl Writing<'_> {
             Step::Revert => {
                 must_be(&change, &["unconfirmed", "published"])?;
                 let ops = changes::undoing(&change);
-                let needs_approvals = is_in(&change, &["published"]) && self.policies(&change).approvals() > 0;
-                if needs_approvals && self.override_reason.is_some() {
-                    let (first, reason) = (self.state.changes.len(), self.obeys_approvals(changed(&before))?);
-                    let action = self.revert(&mut change)?;
-                    let stored = self.store(change, action, None, &before);
-                    self.state.note(first, "override", reason.into());
-                    return Ok(stored);
-                } else if needs_approvals && !ops.is_empty() {
+                let needs_stages = self.revert_needs_stages(&change);
+                let must_wait =
+                    is_in(&change, &["published"]) && (needs_stages || self.policies(&change).approvals() > 0);
+                if must_wait && self.override_reason.is_some() {
+                    overridden = self.obeys_approvals(changed(&before))?;
+                    if needs_stages {
+                        overridden = self.obeys_stages(changed(&before))?;
+                    }
+                } else if must_wait && !ops.is_empty() {
                     self.must_be_current(&change)?;
                     let draft = Draft { reason: format!("Revert {id}"), ops, ..Draft::default() };
                     return self.create(text(&change["home"]), &draft, Some(&change));
@@ -150,7 +159,9 @@ impl Writing<'_> {
         if matches!(step, Step::PublishAtOnce(_)) && change["skipped"] == true {
             self.store(change.clone(), "change.no-rollout", None, &before);
         }
-        Ok(self.store(change, action, None, &before))
+        let stored = self.store(change, action, None, &before);
+        self.state.note(first, "override", overridden.into());
+        Ok(stored)
     }
 
     /// The leader reports that the clocks of a majority have passed `agreed`. Returns the time of a fired timer.
@@ -183,6 +194,7 @@ impl Writing<'_> {
         let mut change = json!({
             "id": id.unwrap_or("a new id"), "home": home, "author": self.stamp.actor, "createdAt": self.stamp.time(),
             "comments": [], "reverts": reverted.map(|it| &it["id"]),
+            "repairs": reverted.is_some_and(|it| !self.revert_needs_stages(it)),
         });
         self.write_draft(&mut change, draft, reverted.and_then(revision))?;
         Ok(Expected { status: 201, ..self.store(change, "change.create", None, &Value::Null) })
@@ -208,6 +220,7 @@ impl Writing<'_> {
         self.obeys_rules(&draft.ops, source)?;
         self.compares(&draft.compare)?;
         ops?;
+        self.may_name_plan(draft)?;
         let earlier = self.state.changes(&Id::Change(text(&change["id"]).to_owned()));
         let is_new = |digest: &&Value| earlier.clone().flat_map(|it| &it.after).all(|it| it["digest"] != **digest);
         let digest = self.event("change.create").or(self.event("change.edit")).map(|event| &event["newDigest"]);
@@ -215,6 +228,7 @@ impl Writing<'_> {
         (change["reason"], change["approvals"]) = (json!(draft.reason), json!([]));
         (change["publishAt"], change["confirmWithin"]) = (json!(draft.publish_at), json!(draft.confirm_within));
         draft.rollout.iter().for_each(|plan| change["plan"] = plan.clone());
+        draft.min_outcomes.iter().for_each(|min| change["minOutcomes"] = json!(min));
         (change["attempt"], change["skipped"]) = (Value::Null, Value::Null);
         push(&mut change["writers"], json!(self.stamp.actor));
         enter(change, "draft");
@@ -314,7 +328,12 @@ impl Writing<'_> {
 
     pub(super) fn publish(&mut self, change: &mut Value) -> Stepped {
         self.must_be_revertible(change)?;
+        let first = self.state.changes.len();
+        let is_revert = change["reverts"].is_string() || self.is_repair(change)?;
         self.write_entries(change, &changes::ops(change), true)?;
+        if is_revert {
+            self.mark_reverts(first);
+        }
         let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();
         enter(change, if within.is_some() { "unconfirmed" } else { "published" });
         change["confirmBy"] = json!(within.map(|within| self.stamp.time.after(within).to_string()));
@@ -336,7 +355,9 @@ impl Writing<'_> {
             true => self.obeys_schemas(&values(&ops), revision(change))?,
             false => self.obeys_rules(&ops, revision(change))?,
         }
+        let first = self.state.changes.len();
         self.write_entries(change, &self.kept_secrets(&ops)?, is_in(change, &["published"]))?;
+        self.mark_reverts(first);
         enter(change, "reverted");
         Ok("change.revert")
     }

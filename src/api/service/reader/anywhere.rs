@@ -11,7 +11,9 @@ use crate::api::{
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
 use crate::model::latest::{Entry, Policy};
-use crate::model::{ChangeState, Grants, Key, Namespace, QuotaState, Record, Resource, Role, SchemaSet, Violation};
+use crate::model::{
+    ChangeState, Grants, Key, Namespace, Protection, QuotaState, Record, Resource, Role, SchemaSet, Violation,
+};
 use crate::wire;
 
 /// Which state of a namespace to read. By default, the current entries that it stores.
@@ -216,19 +218,24 @@ impl Reader<'_> {
         Ok((found, has_more))
     }
 
-    /// The number of approvals that each of these namespaces needs. A refused write would tell that too.
-    pub async fn approvals(&self, namespaces: &BTreeSet<Namespace>) -> Result<BTreeMap<Namespace, u32>, Refusal> {
+    /// The approvals and stages that each of these namespaces needs. A refused write would tell that too.
+    pub async fn protections(
+        &self,
+        namespaces: &BTreeSet<Namespace>,
+    ) -> Result<BTreeMap<Namespace, Protection>, Refusal> {
         let (mut own, all) = (BTreeMap::new(), Arc::new(Grants::everywhere(Role::Reader)));
         for prefix in BTreeSet::from_iter(namespaces.iter().flat_map(Namespace::with_parents)) {
             let query = ResourceQuery::one::<Policy>(all.clone(), prefix.as_str());
             if let Some(Found::Record(policy)) =
                 self.confirmed(self.services.resources.resources(&query, &self.wanted).await)?.1.found.pop()
             {
-                own.insert(prefix, policy.body::<Policy>().approvals);
+                own.insert(prefix, policy.body::<Policy>().protection());
             }
         }
-        let needed = |namespace: &Namespace| namespace.with_parents().filter_map(|it| own.get(&it).copied()).max();
-        Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace).unwrap_or(0))).collect())
+        let needed = |namespace: &Namespace| {
+            namespace.with_parents().filter_map(|it| own.get(&it).copied()).reduce(Protection::and)
+        };
+        Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace).unwrap_or_default())).collect())
     }
 
     /// The violations in what a namespace would inherit from new parents.

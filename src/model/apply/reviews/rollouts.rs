@@ -11,7 +11,7 @@ use crate::model::{
 };
 
 impl Subject {
-    fn attempt(&mut self) -> &mut RolloutAttempt {
+    pub(super) fn attempt(&mut self) -> &mut RolloutAttempt {
         self.change.rollout.attempt.as_mut().expect("a rolling change request has an attempt")
     }
 
@@ -19,6 +19,14 @@ impl Subject {
     fn stage_text(&mut self) -> String {
         let RolloutAttempt { plan, progress, .. } = self.attempt();
         format!("stage {} of {}", progress.stage.number, plan.stages.len())
+    }
+
+    /// Takes a later deadline. Returns the stage and its deadline, for the audit event.
+    fn postpone(&mut self, deadline: Option<WallTime>) -> String {
+        let progress = &mut self.attempt().progress;
+        progress.deadline = progress.deadline.max(deadline);
+        let deadline = progress.deadline.map(|time| format!(", deadline: {time}")).unwrap_or_default();
+        self.stage_text() + &deadline
     }
 
     /// Makes it a draft again. Returns the action and the detail of the audit event.
@@ -31,7 +39,7 @@ impl Subject {
 
 impl<V: View> Transition<'_, V> {
     /// Decides whether this publishing goes through stages.
-    pub(super) fn choose_rollout(&self, subject: &mut Subject, qualifier: Option<&Qualifier>) -> Stepped<(), V> {
+    pub(super) fn choose_rollout(&mut self, subject: &mut Subject, qualifier: Option<&Qualifier>) -> Stepped<(), V> {
         let has_plan = subject.change.rollout.plan_for(self.view, &subject.change)?.is_some();
         let qualifier = qualifier.filter(|_| has_plan);
         if qualifier == Some(&Qualifier::NoInstances) {
@@ -40,12 +48,15 @@ impl<V: View> Transition<'_, V> {
                  the first stage and an allowed principal, or publish with --no-rollout (\"noRollout\":true)",
             ));
         }
+        let lacks_evidence = qualifier == Some(&Qualifier::NoEvidence);
         let rollout = &mut subject.change.rollout;
-        (rollout.is_skipped, rollout.attempt) = (qualifier == Some(&Qualifier::NoRollout), None);
-        if rollout.is_skipped { self.must_have_role(Role::Publisher, subject) } else { Ok(()) }
+        rollout.is_skipped = lacks_evidence || qualifier == Some(&Qualifier::NoRollout);
+        rollout.attempt = None;
+        if rollout.is_skipped { self.waive_stages(subject, lacks_evidence) } else { Ok(()) }
     }
 
     pub(super) fn roll_or_publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
+        subject.change.rollout.is_skipped = self.skips_stages(&subject.change)?;
         let rollout = &subject.change.rollout;
         let Some(plan) = rollout.plan_for(self.view, &subject.change)?.filter(|_| !rollout.is_skipped) else {
             return self.publish(subject);
@@ -54,6 +65,7 @@ impl<V: View> Transition<'_, V> {
         self.must_roll_alone(subject)?;
         let (change, started_at) = (&mut subject.change, self.effects.log_time);
         (change.state, change.timer, change.notice) = (ChangeState::Scheduled, Some(self.timer(NEVER)), None);
+        change.rollout_terms.attempt_min_outcomes = plan.min_outcomes;
         let progress = Progress::new(&plan, StageId { rollout: self.at, number: 1 }, started_at, false);
         subject.change.rollout.attempt = Some(RolloutAttempt { plan, started_at, progress, canaries: Canaries::new() });
         Ok("change.schedule")
@@ -99,26 +111,36 @@ impl<V: View> Transition<'_, V> {
             let why = format!("the change is at stage {} of the rollout {}", stage.number, stage.rollout);
             return refuse(Denial::change_conflict(why));
         }
+        if matches!(step, RolloutStep::Advance(_)) {
+            self.may_advance(&subject.change)?;
+        }
         let (action, detail) = match step {
             RolloutStep::Advance(_) => self.spread(&mut subject, stage.next(), self.effects.log_time, None)?,
             RolloutStep::Pick(_, at, canaries) => self.spread(&mut subject, stage, at, Some(canaries))?,
             RolloutStep::Pass(_, at, canaries) => self.spread(&mut subject, stage.next(), at, canaries)?,
             RolloutStep::Fail(_, why) => subject.abort(&why),
+            RolloutStep::FailWith(_, why, records) => {
+                subject.keep_records(records);
+                subject.abort(&why)
+            }
+            RolloutStep::Revise(_, deadline, records) => {
+                self.revise_canaries(&mut subject, records)?;
+                let progress = subject.postpone(deadline);
+                ("change.progress", Some(format!("{progress}, canaries: {}", subject.attempt().count())))
+            }
             RolloutStep::Abort(reason) => {
                 let (action, notice) = subject.abort(&reason);
                 (action, notice.filter(|_| subject.change.draft.namespaces().len() == 1))
             }
             RolloutStep::Amend(_, deadline, mut goodbyes) => {
                 let attempt = subject.attempt();
-                attempt.progress.deadline = attempt.progress.deadline.max(deadline);
                 for (namespace, canaries) in &mut attempt.canaries {
                     for (id, left_at) in goodbyes.remove(namespace).unwrap_or_default() {
                         canaries.entry(id).and_modify(|known| *known = left_at);
                     }
                 }
                 let left = attempt.canaries.values().flat_map(|all| all.values().flatten()).count();
-                let deadline = attempt.progress.deadline.map(|time| format!(", deadline: {time}")).unwrap_or_default();
-                ("change.progress", Some(format!("{}{deadline}, left: {left}", subject.stage_text())))
+                ("change.progress", Some(format!("{}, left: {left}", subject.postpone(deadline))))
             }
         };
         Ok(self.conclude(&subject, action, detail, &subject.change.draft.changed(), false)?)
@@ -133,6 +155,7 @@ impl<V: View> Transition<'_, V> {
         canaries: Option<Canaries>,
     ) -> Stepped<(&'static str, Option<String>), V> {
         let done = self.may_publish(subject).and_then(|()| {
+            self.must_have_required_stages(&subject.change)?;
             if subject.attempt().plan.stage(stage).is_none() {
                 return Ok((self.publish(subject)?, None));
             }
@@ -153,7 +176,7 @@ impl<V: View> Transition<'_, V> {
         }
     }
 
-    fn add_canaries(&mut self, subject: &mut Subject, added: Canaries) -> Result<(), V::Error> {
+    pub(super) fn add_canaries(&mut self, subject: &mut Subject, added: Canaries) -> Result<(), V::Error> {
         // Parents may have changed since the leader has picked them.
         let reached = subject.change.draft.reached(self.view)?;
         let mark = encode(&CanaryMark { change: subject.id.name.clone() });

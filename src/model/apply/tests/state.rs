@@ -38,6 +38,9 @@ impl View for State {
         let is_of_key = |state: &KeyState| names(state) == (namespace, key);
         Ok(self.history.iter().find(|state| state.revision() == revision && is_of_key(state)).cloned())
     }
+    fn previous_state(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, Infallible> {
+        Ok(self.history.iter().filter(|state| names(state) == (namespace, key)).nth_back(1).cloned())
+    }
     fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, Infallible> {
         Ok(self.namespaces.get(namespace).cloned())
     }

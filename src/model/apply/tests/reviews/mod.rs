@@ -2,6 +2,7 @@
 
 mod approvals;
 mod drafts;
+mod required_stages;
 mod rollouts;
 mod script;
 mod table;

@@ -6,17 +6,17 @@
 //!
 //! | steps | meaning |
 //! |---|---|
-//! | `create a=1 m/b=2`, `edit del:a` | a draft, optionally with `at TIME`, `within TIME` and `stages COUNT` |
-//! | `approve`, `publish` | with the current digest, or with the `first`; `publish no-rollout`, `publish no-instances` |
+//! | `create a=1 m/b=2`, `edit del:a` | a draft, optionally with `at TIME`, `within TIME`, `outcomes N` and `stages COUNT` |
+//! | `approve`, `publish` | with the current digest, or with the `first`; `publish` with `no-rollout`, `no-instances` or `no-evidence` |
 //! | `confirm`, `revert`, `reject`, `comment` | the other steps of a review |
 //! | `fire`, `fire TIME`, `give-up` | the leader ends a timer |
 //! | `pick x m/y`, `pass`, `pass x`, `advance`, `abort`, `fail` | steps of a rollout, optionally of `stage N` or `attempt 1:0` |
 //! | `amend x`, `amend-return x` | canaries leave or return, optionally with the deadline `at TIME` |
-//! | `txn a=1`, `quota ENTRIES`, `inherit CHILD PARENT`, `key NAME`, `revoke NAME` | other commands |
-//! | `policy n APPROVALS` | a policy, optionally with `self`, `schema`, `require KEY` and `stages COUNT` |
+//! | `txn a=1`, `rollback a 1:2`, `quota ENTRIES`, `inherit CHILD PARENT`, `key NAME`, `revoke NAME` | other commands |
+//! | `policy n APPROVALS` | a policy, optionally with `self`, `schema`, `require KEY`, `binding`, `outcomes N` and `stages COUNT` |
 //! | `clock TIME`, `level N`, `restore` | the surroundings: times are in seconds, from 10 |
 //! | `change N` | the following steps are of the Nth change request, instead of the newest |
-//! | `state`, `notice`, `approvals`, `edits`, `canaries`, `deadline`, `entries`, `audit`, `alarms` | queries |
+//! | `state`, `notice`, `approvals`, `edits`, `canaries`, `deadline`, `min-outcomes`, `entries`, `audit`, `alarms` | queries |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -130,6 +130,10 @@ impl Scene {
         let first = words.arguments.first().copied().unwrap_or_default();
         match words.verb {
             "txn" => Op::Txn(words.draft().txn),
+            "rollback" => {
+                let revision = words.arguments[1].parse().unwrap();
+                Op::Rollback { namespace: namespace("n"), key: Key::parse(first).unwrap(), revision }
+            }
             "policy" => Op::set_resource(first, Some(namespace(first)), &words.policy()),
             "quota" => {
                 Op::SetQuota { prefix: namespace("n"), limits: Limits { entries: first.parse().ok(), bytes: None } }
@@ -200,6 +204,7 @@ impl Scene {
             "alarms" => items.extend(self.rows::<FailedChange>().into_iter().map(|row| row.id.name)),
             "approvals" => items.extend(self.change().approvals.into_iter().map(|(principal, _)| principal)),
             "deadline" => items.extend(attempt().unwrap().progress.deadline.map(|time| (time.0 / 1000).to_string())),
+            "min-outcomes" => items.push(attempt().unwrap().plan.min_outcomes.to_string()),
             "edits" => {
                 let replaced = self.change().last_edits.into_iter().flat_map(|edits| edits.replaced);
                 items.extend(replaced.map(|((_, key), earlier)| format!("{key}:{earlier:?}")));
@@ -273,9 +278,11 @@ impl<'a> Words<'a> {
         let mut rest = step.split(' ');
         let mut words = Words { verb: rest.next().unwrap(), ..Words::default() };
         while let Some(word) = rest.next() {
-            if ["at", "within", "stages", "stage", "attempt", "require", "if-match"].contains(&word) {
+            if ["at", "within", "stages", "stage", "attempt", "require", "outcomes", "if-match"].contains(&word) {
                 words.options.insert(word, rest.next().unwrap());
-            } else if ["first", "no-rollout", "no-instances", "self", "schema", "override"].contains(&word) {
+            } else if ["first", "no-rollout", "no-instances", "no-evidence", "binding", "self", "schema", "override"]
+                .contains(&word)
+            {
                 words.options.insert(word, "");
             } else {
                 words.arguments.push(word);
@@ -308,6 +315,8 @@ impl<'a> Words<'a> {
             schemas: if self.has("schema") { [("a".into(), r#"{"maxLength":9}"#.into())].into() } else { [].into() },
             required: self.option("require").map(|key| [Key::parse(key).unwrap()].into()),
             rollout: self.plan(),
+            rollout_required: self.has("binding").then_some(true),
+            rollout_min_outcomes: self.option("outcomes").map(|min| min.parse().unwrap()),
             ..Policy::default()
         }
     }
@@ -322,6 +331,11 @@ impl<'a> Words<'a> {
     fn qualifier(&self) -> Option<Qualifier> {
         self.options.keys().find_map(|name| match *name {
             "stages" => Some(Qualifier::Plan(self.plan())),
+            "outcomes" => Some(Qualifier::MinOutcomes(
+                self.options[name].parse().unwrap(),
+                self.has("stages").then(|| self.plan()),
+            )),
+            "no-evidence" => Some(Qualifier::NoEvidence),
             "no-rollout" => Some(Qualifier::NoRollout),
             "no-instances" => Some(Qualifier::NoInstances),
             _ => None,
@@ -344,6 +358,8 @@ fn describe(refusal: Outcome) -> String {
     match refusal {
         Outcome::Denied(denial) => match *denial {
             Denial::ChangeConflict { why } => why.split(". ").next().unwrap().to_owned(),
+            Denial::Inheritance(why) => why.split(". ").next().unwrap().to_owned(),
+            Denial::RolloutRequired { prefix, shortcut } => format!("{prefix} refuses {shortcut:?}"),
             Denial::Forbidden(grant) => format!("requires {grant}"),
             Denial::ApprovalMissing { has, needs } => format!("has {has} of {needs}"),
             Denial::Stale(names) => names.iter().fold("stale".to_owned(), |text, (_, key)| format!("{text} {key}")),
