@@ -42,7 +42,9 @@ async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Pa
     try:
         # A busy machine must cause no election here.
         await cluster.create(election_ms=3000)
-        return await asyncio.gather(*(run(*each) for each in runs))
+        short = await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it not in LONG))
+        # The leader takes a process that gets no CPU for a dead one, so these do not compete with the others.
+        return short + await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it in LONG))
     finally:
         await cluster.folder.close()
 
@@ -54,7 +56,7 @@ def main() -> int:
     parser.add_argument("--client", action="append", choices=CLIENTS, help="only this client; can be repeated")
     parser.add_argument("--adapter", help="the command of your own adapter, with absolute paths")
     parser.add_argument("--core", action="store_true", help="your adapter only implements the core")
-    parser.add_argument("--jobs", type=int, default=14, help="how many scenarios run at once, beside the long ones")
+    parser.add_argument("--jobs", type=int, default=14, help="how many short scenarios run at once")
     parser.add_argument("--packages", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--bench", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()

@@ -20,7 +20,7 @@ async def until(what: str, look: Callable[[], Awaitable[T]], holds: Callable[[T]
     deadline, pause_s = time.monotonic() + PATIENCE_S, 0.02
     while not holds(seen := await look()):
         assert time.monotonic() < deadline, f"waited for {what}, and last saw {seen}"
-        await asyncio.sleep(pause_s := min(0.3, pause_s * 1.5))
+        await asyncio.sleep(pause_s := min(1, pause_s * 1.3))
     return seen
 
 

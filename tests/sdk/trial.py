@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import secrets
 from asyncio.subprocess import Process
 from collections.abc import Awaitable, Callable, Coroutine
 from pathlib import Path
@@ -9,7 +10,7 @@ from typing import Any
 from urllib.parse import quote
 
 from .adapters import Adapter
-from .cluster import READER, Cluster
+from .cluster import READER, Cluster, http
 from .processes import Folder, ended, read_line, until
 from .proxy import Fault, Proxy
 
@@ -20,7 +21,7 @@ SECRET = "hunter2-of-the-shop"
 
 
 def scenario(*traits: str, is_long: bool = False) -> Callable[[Scenario], None]:
-    """Registers a scenario for the adapters with these traits. All long ones start at once, because they mostly wait."""
+    """Registers a scenario for the adapters with these traits. The long ones mostly wait, and run together at the end."""
 
     def register(run: Scenario) -> None:
         SCENARIOS.append((run, set(traits)))
@@ -179,7 +180,14 @@ class Trial:
         change = await self.cluster.command(
             "set", self.namespace, key, value, "--propose", "Test", "--rollout", stages, *options
         )
-        await self.cluster.call("POST", f"changes/{change['id']}/publish", {"digest": change["digest"]})
+        host, path = next(iter(self.cluster.running)), f"/api/v1/changes/{change['id']}"
+
+        async def publish() -> Any:
+            response = await http(host, "POST", f"{path}/publish", {"digest": change["digest"]}, secrets.token_hex())
+            return response, await self.cluster.call("GET", f"changes/{change['id']}")
+
+        # It is refused while all workers of the only instance are being replaced.
+        await until("the start of the rollout", publish, lambda seen: seen[1]["revision"] != change["revision"])
         return str(change["id"])
 
     async def change_is(self, change: str, state: str) -> Any:

@@ -11,9 +11,9 @@ from ..processes import ended, until
 from ..trial import Client, Trial, scenario, size_of
 
 # Enough for the leader to learn how the instances do on published values.
-PAST_S = 25
+PAST_S = 20
 # Enough for the windows of requests, or the vanished processes, that would abort a bad value.
-BAKE = "45s"
+BAKE = "40s"
 
 
 async def is_stopped(t: Trial, stages: str, cause: str, size: int = 2) -> None:
@@ -100,12 +100,12 @@ async def b6_workers_crash(t: Trial) -> None:
 
 @scenario("gunicorn")
 async def b6_preloaded_workers_fail_to_boot(t: Trial) -> None:
-    await workers_fail(t, "--preload --max-requests 4", "boot", "crashed")
+    await workers_fail(t, "--preload", "boot", "crashed")
 
 
 @scenario("gunicorn")
 async def b6_workers_fail_to_boot(t: Trial) -> None:
-    await workers_fail(t, "--max-requests 4", "boot", "crashed")
+    await workers_fail(t, "", "boot", "crashed")
 
 
 @scenario("gunicorn", is_long=True)
@@ -130,8 +130,13 @@ async def b7_requests_fail(t: Trial) -> None:
     await has_healed(fleet)
 
 
+async def has_had_workers(t: Trial, count: int) -> None:
+    await until("a past of several workers", t.reports, lambda seen: len({it["process"] for it in seen}) >= count)
+
+
 async def workers_are_recycled(t: Trial, options: str) -> None:
     server = await Gunicorn(t).start(options)
+    await has_had_workers(t, 8)
     await t.change_is(await t.roll_out(2, "100%:30s"), "published")
     assert len({it["pid"] for it in server.responses if size_of(it) == 2}) > 2, server.responses
     assert not any(report.get("crashed") for report in await t.reports())
@@ -150,7 +155,7 @@ async def g5_preloaded_workers_are_recycled(t: Trial) -> None:
 @scenario("python", is_long=True)
 async def g5_workers_leave_without_a_goodbye(t: Trial) -> None:
     await t.folder.spawn(*t.adapter.program("workers"), env={**t.env, "NAMESPACE": t.namespace})
-    await until("a past of several workers", t.reports, lambda seen: len({it["process"] for it in seen}) > 7)
+    await has_had_workers(t, 8)
     await t.change_is(await t.roll_out(2, f"100%:{BAKE}"), "published")
 
 

@@ -19,7 +19,7 @@ ENDS: dict[str, dict[str, str | None]] = {
     "python": {
         "sys.exit(1)": "crashed",
         "sys.exit()": "leaving",
-        "sys.exit(130)": "leaving",
+        "exit(130)": "leaving",
         "raise KeyboardInterrupt": "leaving",
         "try: raise KeyboardInterrupt\nfinally: sys.exit(1)": "leaving",
         "try: sys.exit(2)\nexcept SystemExit: pass": "leaving",

@@ -14,7 +14,7 @@ export interface LastReport {
 
 const LAST_REPORT_MS = 1000;
 /** On a busy machine, a thread can take long to start. */
-const THREAD_START_MS = 4000;
+const THREAD_START_MS = 14_000;
 /** By convention, a program exits with 130 after SIGINT, and with 143 after SIGTERM. */
 const CLEAN_CODES = [0, 130, 143];
 
@@ -29,7 +29,9 @@ const send = (url, options, [body, ...others]) => new Promise((resolve, reject) 
     else (statusCode === 204 ? resolve : reject)();
   };
   require("node:" + url.split(":")[0]).request(url, options, respond).on("error", reject).end(body);
-  setTimeout(reject, limitMs);
+  // Steps, so that the time in which a busy machine does not run this thread hardly counts.
+  let steps = 50;
+  setInterval(() => --steps || reject(), limitMs / steps);
 });
 const all = reports.map(({ urls, options, bodies }) => Promise.any(urls.map((url) => send(url, options, bodies))));
 Promise.allSettled(all).then(() => Atomics.store(done, 0, 1) && Atomics.notify(done, 0));

@@ -1,15 +1,17 @@
 """Finds out whether the process ends cleanly.
 
-Python does not tell `atexit` the exit code. So this module wraps `sys.exit`, and looks at how the outermost frame of
-the main thread has ended.
+Python does not tell `atexit` the exit code. So this module wraps `sys.exit` and `exit`, and looks at how the outermost
+frame of the main thread has ended.
 """
 
+import _sitebuiltins
 import dis
 import functools
 import signal
 import sys
 import threading
 import traceback
+from collections.abc import Callable
 from types import FrameType
 from typing import Any, Literal
 
@@ -54,12 +56,15 @@ class ExitCall:
 
 
 def wrap_exit() -> None:
-    original = sys.exit
+    sys.exit = noting(sys.exit)
+    _sitebuiltins.Quitter.__call__ = noting(_sitebuiltins.Quitter.__call__)  # type: ignore[method-assign]
 
+
+def noting(original: Callable[..., object]) -> Any:
     @functools.wraps(original)
-    def noting_exit(code: Any = None, /) -> Any:
+    def noting_exit(*arguments: object, **named: object) -> object:
         try:
-            return original(code)
+            return original(*arguments, **named)
         except SystemExit as error:
             if threading.current_thread() is threading.main_thread():
                 vars(error)["_confman"] = ExitCall(of_error(error))
@@ -69,12 +74,15 @@ def wrap_exit() -> None:
                 evidence.is_aborted = True
             raise
 
-    sys.exit = noting_exit
+    return noting_exit
 
 
 def watch_main_thread() -> None:
     """Keeps the frames that will show how the program has ended."""
-    if innermost := sys._current_frames().get(threading.main_thread().ident or 0):
+    main = threading.main_thread()
+    # With gevent, `ident` is not that of the thread.
+    innermost = sys._getframe() if threading.current_thread() is main else sys._current_frames().get(main.ident or 0)
+    if innermost:
         frames = [frame for frame, _ in traceback.walk_stack(innermost)]
         evidence.outermost = frames[-1]
         evidence.bootstrap = next((it for it in frames if it.f_code.co_qualname == "BaseProcess._bootstrap"), None)

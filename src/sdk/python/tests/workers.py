@@ -32,6 +32,8 @@ def pre_request(worker: object, _request: object) -> None:
     """A hook of gunicorn. It catches the errors of requests, so this one breaks the loop of the worker."""
     if fails_by("crash"):
         vars(worker)["notify"] = crash
+    if fails_by("boot"):
+        vars(worker)["alive"] = False
 
 
 def app(_environ: WSGIEnvironment, start_response: StartResponse) -> list[bytes]:
