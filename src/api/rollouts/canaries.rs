@@ -8,6 +8,7 @@ use super::collected::{CollectedReports, Processes};
 use super::offer::Followed;
 use super::report::InstanceKey;
 use super::status::Targets;
+use super::turnover::is_between_workers;
 use crate::base::WallTime;
 use crate::model::{CanaryRecord, CanaryRecords, Key, Namespace, RolloutAttempt, RolloutPlan};
 use crate::wire::InstanceStatus;
@@ -87,13 +88,19 @@ impl RolloutView {
     /// The instances that can be canaries if the change affects one of their selections.
     pub(super) fn candidates<'a>(&self, collected: &'a CollectedReports, targets: &Targets<'_>) -> Vec<Candidate<'a>> {
         let mut candidates = Vec::new();
+        let mut crashing = Vec::new();
         for (key, processes) in collected.instances.iter().filter(|(key, _)| self.admits(key)) {
             let status = targets.judge(&key.id, processes).status;
             if status < InstanceStatus::Silent {
                 candidates.push(Candidate { key, processes, status });
+            } else if status == InstanceStatus::Left && is_between_workers(processes) {
+                candidates.push(Candidate { key, processes, status: InstanceStatus::Outdated });
+            } else if status == InstanceStatus::Silent && processes.keep_crashing() {
+                crashing.push(Candidate { key, processes, status: InstanceStatus::Rejected });
             }
         }
-        candidates
+        // If no instance can run the published values, the change may be their repair.
+        if candidates.is_empty() { crashing } else { candidates }
     }
 
     /// A draft can narrow the principals of a policy, and cannot add any.
@@ -111,7 +118,11 @@ impl Candidate<'_> {
 
     /// The selections that its processes follow now.
     pub fn selections(&self) -> impl Iterator<Item = &Followed> {
-        let current = self.processes.reports().filter(|report| report.is_fresh() && !report.is_goodbye());
+        let is_between_workers = self.processes.have_left();
+        let current = self
+            .processes
+            .reports()
+            .filter(move |report| report.is_fresh() && (is_between_workers || !report.is_goodbye()));
         current.map(|report| &report.followed)
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::canaries::{Canary, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::health::{Examined, Examiner, Silence};
-use super::refill::SETTLED_AFTER;
+use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::InstanceKey;
 use super::turnover::Turnover;
 use crate::base::LogId;
@@ -40,7 +40,7 @@ pub(super) fn examine<'a>(
         let canaries = Vec::from_iter(rollout.canaries_of(namespace).map(|it| (collected.processes(&it.key), it)));
         let examiner = Examiner {
             habit_of_others: cohort.habit_of_others(examiner.rollout()),
-            silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unexplained },
+            silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unsettled },
             ..*examiner
         };
         for (processes, canary) in canaries {
@@ -76,18 +76,24 @@ impl<'a> Cohort<'a> {
     fn silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> Silence {
         let progress = &examiner.attempt.progress;
         let stage_age = examiner.ago(progress.since);
-        let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished());
+        let was_exposed = |processes: &Processes| processes.exposed_ago(examiner.rollout()).is_some();
+        let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished() && was_exposed(processes));
         let mut silent = Vec::from_iter(vanished.map(|(_, canary)| canary.record));
         silent.retain(|record| {
             record.retirement.is_none_or(|it| it.fate == Fate::Left && it.stage == progress.stage.number)
         });
         let is_new = |processes: &&Processes| {
-            processes.gone_for().is_none() && (SETTLED_AFTER..stage_age).contains(&processes.started_ago())
+            processes.gone_for().is_none() && (SETTLED_AFTER.get()..stage_age).contains(&processes.started_ago())
         };
-        let all = self.other_processes().chain(canaries.iter().map(|(processes, _)| *processes));
+        let has_died_anyway = |processes: &&Processes| {
+            processes.have_vanished()
+                && processes.gone_for() < Some(stage_age + JOB_MAX.get())
+                && processes.reports().all(|report| report.overlay().is_none())
+        };
+        let all = || self.other_processes().chain(canaries.iter().map(|(processes, _)| *processes));
         if silent.is_empty() {
             Silence::Unexplained
-        } else if self.others_vanish(stage_age) {
+        } else if self.others_vanish(stage_age) || all().filter(has_died_anyway).count() > silent.len() {
             Silence::Common
         } else if silent.iter().any(|record| record.added_in == Some(progress.stage.number)) {
             if silent.iter().any(|record| record.retirement.is_some()) {
@@ -95,7 +101,7 @@ impl<'a> Cohort<'a> {
             } else {
                 Silence::Unexplained
             }
-        } else if all.filter(is_new).count() >= silent.len() {
+        } else if all().filter(is_new).count() >= silent.len() {
             Silence::Succeeded
         } else {
             Silence::Unexplained

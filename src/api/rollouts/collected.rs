@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::history::{History, Requests};
-use super::report::{Details, InstanceKey, ProcessKey, Rejected, Report};
+use super::report::{Details, End, InstanceKey, ProcessKey, Rejected, Report};
 use crate::base::{LogId, NodeId};
 
 /// The reports that one node has for a query. It is sent between nodes.
@@ -127,6 +127,12 @@ impl Processes {
     /// Whether the last process has ended without a report.
     pub fn have_vanished(&self) -> bool {
         self.running().next().is_none() && self.newest().is_some_and(Report::has_vanished)
+    }
+
+    /// Whether a supervisor starts one process after the other, and they crash on published values.
+    pub fn keep_crashing(&self) -> bool {
+        let crashes = || self.reports().filter(|report| report.end == Some(End::Crash) && report.rollout().is_none());
+        crashes().count() > 1 && crashes().any(Report::is_fresh)
     }
 
     /// The recent requests on published values.

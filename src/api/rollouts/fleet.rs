@@ -10,6 +10,7 @@ use super::Rollouts;
 use super::canaries::{Candidate, RolloutView};
 use super::collected::{CollectedReports, DetailedReports, NodeReports};
 use super::pages::{self, InstancePage, Listing};
+use super::refill::is_recovering;
 use super::report::InstanceKey;
 use super::status::{CanaryTarget, Target, Targets};
 use super::store::ReportQuery;
@@ -96,7 +97,9 @@ impl Rollouts {
         let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
         // The last attempt may be the reason why no instance reports.
         let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
-        Ok(collected.unreachable.is_empty() && !has_failed && candidates.iter().all(was_unaffected))
+        let is_down =
+            collected.instances.iter().any(|(key, processes)| rollout.admits(key) && is_recovering(processes));
+        Ok(collected.unreachable.is_empty() && !has_failed && !is_down && candidates.iter().all(was_unaffected))
     }
 
     /// The [`NodeReports`] of this node, encoded for the node that collects them.

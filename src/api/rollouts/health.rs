@@ -6,17 +6,21 @@ use super::canaries::Canary;
 use super::collected::Processes;
 use super::report::{End, Report};
 use super::store::KEPT_FOR;
-use super::turnover::{DAY, Ending, Turnover};
+use super::turnover::{Ending, SECONDS_PER_DAY, Turnover};
+use crate::base::limits::limits;
 use crate::base::{LogId, WallTime};
 use crate::model::{CanaryRecord, Endings, Fate, Retirement, RolloutAttempt};
 
 /// A canary has failed after this many unusual endings. Each one before that is a setback.
 const ENDINGS_MAX: Endings = Endings { vanished: 2, restarted: 3 };
-/// A canary keeps its place for this long after its goodbye, and longer if it has come back before.
-const RETURN_WAIT: Duration = Duration::from_secs(5);
-const RETURN_WAIT_LONG: Duration = Duration::from_secs(30);
-/// The time of a report differs by up to this much between two rounds.
-const JITTER: Duration = Duration::from_millis(1500);
+
+limits! {
+    /// A canary keeps its place for this long after its goodbye, and longer if it has come back before.
+    RETURN_WAIT: Duration = Duration::from_secs(5);
+    RETURN_WAIT_LONG: Duration = Duration::from_secs(30);
+    /// The time of a report differs by up to this much between two rounds.
+    JITTER: Duration = Duration::from_millis(1500);
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Health {
@@ -33,6 +37,8 @@ pub(super) enum Health {
 /// Why canaries may have lost all their processes without a report. Many programs say no goodbye in a deployment.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Silence {
+    /// Instances may be moving between nodes.
+    Unsettled,
     Unexplained,
     /// The other instances go silent too.
     Common,
@@ -118,16 +124,22 @@ impl<'a> Examiner<'a> {
         }
         if let Some(away_for) = self.away_for(canary, processes) {
             let has_gaps = turnover.recycles || record.habit.restarted > 0;
-            let wait = if has_gaps || record.setbacks.restarted > 0 { RETURN_WAIT_LONG } else { RETURN_WAIT };
+            let wait =
+                if has_gaps || record.setbacks.restarted > 0 { RETURN_WAIT_LONG.get() } else { RETURN_WAIT.get() };
             if self.replaces && away_for >= wait {
-                return Health::Retired(Fate::Left);
+                // A supervisor waits longer after each restart.
+                let is_looping = record.habit.restarted == 0 && record.setbacks.restarted + 1 >= ENDINGS_MAX.restarted;
+                return Health::Retired(if is_looping { Fate::Restarted } else { Fate::Left });
             }
-            if !has_gaps || away_for >= RETURN_WAIT {
+            if !has_gaps || away_for >= RETURN_WAIT.get() {
                 return Health::Away;
             }
         }
         if processes.have_vanished() && self.replaces {
             return match self.silence {
+                Silence::Unsettled => Health::Silent,
+                // It was dead before it was picked.
+                _ if self.exposed(processes).next().is_none() => Health::Retired(Fate::Left),
                 Silence::Unexplained => Health::Silent,
                 Silence::Common | Silence::Succeeded => Health::Retired(Fate::Left),
                 Silence::Repeated => Health::Retired(Fate::Vanished),
@@ -166,7 +178,7 @@ impl<'a> Examiner<'a> {
         let says_so = |report: &Report| report.details.is_unaffected && report.rollout() == Some(self.rollout());
         let exposed_ago = processes.exposed_ago(self.rollout()).unwrap_or_default();
         // Another process with the same name may get the overlay a moment later.
-        let all_have_heard = processes.running().all(says_so) || exposed_ago > RETURN_WAIT;
+        let all_have_heard = processes.running().all(says_so) || exposed_ago > RETURN_WAIT.get();
         all_have_heard && self.exposed(processes).any(says_so) && self.exposed(processes).all(says_so)
     }
 
@@ -193,12 +205,12 @@ impl<'a> Examiner<'a> {
             // One overdue process may be changing its node. A series of them is not.
             let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
             let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
-            let usual = f64::from(per_day) * exposed_for.as_secs_f64() / DAY.as_secs_f64();
+            let usual = f64::from(per_day) * exposed_for.as_secs_f64() / SECONDS_PER_DAY;
             if per_day > 0 && f64::from(count) <= 2.0 * usual + 1.0 {
                 return false;
             }
             if let Some(latest) = certain().next_back()
-                && since.is_none_or(|since| latest.replaced_ago + JITTER < self.ago(since))
+                && since.is_none_or(|since| latest.replaced_ago + JITTER.get() < self.ago(since))
             {
                 *since = Some(self.now.before(latest.replaced_ago));
                 *running_since = None;
@@ -219,7 +231,7 @@ impl<'a> Examiner<'a> {
         let progress = &self.attempt.progress;
         let since_ago = record.since.map_or(Duration::MAX, |since| self.ago(since));
         let is_witness = |report: &&Report| {
-            let is_recent = report.is_running() || report.age + JITTER < since_ago;
+            let is_recent = report.is_running() || report.age + JITTER.get() < since_ago;
             is_recent && report.rollout() == Some(self.rollout()) && !report.details.is_unaffected
         };
         let witnesses = || processes.reports().filter(is_witness);
@@ -228,7 +240,7 @@ impl<'a> Examiner<'a> {
         match record.running_since {
             Some(recorded) => began_ago = began_ago.max(self.ago(recorded)),
             // The nodes will forget the processes that have ended.
-            None if of_survivors.is_some_and(|ago| began_ago - ago > JITTER) => {
+            None if of_survivors.is_some_and(|ago| began_ago - ago > JITTER.get()) => {
                 record.running_since = Some(self.now.before(began_ago));
             }
             None => {}

@@ -7,10 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use super::report::Report;
 use crate::base::LogId;
+use crate::base::limits::limits;
 
-/// The weight of old requests in the past of a process halves at this interval, down to about this many requests.
-const PAST_HALF_LIFE: Duration = Duration::from_secs(120);
-const PAST_REQUESTS_MIN: u64 = 200;
+limits! {
+    /// The weight of old requests in the past of a process halves at this interval, down to about this many requests.
+    PAST_HALF_LIFE: Duration = Duration::from_secs(120);
+    PAST_REQUESTS_MIN: u64 = 200;
+}
 
 /// Requests that an application has recorded. It is sent between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +51,7 @@ impl History {
     pub(super) fn extend(old: &Report, new: &Report, elapsed: Duration) -> History {
         let mut history = old.history;
         history.lifetime = new.lifetime().max(old.lifetime().saturating_add(elapsed));
-        let half_lives = |lifetime: Duration| lifetime.as_secs() / PAST_HALF_LIFE.as_secs();
+        let half_lives = |lifetime: Duration| lifetime.as_secs() / PAST_HALF_LIFE.get().as_secs();
         // A process reports new values at once, so it has served these requests with those of its previous report.
         let served = new.details.requests.since(old.details.requests);
         let served_with = if old.applied.is_some() { old.rollout() } else { new.rollout() };
@@ -92,7 +95,7 @@ impl History {
 
     /// Returns whether the past had enough requests for that.
     fn forget_half(&mut self) -> bool {
-        let has_enough = self.past.total() >= 2 * PAST_REQUESTS_MIN;
+        let has_enough = self.past.total() >= 2 * PAST_REQUESTS_MIN.get();
         if has_enough {
             self.past = Requests { ok: self.past.ok / 2, failed: self.past.failed / 2 };
         }

@@ -9,11 +9,14 @@ use super::history::Requests;
 use super::report::InstanceKey;
 use super::status::{Targets, Verdict};
 use crate::base::WallTime;
+use crate::base::limits::limits;
 use crate::model::Fate;
 use crate::wire::{Instance, InstanceStatus, Outcomes, Rejection, ReportingInstances};
 
-/// More processes with one name are probably not the workers of one host.
-const WORKERS_MAX: usize = 8;
+limits! {
+    /// More processes with one name are probably not the workers of one host.
+    WORKERS_MAX: usize = 8;
+}
 
 #[derive(Default)]
 pub(crate) struct InstancePage {
@@ -104,7 +107,7 @@ fn warnings(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> Vec<String> 
     let all: usize = candidates.iter().map(running).sum();
     if let Some(largest) = candidates.iter().max_by_key(|candidate| running(candidate))
         && let count = running(largest)
-        && (count > WORKERS_MAX || (count > 2 && 2 * count > all))
+        && (count > WORKERS_MAX.get() || (count > 2 && 2 * count > all))
     {
         warnings.push(format!(
             "{count} of {all} processes share the name {:?}, so they get the change at once. Set CONFMAN_INSTANCE to \

@@ -83,7 +83,7 @@ fn drawbacks(candidate: &Candidate<'_>) -> [bool; 5] {
     let is_late = processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());
     let crashes_anyway = processes.reports().any(|report| report.end == Some(End::Crash) && report.overlay().is_none());
     let age = processes.started_ago();
-    [is_late, candidate.is_unchecked(), crashes_anyway, age < SETTLED_AFTER, age < JOB_MAX]
+    [is_late, candidate.is_unchecked(), crashes_anyway, age < SETTLED_AFTER.get(), age < JOB_MAX.get()]
 }
 
 impl Pool<'_> {

@@ -8,17 +8,20 @@ use super::cohort::Cohort;
 use super::collected::Processes;
 use super::health::{Examined, Examiner};
 use super::report::InstanceKey;
+use crate::base::limits::limits;
 use crate::model::{Fate, Retirement, Stage};
 use crate::wire::InstanceStatus;
 
-/// A new instance is picked after this time. By then it has a past, and a short job has ended.
-pub(super) const SETTLED_AFTER: Duration = Duration::from_secs(10);
-/// An instance that comes and goes within this time is a job.
-pub(super) const JOB_MAX: Duration = Duration::from_secs(60);
-/// How long an instance that has ended may take to come back, or to get a successor.
-const RETURN_MAX: Duration = Duration::from_secs(30);
-/// How long a stage waits for an instance that reports, and does not run its values yet.
-const START_MAX: Duration = Duration::from_secs(90);
+limits! {
+    /// A new instance is picked after this time. By then it has a past, and a short job has ended.
+    pub(super) SETTLED_AFTER: Duration = Duration::from_secs(10);
+    /// An instance that comes and goes within this time is a job.
+    pub(super) JOB_MAX: Duration = Duration::from_secs(60);
+    /// How long an instance that has ended may take to come back, or to get a successor.
+    RETURN_MAX: Duration = Duration::from_secs(30);
+    /// How long a stage waits for an instance that reports, and does not run its values yet.
+    START_MAX: Duration = Duration::from_secs(90);
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Share<'a> {
@@ -105,7 +108,7 @@ impl<'a> Refill<'a> {
 
     /// The stage takes the instances that arrive until this long after its start.
     fn open_for(&self) -> Duration {
-        self.stage.bake.map_or(Duration::MAX, |bake| bake.max(RETURN_MAX))
+        self.stage.bake.map_or(Duration::MAX, |bake| bake.max(RETURN_MAX.get()))
     }
 
     fn was_open(&self, ago: Duration) -> bool {
@@ -114,7 +117,11 @@ impl<'a> Refill<'a> {
 
     /// Whether an instance is added although the stage has more than half of its share.
     fn is_in_time(&self, processes: &Processes) -> bool {
-        if self.stage.percent == 100 { self.was_open(processes.started_ago()) } else { self.was_open(SETTLED_AFTER) }
+        if self.stage.percent == 100 {
+            self.was_open(processes.started_ago())
+        } else {
+            self.was_open(SETTLED_AFTER.get())
+        }
     }
 
     /// The canaries that have the labels of the stage, or whose labels no node knows any more.
@@ -159,13 +166,15 @@ impl<'a> Refill<'a> {
             let is_settled = age >= settled_after.min(self.stage_age());
             if is_settled && candidate.status != InstanceStatus::Outdated {
                 reserve.ready.push(candidate);
-            } else if self.was_open(age) && age.min(self.stage_age()) < START_MAX {
+            } else if self.was_open(age) && age.min(self.stage_age()) < START_MAX.get() {
                 reserve.starting += 1;
             }
         }
         let may_return = |processes: &&Processes| {
-            let has_just_gone = processes.gone_for().is_some_and(|ago| ago < RETURN_MAX && self.was_open(ago));
-            has_just_gone && processes.started_ago() >= self.stage_age() && processes.have_labels(&self.stage.labels)
+            let has_just_gone = processes.gone_for().is_some_and(|ago| ago < RETURN_MAX.get() && self.was_open(ago));
+            (has_just_gone || is_recovering(processes))
+                && processes.started_ago() >= self.stage_age()
+                && processes.have_labels(&self.stage.labels)
         };
         if !self.cohort.canaries.is_empty() {
             reserve.absent = self.unplaced().filter(may_return).count();
@@ -178,8 +187,8 @@ impl<'a> Refill<'a> {
         let rollout_age = self.examiner.ago(self.examiner.attempt.started_at);
         let newcomers = self.unplaced().filter(|processes| processes.started_ago() < rollout_age);
         let lives = newcomers.filter_map(|processes| Some(processes.started_ago() - processes.gone_for()?));
-        let longest_job = lives.filter(|life| *life < JOB_MAX).max().unwrap_or_default();
-        SETTLED_AFTER.max(2 * longest_job)
+        let longest_job = lives.filter(|life| *life < JOB_MAX.get()).max().unwrap_or_default();
+        SETTLED_AFTER.get().max(2 * longest_job)
     }
 
     /// Whether a deployment may be under way. An old instance would be the next one to leave.
@@ -187,7 +196,16 @@ impl<'a> Refill<'a> {
         let is_successor = |candidate: &&&Candidate<'_>| {
             candidate.processes.started_ago() < self.stage_age() || self.cohort.canary(candidate.key).is_some()
         };
-        let just_left = self.departures().filter(|departure| self.examiner.ago(departure.at) < RETURN_MAX).count();
+        let just_left =
+            self.departures().filter(|departure| self.examiner.ago(departure.at) < RETURN_MAX.get()).count();
         just_left > 0 && (reserve.starting > 0 || reserve.ready.iter().filter(is_successor).count() < just_left)
     }
+}
+
+/// Whether an instance is still down from the overlay of an earlier attempt. The next one must not do without it.
+pub(super) fn is_recovering(processes: &Processes) -> bool {
+    processes.gone_for().is_some_and(|ago| ago < START_MAX.get())
+        && processes.newest().is_some_and(|report| {
+            report.crashed_on().is_some() && (report.rollout().is_some() || report.applied.is_none())
+        })
 }

@@ -13,13 +13,12 @@ use crate::model::{InstanceId, Namespace};
 limits! {
     /// An older report does not show that its instance runs.
     pub(super) FRESH_FOR: Duration = Duration::from_secs(30);
+    /// The usual wait of a poll.
+    WAIT: Duration = Duration::from_secs(5);
+    /// A process is overdue if its next report is this late. It has vanished if it has also had the time to change its node.
+    OVERDUE_AFTER: Duration = Duration::from_secs(3);
+    VANISHED_AFTER: Duration = Duration::from_secs(10);
 }
-
-/// The usual wait of a poll.
-const WAIT: Duration = Duration::from_secs(5);
-/// A process is overdue if its next report is this late. It has vanished if it has also had the time to change its node.
-const OVERDUE_AFTER: Duration = Duration::from_secs(3);
-const VANISHED_AFTER: Duration = Duration::from_secs(10);
 
 /// Identifies an instance in the cluster. It is also the cursor of a list.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -110,7 +109,7 @@ impl Report {
 
     /// The longest time between two reports of the process.
     pub(super) fn wait(&self) -> Duration {
-        Duration::from_secs(self.details.wait_seconds.into()).max(WAIT)
+        Duration::from_secs(self.details.wait_seconds.into()).max(WAIT.get())
     }
 
     /// Whether the process reports on time.
@@ -119,11 +118,11 @@ impl Report {
     }
 
     pub(super) fn is_overdue(&self) -> bool {
-        self.end.is_none() && self.age > self.wait() + OVERDUE_AFTER
+        self.end.is_none() && self.age > self.wait() + OVERDUE_AFTER.get()
     }
 
     pub(super) fn has_vanished(&self) -> bool {
-        self.end.is_none() && self.age > self.wait() + VANISHED_AFTER
+        self.end.is_none() && self.age > self.wait() + VANISHED_AFTER.get()
     }
 
     /// The process had run for at least this long when it made the report.

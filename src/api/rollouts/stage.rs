@@ -13,15 +13,18 @@ use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
 use super::windows::{Finding, Sample};
+use crate::base::limits::limits;
 use crate::base::{Monotonic, WallTime};
 use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt};
 
-/// Records that change neither values nor times are written together, at most at this interval.
-const NOTES_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a stage that could pass waits for a moment in which no canary changes.
-const CALM_WAIT: Duration = Duration::from_secs(35);
-/// The maximum number of canaries together with those that were replaced.
-const NAMES_MAX: usize = 2 * CANARIES_MAX;
+limits! {
+    /// Records that change neither values nor times are written together, at most at this interval.
+    NOTES_INTERVAL: Duration = Duration::from_secs(5);
+    /// How long a stage that could pass waits for a moment in which no canary changes.
+    CALM_WAIT: Duration = Duration::from_secs(35);
+    /// The maximum number of canaries together with those that were replaced.
+    NAMES_MAX: usize = 2 * CANARIES_MAX;
+}
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
@@ -163,7 +166,7 @@ impl Tracker {
         } else if attempt.bake().is_some() && timing.leader_wait.is_zero() {
             // A canary that is away may be restarting because of the change. In a large fleet, one always is.
             let is_calm = revision.is_none() && goodbyes.is_empty() && !is_undecided;
-            if is_calm || timing.now.since(*phase.proven_since.get_or_insert(timing.now)) > CALM_WAIT {
+            if is_calm || timing.now.since(*phase.proven_since.get_or_insert(timing.now)) > CALM_WAIT.get() {
                 return Ok(Decision::Pass { at, may_pick });
             }
         }
@@ -231,7 +234,7 @@ impl Phase {
             return vacancies;
         }
         let Some(all) = round.candidates else { return Vacancies { is_awaited: true, ..vacancies } };
-        let mut room = CANARIES_MAX.saturating_sub(tally.placed).min(NAMES_MAX.saturating_sub(tally.all));
+        let mut room = CANARIES_MAX.saturating_sub(tally.placed).min(NAMES_MAX.get().saturating_sub(tally.all));
         for (&namespace, cohort) in cohorts {
             let first = all.partition_point(|candidate| candidate.key.namespace < *namespace);
             let end = all.partition_point(|candidate| candidate.key.namespace <= *namespace);
@@ -295,7 +298,7 @@ impl Phase {
         let is_urgent = !added.is_empty()
             || canaries
                 .any(|it| it.record.since != it.canary.record.since || it.record.fate() != it.canary.record.fate());
-        if !is_urgent && round.timing.now.since(self.revised_at.max(self.since)) < NOTES_INTERVAL {
+        if !is_urgent && round.timing.now.since(self.revised_at.max(self.since)) < NOTES_INTERVAL.get() {
             return None;
         }
         let mut records = changed_records(cohorts);

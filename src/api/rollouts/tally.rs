@@ -74,7 +74,7 @@ impl Tally {
     pub fn with_fates(&self, why: String) -> String {
         let describe = |(fate, count): (&Fate, &usize)| match fate {
             Fate::Restarted => format!("{count} left and restarted repeatedly"),
-            Fate::FailedRequests => format!("{count} failed requests"),
+            Fate::FailedRequests => format!("{count} with failed requests"),
             _ => format!("{count} {}", fate.as_str()),
         };
         let fates = Vec::from_iter(self.fates.iter().map(describe));

@@ -10,13 +10,12 @@ use crate::base::{Monotonic, NodeId, WallTime};
 use crate::config::RolloutWaits;
 use crate::model::Progress;
 
-/// While the leader itself waits for instances or for more requests, it postpones the deadline in these steps.
-const POSTPONEMENT: Duration = Duration::from_secs(30);
-const POSTPONEMENTS_MAX: u32 = 6;
-
 limits! {
     /// A shorter extension of a deadline is not worth a log entry.
     EXTENSION_MIN: Duration = Duration::from_millis(250);
+    /// While the leader itself waits for instances or for more requests, it postpones the deadline in these steps.
+    POSTPONEMENT: Duration = Duration::from_secs(30);
+    POSTPONEMENTS_MAX: u32 = 6;
 }
 
 /// The election and the failures of nodes that a leader has seen. After each, instances need time to reconnect.
@@ -93,9 +92,9 @@ impl Deadline {
     }
 
     pub fn postpone(&mut self, now: WallTime) {
-        if self.has_passed(now) && self.postponements < POSTPONEMENTS_MAX {
+        if self.has_passed(now) && self.postponements < POSTPONEMENTS_MAX.get() {
             self.postponements += 1;
-            self.raise(now.after(POSTPONEMENT));
+            self.raise(now.after(POSTPONEMENT.get()));
         }
     }
 

@@ -10,11 +10,14 @@ use super::history::Requests;
 use super::report::Report;
 use super::store::KEPT_FOR;
 use super::windows::{self, Finding, Windows};
+use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic};
 use crate::model::InstanceId;
 
-/// All requests of a process that is this young belong to the open window.
-const YOUNG: Duration = Duration::from_secs(10);
+limits! {
+    /// All requests of a process that is this young belong to the open window.
+    YOUNG: Duration = Duration::from_secs(10);
+}
 
 /// What a leader has counted during one attempt.
 #[derive(Default)]
@@ -90,7 +93,7 @@ fn new_requests(report: &Report, before: Option<&Counted>, overlay: Option<LogId
     match before {
         Some(before) if overlay.is_none() || before.was_on_overlay => report.details.requests.since(before.requests),
         _ if overlay.is_some() && report.rollout() == overlay => report.history.on_overlay,
-        None if overlay.is_none() && report.started_ago() < YOUNG => report.details.requests,
+        None if overlay.is_none() && report.started_ago() < YOUNG.get() => report.details.requests,
         _ => Requests::default(),
     }
 }

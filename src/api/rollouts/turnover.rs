@@ -7,13 +7,19 @@ use super::collected::Processes;
 use super::report::Report;
 use super::store::KEPT_FOR;
 use crate::base::LogId;
+use crate::base::limits::limits;
 use crate::model::Endings;
 
-/// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.
-const OVERLAP_MIN: Duration = Duration::from_millis(250);
-/// Workers that are replaced one by one sometimes end together. Such a gap is no restart.
-const HANDOVER_MAX: Duration = Duration::from_secs(3);
-pub(super) const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+limits! {
+    /// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.
+    OVERLAP_MIN: Duration = Duration::from_millis(250);
+    /// Workers that are replaced one by one sometimes end together. Such a gap is no restart.
+    HANDOVER_MAX: Duration = Duration::from_secs(3);
+    /// How long a server may take to start the next worker.
+    BOOT_MAX: Duration = Duration::from_secs(10);
+}
+
+pub(super) const SECONDS_PER_DAY: f64 = 86_400.0;
 
 /// A process that has ended, and has a successor.
 #[derive(Clone, Copy)]
@@ -27,7 +33,7 @@ pub(super) struct Ending<'a> {
 pub(super) struct Turnover<'a> {
     pub vanished: Vec<Ending<'a>>,
     pub restarted: Vec<Ending<'a>>,
-    /// Whether a worker has said goodbye, and its successor has started while another one ran.
+    /// Whether a worker has said goodbye, and its successor has the same parent, or has started while another one ran.
     pub recycles: bool,
 }
 
@@ -35,10 +41,10 @@ impl<'a> Turnover<'a> {
     pub fn of(processes: &'a Processes) -> Turnover<'a> {
         let mut turnover = Turnover::default();
         if processes.reports().nth(1).is_some() {
-            let mut by_start = Vec::from_iter(processes.reports());
-            by_start.sort_by_key(|report| Reverse(report.started_ago()));
-            turnover.find_vanished(&by_start);
-            turnover.find_restarted(&by_start);
+            let mut named = Vec::from_iter(processes.named());
+            named.sort_by_key(|(_, report)| Reverse(report.started_ago()));
+            turnover.find_vanished(&Vec::from_iter(named.iter().map(|(_, report)| *report)));
+            turnover.find_restarted(&named);
         }
         turnover
     }
@@ -58,16 +64,18 @@ impl<'a> Turnover<'a> {
         }
     }
 
-    fn find_restarted(&mut self, by_start: &[&'a Report]) {
-        let mut last = by_start[0];
+    fn find_restarted(&mut self, by_start: &[(&String, &'a Report)]) {
+        let (mut last_name, mut last) = by_start[0];
         // The first goodbye since the last gap.
         let mut goodbye_ago = None;
-        for &next in by_start {
+        for &(name, next) in by_start {
             let started_ago = next.started_ago();
-            let follows_gap = !last.is_running() && started_ago < last.age.saturating_add(OVERLAP_MIN);
-            if follows_gap && !std::ptr::eq(last, next) {
+            let follows_gap = !last.is_running() && started_ago < last.age.saturating_add(OVERLAP_MIN.get());
+            if follows_gap && name != last_name {
                 goodbye_ago = None;
-                if last.is_goodbye() {
+                if parent_of(name).is_some() && parent_of(name) == parent_of(last_name) {
+                    self.recycles = true;
+                } else if last.is_goodbye() {
                     self.restarted.push(Ending { last, replaced_ago: started_ago });
                 }
             }
@@ -77,10 +85,11 @@ impl<'a> Turnover<'a> {
             }
             if next.is_running() || (!last.is_running() && next.age <= last.age) {
                 last = next;
+                last_name = name;
             }
         }
-        if self.recycles {
-            self.restarted.retain(|ending| ending.last.age.saturating_sub(ending.replaced_ago) > HANDOVER_MAX);
+        if self.recycles && parent_of(last_name).is_none() {
+            self.restarted.retain(|ending| ending.last.age.saturating_sub(ending.replaced_ago) > HANDOVER_MAX.get());
         }
     }
 
@@ -93,8 +102,20 @@ impl<'a> Turnover<'a> {
             let from = earlier_attempt.map_or(processes.started_ago().min(KEPT_FOR.get()), |ending| ending.last.age);
             let count = endings.iter().filter(|it| it.last.overlay().is_none() && it.last.age <= from).count();
             let seconds = from.saturating_sub(until).as_secs_f64().max(1.0);
-            if count < 2 { 0 } else { (count as f64 * DAY.as_secs_f64() / seconds) as u32 }
+            if count < 2 { 0 } else { (count as f64 * SECONDS_PER_DAY / seconds) as u32 }
         };
         Endings { vanished: per_day(&self.vanished), restarted: per_day(&self.restarted) }
     }
+}
+
+/// Whether the only worker of a server has just been recycled.
+pub(super) fn is_between_workers(processes: &Processes) -> bool {
+    processes.gone_for().is_some_and(|ago| ago < BOOT_MAX.get())
+        && processes.named().any(|(name, _)| parent_of(name).is_some())
+        && Turnover::of(processes).recycles
+}
+
+/// A worker can name its process `PARENT/RANDOM`.
+fn parent_of(process: &str) -> Option<&str> {
+    process.split_once('/').map(|(parent, _)| parent)
 }

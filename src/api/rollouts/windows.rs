@@ -9,18 +9,24 @@ use std::time::Duration;
 
 use super::history::Requests;
 use crate::base::Monotonic;
+use crate::base::limits::limits;
 use crate::model::{InstanceId, PastFailures};
 
-pub(super) const WINDOWS: usize = 5;
-const BAD_WINDOWS_MIN: usize = 3;
-/// A window stays open until it has this many requests, or is bad.
-const REQUESTS_MIN: u64 = 50;
-/// A bad window has this many failures, and exceeds the expected number by this many standard deviations.
-const FAILURES_MIN: u64 = 3;
+limits! {
+    WINDOWS: usize = 5;
+    BAD_WINDOWS_MIN: usize = 3;
+    /// A window stays open until it has this many requests, or is bad.
+    REQUESTS_MIN: u64 = 50;
+    /// A bad window has this many failures, and exceeds the expected number by this many standard deviations.
+    FAILURES_MIN: u64 = 3;
+}
+
 const DEVIATIONS_MIN: f64 = 2.5;
 /// Its rate also exceeds twice the expected one by the first margin, or the expected one by the second.
 const MARGIN_MIN: f64 = 0.01;
 const MARGIN_MAX: f64 = 0.12;
+/// A smaller fall among the other instances may be the end of a burst on one of them.
+const RECOVERY_MIN: f64 = 0.1;
 /// The unit of [`PastFailures`].
 const PER: f64 = 10_000.0;
 
@@ -118,11 +124,11 @@ impl Windows {
         let open = self.open_window(usual);
         let mut recent = open.sample;
         let is_long_enough = now.since(*self.opened_at.get_or_insert(now)) >= length;
-        if is_long_enough && (recent.requests.total() >= REQUESTS_MIN || recent.is_bad()) {
+        if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad()) {
             // An outage that has ended for the canaries explains no later failures.
             self.rate_of_others = self.rate_of_others.map(|rate| rate.min(likely_max(recent.requests) + MARGIN_MIN));
             self.closed.push_front(open);
-            self.closed.truncate(WINDOWS);
+            self.closed.truncate(WINDOWS.get());
             self.opened_at = Some(now);
             self.of_canaries.clear();
             self.of_others.clear();
@@ -131,7 +137,7 @@ impl Windows {
 
         let bad = Vec::from_iter(self.closed.iter().filter(|window| window.sample.is_bad()));
         let sample = bad.iter().fold(Sample::default(), |sum, window| sum.plus(window.sample));
-        if bad.len() == WINDOWS || bad.iter().filter(|window| window.is_broad).count() >= BAD_WINDOWS_MIN {
+        if bad.len() == WINDOWS.get() || bad.iter().filter(|window| window.is_broad).count() >= BAD_WINDOWS_MIN.get() {
             let mut culprits = BTreeSet::from_iter(bad.iter().flat_map(|window| window.culprits.iter().cloned()));
             culprits.retain(|id| bad.iter().filter(|window| window.culprits.contains(id)).count() > 1);
             return Finding::Harmful { sample, culprits };
@@ -162,8 +168,13 @@ impl Windows {
     fn expected_rate(&self, past: Option<PastFailures>, usual: Requests) -> f64 {
         let of_others = self.rate_of_others.unwrap_or_default();
         let Some(past) = past else { return of_others.max(usual.rate()) };
-        let rise = (of_others - f64::from(past.of_others) / PER).max(0.0);
-        (f64::from(past.own) / PER + rise).min(1.0)
+        let own = f64::from(past.own) / PER;
+        let rise = of_others - f64::from(past.of_others) / PER;
+        // An outage in the past of all instances explains nothing once the others have recovered.
+        if rise < -RECOVERY_MIN && self.rate_of_others.is_some() && !self.of_others.is_empty() {
+            return (own + rise).max(of_others.min(own));
+        }
+        (own + rise.max(0.0)).min(1.0)
     }
 }
 
@@ -175,7 +186,7 @@ impl Sample {
     fn is_bad(self) -> bool {
         let expected = self.expected_rate();
         let deviation = (self.expected * (1.0 - expected)).max(0.0).sqrt();
-        self.requests.failed >= FAILURES_MIN
+        self.requests.failed >= FAILURES_MIN.get()
             && self.requests.rate() > expected + (expected + MARGIN_MIN).min(MARGIN_MAX)
             && self.excess() > DEVIATIONS_MIN * deviation
     }

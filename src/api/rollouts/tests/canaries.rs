@@ -50,3 +50,14 @@ fn a_candidate_reports_and_is_allowed_by_both_the_policy_and_the_plan() {
     }
     assert_eq!(count(&RolloutView { reached: [].into(), ..rolling(0, 5) }), 0);
 }
+
+#[test]
+fn instances_in_a_crash_loop_are_candidates_if_no_other_one_is() {
+    let crashed = Report { end: Some(End::Crash), ..on_version("published") };
+    for (other, expected) in [(crashed.clone(), 1), (running(0), 0)] {
+        let mut collected = collected(&[other]);
+        collected.instances.insert(instance(1), processes(&[aged(20, crashed.clone()), crashed.clone()]));
+        let candidates = rolling(0, 5).candidates(&collected, &targets(&followed()));
+        assert_eq!(Vec::from_iter(candidates.iter().map(|candidate| candidate.key)), [&instance(expected)]);
+    }
+}

@@ -227,3 +227,35 @@ fn a_stage_waits_for_its_outcomes() {
         assert!(end.starts_with(expected) && world.time >= START + 80, "{end} at {}", world.time);
     }
 }
+
+#[test]
+fn the_only_worker_of_a_server_needs_no_habit_to_be_recycled() {
+    let mut world = World::new(1, 100);
+    world.prefix = "server/";
+    world.processes[0].prefix = "server/";
+    assert_eq!(world.run(|world| world.end(GOODBYE, Some(4), |it| it.exposure == Some(6))), "pass");
+}
+
+#[test]
+fn a_canary_in_a_long_back_off_was_not_scaled_away() {
+    let end = World::new(3, 100).run(|world| {
+        let pause = 5 + world.time.saturating_sub(START);
+        world.end(GOODBYE, Some(pause), |it| it.host == 0 && it.exposure == Some(5));
+    });
+    assert_eq!(end, "1 of 3 canaries failed (1 left and restarted repeatedly)");
+}
+
+#[test]
+fn an_instance_that_was_dead_before_the_stage_is_replaced() {
+    let end = World::new(2, 50).run(|world| world.end(None, None, |it| it.host == 0 && it.age == START - 1));
+    assert_eq!(end, "pass");
+}
+
+#[test]
+fn an_outage_that_is_over_hides_no_harm() {
+    let end = World::new(2, 50).run(|world| {
+        let of_database = if world.time < START - 25 { 10 } else { 0 };
+        world.serve(|it| of_database + if it.exposure.is_some() { 6 } else { 0 });
+    });
+    assert!(end.ends_with("(1 with failed requests)"), "{end}");
+}

@@ -16,6 +16,8 @@ pub const START: u64 = 100;
 pub struct Process {
     pub host: usize,
     pub is_parent: bool,
+    /// The start of its name.
+    pub prefix: &'static str,
     pub age: u64,
     /// How long it has run the overlay.
     pub exposure: Option<u64>,
@@ -31,6 +33,8 @@ pub struct World {
     /// The hosts that have had the overlay.
     pub reached: BTreeSet<usize>,
     pub log_entries: usize,
+    /// The prefix of new processes.
+    pub prefix: &'static str,
     store: ReportStore,
     started: usize,
     /// When to start a process, and on which host.
@@ -47,6 +51,7 @@ impl World {
             tracker: Tracker::default(),
             reached: BTreeSet::new(),
             log_entries: 0,
+            prefix: "",
             store: ReportStore::default(),
             started: 0,
             due: Vec::new(),
@@ -76,7 +81,15 @@ impl World {
     pub fn start(&mut self, host: usize) {
         self.started += 1;
         let details = Details::default();
-        self.processes.push(Process { host, is_parent: false, age: 0, exposure: None, details, number: self.started });
+        self.processes.push(Process {
+            host,
+            is_parent: false,
+            prefix: self.prefix,
+            age: 0,
+            exposure: None,
+            details,
+            number: self.started,
+        });
     }
 
     /// Ends some workers, without a report if `end` is `None`. Their successors start after `pause`.
@@ -179,7 +192,7 @@ impl World {
 
 impl Process {
     fn key(&self) -> ProcessKey {
-        ProcessKey { instance: instance(self.host), process: self.number.to_string() }
+        ProcessKey { instance: instance(self.host), process: format!("{}{}", self.prefix, self.number) }
     }
 
     fn report(&self) -> Report {
