@@ -52,19 +52,19 @@ class Fleet:
 
 
 class Gunicorn:
-    """One instance with two workers, which gets two requests a second."""
+    """One instance that gets two requests a second."""
 
     def __init__(self, trial: Trial) -> None:
         self._trial, self._host = trial, own_host()
         self.responses: list[Any] = []
 
-    async def start(self, options: str, failure: str = "") -> "Gunicorn":
+    async def start(self, options: str, failure: str = "", workers: int = 2) -> "Gunicorn":
         t = self._trial
         (t.path / "gunicorn.conf.py").write_text(HOOKS)
         env = {**t.env, "PYTHONPATH": str(Path(t.adapter.command[-1]).parent), "NAMESPACE": t.namespace}
-        command = f"-m gunicorn --workers 2 --timeout 0 --bind {self._host}:{PORT} {options} workers:app"
+        command = f"-m gunicorn --workers {workers} --timeout 0 --bind {self._host}:{PORT} {options} workers:app"
         await t.folder.spawn(sys.executable, *command.split(), env={**env, "FAILURE": failure})
-        await t.instance(status="current", processes=3 if "--preload" in options else 2)
+        await t.instance(status="current", processes=workers + ("--preload" in options))
         t.background(self._request())
         return self
 

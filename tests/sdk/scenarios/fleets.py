@@ -130,21 +130,21 @@ async def b7_requests_fail(t: Trial) -> None:
     await has_healed(fleet)
 
 
-async def has_had_workers(t: Trial, count: int) -> None:
-    await until("a past of several workers", t.reports, lambda seen: len({it["process"] for it in seen}) >= count)
-
-
-async def workers_are_recycled(t: Trial, options: str) -> None:
-    server = await Gunicorn(t).start(options)
-    await has_had_workers(t, 8)
+async def workers_are_recycled(t: Trial, options: str, workers: int = 2) -> None:
+    server = await Gunicorn(t).start(options, workers=workers)
     await t.change_is(await t.roll_out(2, "100%:30s"), "published")
-    assert len({it["pid"] for it in server.responses if size_of(it) == 2}) > 2, server.responses
+    assert len({it["pid"] for it in server.responses if size_of(it) == 2}) > workers, server.responses
     assert not any(report.get("crashed") for report in await t.reports())
 
 
 @scenario("gunicorn", is_long=True)
 async def g5_workers_are_recycled(t: Trial) -> None:
     await workers_are_recycled(t, "--max-requests 8")
+
+
+@scenario("gunicorn", is_long=True)
+async def g5_the_only_worker_is_recycled(t: Trial) -> None:
+    await workers_are_recycled(t, "--max-requests 12", workers=1)
 
 
 @scenario("gunicorn", is_long=True)
@@ -155,7 +155,7 @@ async def g5_preloaded_workers_are_recycled(t: Trial) -> None:
 @scenario("python", is_long=True)
 async def g5_workers_leave_without_a_goodbye(t: Trial) -> None:
     await t.folder.spawn(*t.adapter.program("workers"), env={**t.env, "NAMESPACE": t.namespace})
-    await has_had_workers(t, 8)
+    await until("a past of several workers", t.reports, lambda seen: len({it["process"] for it in seen}) > 7)
     await t.change_is(await t.roll_out(2, f"100%:{BAKE}"), "published")
 
 

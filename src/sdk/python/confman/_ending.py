@@ -77,13 +77,17 @@ def noting(original: Callable[..., object]) -> Any:
     return noting_exit
 
 
-def watch_main_thread() -> None:
-    """Keeps the frames that will show how the program has ended."""
+def main_frames() -> list[FrameType]:
+    """The stack of the main thread. The outermost frame is the last."""
     main = threading.main_thread()
     # With gevent, `ident` is not that of the thread.
     innermost = sys._getframe() if threading.current_thread() is main else sys._current_frames().get(main.ident or 0)
-    if innermost:
-        frames = [frame for frame, _ in traceback.walk_stack(innermost)]
+    return [frame for frame, _ in traceback.walk_stack(innermost)] if innermost else []
+
+
+def watch_main_thread() -> None:
+    """Keeps the frames that will show how the program has ended."""
+    if frames := main_frames():
         evidence.outermost = frames[-1]
         evidence.bootstrap = next((it for it in frames if it.f_code.co_qualname == "BaseProcess._bootstrap"), None)
 

@@ -108,7 +108,7 @@ class ClusterView(Live[T]):
 
     def _begin_process(self) -> None:
         self._lock = threading.RLock()
-        self._process, self._sequence = os.urandom(8).hex(), itertools.count(1)
+        self._process, self._sequence = _process.new_name(), itertools.count(1)
         self._outcomes = Outcomes()
         self._state.held_since = time.monotonic()
         self._pid, self._fork_mark = os.getpid(), _process.fork_mark()

@@ -7,6 +7,7 @@ import sys
 import time
 from collections import deque
 from contextlib import suppress
+from pathlib import Path
 from typing import Protocol
 
 from . import _ending
@@ -16,6 +17,8 @@ MADV_WIPEONFORK = 18
 # If the process fails this soon after a goodbye, it has probably closed the view on its way out.
 CORRECTION_S = 10
 CORRECTIONS_MAX = 16
+# The functions in which gunicorn and multiprocessing run a worker. uvicorn uses the latter.
+WORKER_FUNCTIONS = ("Arbiter.spawn_worker", "BaseProcess._bootstrap")
 
 
 class View(Protocol):
@@ -27,6 +30,18 @@ class View(Protocol):
 views: set[View] = set()
 goodbyes: deque[tuple[View, int, float]] = deque(maxlen=CORRECTIONS_MAX)
 """The views that were closed last, each with the process id and the time."""
+
+
+def new_name() -> str:
+    """Random. That of a worker begins with its parent, so that the leader can tell recycling from a restart."""
+    name = os.urandom(8).hex()
+    if not any(frame.f_code.co_qualname in WORKER_FUNCTIONS for frame in _ending.main_frames()):
+        return name
+    parent, started_at = os.getppid(), 0
+    # A restarted container has the same process ids. The start time is field 22 in proc_pid_stat(5).
+    with suppress(OSError, LookupError, ValueError):
+        started_at = int(Path(f"/proc/{parent}/stat").read_bytes().rpartition(b")")[2].split()[19])
+    return f"{parent}-{started_at}/{name}"
 
 
 def fork_mark() -> mmap.mmap | bytes:
