@@ -125,6 +125,7 @@ pub fn apply<V: View>(view: &V, at: LogId, command: &Command) -> Result<Effects,
         keys: Vec::new(),
         growth: BTreeMap::new(),
         notes: Notes::default(),
+        author: None,
     };
     if !view.registry().is_copying() && !matches!(command.write.op, Op::Inherit { .. }) {
         step.expire()?;
@@ -173,6 +174,8 @@ struct Transition<'a, V> {
     growth: BTreeMap<Namespace, Growth>,
     /// For the next audit events.
     notes: Notes,
+    /// The principal that the written entries name instead of the actor.
+    author: Option<String>,
 }
 
 /// See [`Change::Namespace`].
@@ -240,6 +243,10 @@ impl<V: View> Transition<'_, V> {
         }
         self.tell_reviewed_heirs()?;
         Ok(outcome)
+    }
+
+    fn author(&self) -> &str {
+        self.author.as_deref().unwrap_or(&self.command.actor)
     }
 
     /// Whether the rules of format level 4 apply.
@@ -398,7 +405,7 @@ impl<V: View> Transition<'_, V> {
         if before.is_none() {
             self.count_new_entry(namespace)?;
         }
-        let entry = Entry::written((namespace, key), content, before.as_ref(), (self.at, now, &self.command.actor));
+        let entry = Entry::written((namespace, key), content, before.as_ref(), (self.at, now, self.author()));
         let value_bytes = |entry: &Entry| entry.content.value.len();
         self.count_growth(namespace, before.as_ref().map(value_bytes), Some(value_bytes(&entry)));
         self.record(ChangeDetails {
@@ -424,7 +431,7 @@ impl<V: View> Transition<'_, V> {
             key: key.clone(),
             revision: self.at,
             deleted_at: self.effects.log_time,
-            deleted_by: self.command.actor.clone(),
+            deleted_by: self.author().to_owned(),
         };
         self.count_growth(namespace, Some(before.content.value.len()), None);
         self.record(ChangeDetails {

@@ -223,6 +223,6 @@ def names(part):
     return {member: part.get(member) for member in ("namespace", "key")}
 
 
-RULES = [says_two_things, reads_no_write, requires_absent_stages, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
+RULES = [says_two_things, reads_no_write, pages_a_file, is_no_such_value, names_a_key_twice, has_expired,
          is_no_such_group, is_no_such_policy_or_hook, has_no_such_time, lacks_its_partner, has_no_such_namespaces,
-         asks_for_no_plan, shapes_no_such_file, has_no_such_key]
+         asks_for_no_plan, shapes_no_such_file, has_no_such_key, requires_absent_stages]

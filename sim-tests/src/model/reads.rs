@@ -332,7 +332,7 @@ impl Reading<'_> {
                 let before = before.as_deref().unwrap_or(&Value::Null);
                 json!({
                     "namespace": before["namespace"], "key": before["key"], "revision": stamp.at.to_string(),
-                    "updatedAt": stamp.time(), "updatedBy": stamp.actor,
+                    "updatedAt": stamp.time(), "updatedBy": change.author.as_ref().unwrap_or(&stamp.actor),
                 })
             });
             item["deleted"] = after.is_none().into();

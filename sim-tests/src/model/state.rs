@@ -58,6 +58,8 @@ pub struct Change {
     pub notes: Vec<(&'static str, Value)>,
     /// Whether it is a revert or a rollback under required stages.
     pub is_revert: bool,
+    /// Whom the history names instead of the actor.
+    pub author: Option<String>,
 }
 
 /// A state: the last index of each group. It has nothing of the groups that it does not name.
@@ -171,12 +173,30 @@ impl State {
         }
         self.rows.entry(id.clone()).or_default().push(self.changes.len());
         let (stamp, namespace, after) = (stamp.clone(), namespace.to_owned(), after.map(Arc::new));
-        self.changes.push(Change { stamp, action, namespace, id, before, after, notes: Vec::new(), is_revert: false });
+        self.changes.push(Change {
+            stamp,
+            action,
+            namespace,
+            id,
+            before,
+            after,
+            notes: Vec::new(),
+            is_revert: false,
+            author: None,
+        });
     }
 
     /// Adds a member to the audit events of the changes from this one on.
     pub fn note(&mut self, first: usize, member: &'static str, value: Value) {
         self.changes[first..].iter_mut().for_each(|change| change.notes.push((member, value.clone())));
+    }
+
+    /// The entries that have changed from this change on name this author.
+    pub fn credit(&mut self, first: usize, author: &str) {
+        for change in self.changes[first..].iter_mut().filter(|it| matches!(it.id, Id::Entry(_))) {
+            change.author = Some(author.to_owned());
+            change.after.iter_mut().for_each(|row| Arc::make_mut(row)["updatedBy"] = author.into());
+        }
     }
 
     /// Keeps only this many changes.

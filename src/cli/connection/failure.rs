@@ -72,8 +72,8 @@ fn advice_for(problem: &Problem) -> Option<String> {
     if problem.is_rollout_required() {
         let policy = member("policy").unwrap_or("the policy");
         return Some(format!(
-            "A change gets the stages of the policy: omit --rollout and its options. In an emergency, an admin of {policy} \
-             can add --override REASON"
+            "A change gets the stages of the policy: omit --rollout and its options. To skip all stages in an emergency, an \
+             admin of {policy} can write or publish with --override REASON"
         ));
     }
     match problem.slug()? {

@@ -80,7 +80,10 @@ fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
             (", and a change of parents has none", format!("An admin of {prefix} can add ?override=REASON"))
         }
         Shortcut::OwnPlan => (", so a change cannot name its own", "Omit the member rollout".to_owned()),
-        Shortcut::NoRollout => (", and this change is no repair", format!("Publish it without noRollout. {emergency}")),
+        Shortcut::NoRollout => (
+            ". This change is no repair, and an instance may be a canary or has failed as one",
+            format!("Publish it without noRollout. {emergency}"),
+        ),
         Shortcut::EarlyAdvance => (", and the time of this stage has not passed", emergency),
     };
     let detail = format!("nothing was written: the policy of {prefix} requires stages{why}");

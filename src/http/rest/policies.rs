@@ -1,6 +1,7 @@
 //! Policies: the approvals and schemas that a namespace requires.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -31,6 +32,8 @@ const POLICY: &str = "/api/v1/policies/{namespace}";
 limits! {
     APPROVALS_MAX: u32 = 100;
     REQUIRED_MAX: usize = 256;
+    /// How long a warning waits for the policies above a new one.
+    OUTER_POLICIES_WAIT: Duration = Duration::from_secs(1);
 }
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
@@ -193,12 +196,24 @@ async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, re
     let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
     let policy: Policy = record.body();
     warnings.extend(spring::weaker_sources(state, reader, prefix, policy.protection()).await);
+    if policy.has_stages() && is_below_required_stages(state, reader, prefix).await {
+        let effect = if policy.requires_stages() { "changes get those too" } else { "these stages are ignored" };
+        warnings.push(format!("a policy above {prefix} requires its own stages, so {effect}"));
+    }
     if policy.requires_stages() && policy.rollout.is_some_and(|plan| plan.principals.is_empty()) {
         warnings.push(format!(
             "the policy of {prefix} names no principals of canaries. Without them, any reader can pass or abort a stage"
         ));
     }
     warnings
+}
+
+/// False also if the policies cannot be read in time.
+async fn is_below_required_stages(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace) -> bool {
+    let above = prefix.parent().into_iter().collect();
+    let deadline = state.host().clock.now().after(OUTER_POLICIES_WAIT.get());
+    let found = state.host().until(deadline, reader.protections(&above)).await;
+    found.and_then(Result::ok).is_some_and(|all| all.values().any(|protection| protection.requires_stages))
 }
 
 fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {

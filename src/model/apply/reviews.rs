@@ -398,6 +398,7 @@ impl<V: View> Transition<'_, V> {
     fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
         let (change, now) = (&mut subject.change, self.effects.log_time);
         self.must_be_revertible(change)?;
+        self.credit_author(change)?;
         self.perform(change.draft.txn.ops())?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         if self.is_revert(change)? {

@@ -54,7 +54,7 @@ fn b10_a_job_cannot_write_directly_by_rest_or_consul_or_to_a_parent() {
     needs_stages(admin.inherit("prod", &[]));
     needs_stages(admin.ask("DELETE namespaces/prod%2Fempty"));
     for (method, path, body) in
-        [("PUT", "prod/pool", Some("0")), ("DELETE", "prod/pool", None), ("DELETE", "prod/?recurse", None)]
+        [("PUT", "prod/pool", Some("0")), ("DELETE", "prod/pool", None), ("DELETE", "base/?recurse", None)]
     {
         let url = format!("{}/v1/kv/{path}", cluster.url(1));
         let answer = cluster.http.send(method, &url, &[("X-Consul-Token", &job.key)], body).expect("a response");
@@ -83,7 +83,8 @@ fn b11_a_change_cannot_shorten_or_skip_the_stages() {
     assert_ne!(change["digest"], without_outcomes["digest"]);
 
     let outer = admin.send("PUT policies/prod", policy(5, "1h")).expect(201).json();
-    admin.send("PUT policies/prod%2Feu", json!({ "rollout": hasty["rollout"] })).expect(201);
+    let inner = admin.send("PUT policies/prod%2Feu", json!({ "rollout": hasty["rollout"] })).expect(201);
+    assert!(inner.header("x-confman-warning").contains("these stages are ignored"));
     needs_stages(publisher.send("POST changes", hasty));
     shop.apply("prod%2Feu");
     needs_stages(skip_stages(&admin, &change, ""));
@@ -99,6 +100,7 @@ fn b11_a_change_cannot_shorten_or_skip_the_stages() {
     needs_stages(admin.send(&advance, stage.clone()));
     assert_eq!(admin.send(&format!("{advance}?override=outage"), stage).expect(200).json()["state"], "published");
     assert_eq!(admin.get("audit/prod%2Feu")["items"][0]["override"], "outage");
+    assert_eq!(admin.get("config/prod%2Feu/pool")["updatedBy"], "ann");
 }
 
 #[test]

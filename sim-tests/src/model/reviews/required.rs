@@ -93,11 +93,12 @@ impl Writing<'_> {
     /// The same for a publishing without stages.
     pub(super) fn waive_stages(&self, change: &mut Value) -> Result<Option<String>, Expected> {
         change["waived"] = self.requiring_stages(changed(change)).into();
-        if self.is_repair(change)? {
+        let is_repair = self.is_repair(change)?;
+        if is_repair && changes::ops(change).iter().all(|(_, content)| content.is_some()) {
             return Ok(None);
         }
         let lacks_evidence = self.logs.entry(self.stamp.at).is_some_and(|it| it.lacks_evidence);
-        let is_exempt = lacks_evidence && change["publishAt"].is_null();
+        let is_exempt = is_repair || (lacks_evidence && change["publishAt"].is_null());
         let reason = if is_exempt { None } else { self.obeys_stages(changed(change))? };
         require(changed(change).iter().all(|it| self.caller.has(Role::Publisher, Some(it))), 403, "forbidden")?;
         Ok(reason)

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::changes::{self, changed, is_in, namespaces};
 use super::policies::{Policies, values};
+use super::rollouts::is_rolling;
 use super::{edits, items};
 use crate::model::Expected;
 use crate::model::access::key_id;
@@ -331,6 +332,9 @@ impl Writing<'_> {
         let first = self.state.changes.len();
         let is_revert = change["reverts"].is_string() || self.is_repair(change)?;
         self.write_entries(change, &changes::ops(change), true)?;
+        if is_rolling(change) && !self.requiring_stages(changed(change)).is_empty() {
+            self.state.credit(first, text(&change["author"]));
+        }
         if is_revert {
             self.mark_reverts(first);
         }

@@ -2,7 +2,7 @@
 
 use super::{Stepped, Subject, refuse, unless};
 use crate::model::apply::Transition;
-use crate::model::latest::{ChangeRequest, Denial, Draft, Policies, View};
+use crate::model::latest::{ChangeRequest, Denial, Draft, Policies, TxnOp, View};
 use crate::model::rollout::RolloutAttempt;
 use crate::model::{Role, RolloutPlan, Shortcut};
 
@@ -24,7 +24,9 @@ impl<V: View> Transition<'_, V> {
         let policies = self.policies_of(&subject.change.draft)?;
         subject.change.rollout_terms.waived = policies.requiring_stages().cloned().collect();
         if policies.require_stages() && subject.change.restores_previous_values(self.view)? {
-            return Ok(());
+            // Most entries were written only once, so almost any delete takes back the latest write.
+            let deletes = subject.change.draft.txn.ops().iter().any(|op| matches!(op, TxnOp::Delete { .. }));
+            return self.must_have_role(if deletes { Role::Publisher } else { Role::Writer }, subject);
         }
         // Instances may report again by the time of a schedule.
         if !lacks_evidence || subject.change.draft.publish_at.is_some() {
@@ -59,6 +61,14 @@ impl<V: View> Transition<'_, V> {
         {
             let why = format!("a policy now requires other stages, and those of this rollout {weakness}");
             return refuse(Denial::change_conflict(why));
+        }
+        Ok(())
+    }
+
+    /// The leader publishes nearly all changes under required stages, so their entries name the author instead.
+    pub(super) fn credit_author(&mut self, change: &ChangeRequest) -> Result<(), V::Error> {
+        if change.is_rolling() && self.policies_of(&change.draft)?.require_stages() {
+            self.author = Some(change.author.clone());
         }
         Ok(())
     }
