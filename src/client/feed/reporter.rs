@@ -270,6 +270,8 @@ impl Reporter {
     pub fn doubts(&self) {
         self.change(|state, _| {
             state.verdict.take_if(|verdict| verdict.is_ok());
+            // The leader counts the time of the whole instance, so a process that reports an overlay vouches for it.
+            state.applied.take_if(|(mark, _)| mark.is_on_trial());
             state.applied.iter_mut().for_each(|(_, since)| *since = None);
         });
     }
