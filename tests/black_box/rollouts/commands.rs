@@ -99,8 +99,9 @@ fn a_job_that_repeats_continues_or_replaces_its_change() {
     let (admin, writer) = (User::admin(&cluster), User::create(&cluster, "job", "writer"));
     writer.says("set prod a 0", 0, "unchanged prod/a: version 1");
     writer.says("delete prod none", 1, "not found");
-    for value in [1, 1, 2] {
-        writer.says(&format!("set prod a {value}"), 3, "If no instance can be a canary");
+    User::create(&cluster, "laptop", "reader").apply("prod");
+    for (value, hint) in [(1, "one reports as the principal laptop"), (1, "stays a draft"), (2, "rejected change")] {
+        writer.says(&format!("set prod a {value}"), 3, hint);
     }
     assert_eq!((drafts(&admin).len(), admin.get("changes")["items"].as_array().unwrap().len()), (1, 2));
 

@@ -21,8 +21,11 @@ const LATE_AFTER_MS: u64 = 10_000;
 /// The stages of a draft, who reports, and what the rollout would not see. Empty if it has no stages.
 pub(in crate::cli::review) async fn forecast(client: &Client, draft: &ChangeRequest) -> Result<Vec<String>, Failure> {
     let Some(plan) = &draft.rollout else { return Ok(Vec::new()) };
-    let ReportingInstances { names, processes, principals, warnings } =
+    let ReportingInstances { names, processes, principals, mut warnings } =
         client.canaries(&draft.id).await?.reporting.unwrap_or_default();
+    if names == 0 && !plan.principals.is_empty() {
+        warnings.extend(other_principals(client, draft, &plan.principals).await);
+    }
     let stages = stages::describe(plan, draft.rollout_min_outcomes);
     let names = count(names as usize, "name", "names");
     let processes = count(processes as usize, "process", "processes");
@@ -32,6 +35,14 @@ pub(in crate::cli::review) async fn forecast(client: &Client, draft: &ChangeRequ
         format!("stages {stages}. Reporting: {names}, {processes}, {who}. Other clients get the change at the end");
     let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
     Ok([first].into_iter().chain(warnings).map(|line| one_line(&line)).collect())
+}
+
+/// A warning if instances report under other principals than the `allowed` ones, which may be mistyped.
+async fn other_principals(client: &Client, draft: &ChangeRequest, allowed: &[String]) -> Option<String> {
+    let instances = client.instances(&draft.diff.first()?.namespace).await.ok()?.items;
+    let other = instances.iter().find(|it| it.processes > 0 && !allowed.contains(&it.principal))?;
+    let Instance { name, principal, .. } = other;
+    Some(format!("{name} reports as the principal {principal}, but only {} can be canaries", allowed.join(", ")))
 }
 
 /// Prints the stages of a change, and the canaries that drop out, while it is scheduled. Returns its last state.
@@ -85,10 +96,11 @@ fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
         return format!("scheduled for {}", change.publish_at.as_deref().unwrap_or_default());
     };
     let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
+    let is_picking = change.progress.as_ref().is_some_and(|progress| progress.baking_since.is_none());
     let running = canaries.iter().filter(|it| it.processes > 0 && it.rollout.as_ref() == rollout).count();
     let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
     match canaries.iter().filter(|it| it.fate.is_some()).count() {
-        _ if canaries.is_empty() => stage,
+        _ if canaries.is_empty() || is_picking => stage,
         0 => format!("{stage}: {running} running it, {healthy} healthy"),
         out => format!("{stage}: {running} running it, {healthy} healthy, {out} dropped out"),
     }
