@@ -33,7 +33,7 @@ use crate::laws::durable::frames::Frames;
 use crate::laws::votes::VoteTap;
 use crate::laws::{plain_text, rollouts, sizes};
 use crate::runtime::MadRuntime;
-use crate::schedule::Point;
+use crate::schedule::{Point, Schedule};
 
 /// Longer messages are not searched for memberships. Those with a membership are short, because it is sent at once.
 const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
@@ -53,14 +53,17 @@ impl NodeFactory for RealNodes {
         host: Host,
         receivers: Arc<dyn Receivers>,
         config: NodeConfig,
+        schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
+        let mut interfaces = Interfaces::default();
+        if !schedule.disturbs_fleets() {
+            (interfaces.rollouts.leader, interfaces.rollouts.node) = (rollouts::WAIT, rollouts::WAIT);
+        }
         Box::pin(async move {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
-            let mut interfaces = Interfaces::default();
-            (interfaces.rollouts.leader, interfaces.rollouts.node) = (rollouts::WAIT, rollouts::WAIT);
             let startup = startup.with_receivers(receivers).with_interfaces(interfaces);
             let startup = startup.with_master_keys(master_keys(&[0]));
             entrance.send(startup.service()).ok();

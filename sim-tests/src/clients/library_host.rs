@@ -7,8 +7,9 @@ use std::time::Duration;
 use axum::http::{Request as HttpRequest, Response};
 use bytes::Bytes;
 use confman::base::{GroupId, LogId};
-use confman::client::{Client, ClientConfig};
-use confman::host::{BoxFuture, ClientHost, Connection, Entropy, Rng, SendError, Transport};
+use confman::client::{Client, ClientConfig, Feed, Selection};
+use confman::host::{BoxFuture, ClientHost, Connection, Entropy, InstanceName, Rng, SendError, Transport};
+use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 
@@ -47,6 +48,19 @@ pub fn admin_client(cluster: &Cluster, place: Place, rng: &mut StdRng) -> Client
         config.with_key(ADMIN_KEY).with_timeout(PATIENCE),
         client_host(cluster, place, randomness, Arc::default()),
     )
+}
+
+/// The feed of a new process of an instance, with the default timeouts.
+pub fn instance_feed(cluster: &Cluster, place: Place, namespace: &str, name: &str, rng: &mut StdRng) -> Feed {
+    let mut nodes = cluster.members();
+    nodes.shuffle(rng);
+    let config = ClientConfig::new(nodes.into_iter().map(url)).expect("these are addresses");
+    let host = client_host(cluster, place, (rng.random(), name.to_owned()), Arc::default());
+    let client = Client::new(config.with_key(ADMIN_KEY), host);
+    let selection = Selection { namespace: namespace.to_owned(), prefix: String::new(), own: false, resolve: false };
+    let mut own = InstanceName::default();
+    own.name = Some(name.to_owned());
+    Feed::new(&client, selection, None, false).reporting(own).expect("the name is valid")
 }
 
 struct SimTransport {

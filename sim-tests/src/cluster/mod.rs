@@ -82,6 +82,7 @@ pub trait NodeFactory: Send + Sync {
         host: Host,
         receivers: Arc<dyn Receivers>,
         config: NodeConfig,
+        schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>>;
 
@@ -299,7 +300,13 @@ impl Cluster {
     pub fn boot(&self, node: u64) -> (Arc<Incarnation>, oneshot::Receiver<Entrance>) {
         let (process, host) = self.0.world.boot(node);
         let (opens, entrance) = oneshot::channel();
-        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), self.node_config(node), opens);
+        let starting = self.0.factory.start(
+            host,
+            self.0.world.inbox.line(&process),
+            self.node_config(node),
+            self.schedule(),
+            opens,
+        );
         let (cluster, started) = (self.clone(), process.clone());
         process.tasks().spawn(Caused::new(async move {
             let process = started;
@@ -329,7 +336,13 @@ impl Cluster {
         (config.peer.listen, config.peer.address) = (address.clone(), address);
         change(&mut config);
         let (process, host) = self.0.world.boot(COPIES);
-        let starting = self.0.factory.start(host, self.0.world.inbox.line(&process), config, oneshot::channel().0);
+        let starting = self.0.factory.start(
+            host,
+            self.0.world.inbox.line(&process),
+            config,
+            self.schedule(),
+            oneshot::channel().0,
+        );
         let starting = process.tasks().spawn(Caused::new(Guarded::new(starting)));
         starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| format!("{PANICKED}: {what}"))?
     }
@@ -475,7 +488,7 @@ impl Cluster {
                 snapshot_log_bytes: knobs.snapshot_log_bytes,
                 reserve_bytes: RESERVED_SEGMENTS * knobs.segment_bytes,
                 memory_bytes: knobs.memory_bytes.unwrap_or(1 << 20),
-                newest: if self.of_old_version().contains(&node) { Level::FIRST } else { Level::NEWEST },
+                newest: if self.of_old_version().contains(&node) { Level::FIRST } else { schedule.level() },
             },
             upgrade: UpgradeConfig { finish_after: ms(knobs.upgrade_after_ms.unwrap_or_default()) },
             history: HistoryConfig { retention: ms(knobs.history.retention_ms), max_bytes: knobs.history.bytes },

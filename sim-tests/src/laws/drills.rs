@@ -12,4 +12,6 @@ pub const COSTS: &str = "a load stays within its budget";
 pub const REPAIRS: &str = "a node with a broken disk says so, and recovers";
 /// Source: "Health checks" and "Move a node to another address" in the guide on operation.
 pub const MEETINGS: &str = "nodes find each other";
+/// Source: the guide on instances.
+pub const SPREAD: &str = "instances spread over the nodes again";
 pub const ERASURE: &str = "an erased value leaves all responses and files";

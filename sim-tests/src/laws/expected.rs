@@ -1,5 +1,5 @@
 use super::{
-    applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover,
+    applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
     handover, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum,
     read_index, renames, reports, rest, restored, rollouts, rows, secrets, served, sessions, sizes, state, stopped,
     storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
@@ -51,6 +51,10 @@ pub fn expected(law: &'static str) -> &'static str {
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",
         rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
+        drills::SPREAD => "Ten minutes after a rolling restart, each node has a part of the instances.",
+        fleets::STOPS => "A harmful value is aborted, reaches at most twice the share of its stage, and is taken back.",
+        fleets::PASSES => "A harmless value is published, although instances come and go.",
+        fleets::SHARE => "The instances that run the value of a stage are its share of the fleet.",
         rollouts::EVIDENCE => "The leader passes a stage only if enough canaries have run its overlay for its time.",
         rollouts::ENDS => "A good change reaches all instances. A bad one is aborted, and reaches only its canaries.",
         rollouts::QUIET => "Reports that say nothing new change nothing. A restored cluster gives nobody an overlay.",

@@ -10,13 +10,13 @@ use confman::model::Registry;
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
-use super::{Laws, Violation, applications, clients, hooks, restored, rollouts};
+use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
 use crate::history::{Answered, Exchange, History};
 use crate::host::receivers::Message;
-use crate::model::{self, Audited, Logs, Model, Request, Restored};
+use crate::model::{self, Audited, Logs, Model, Polls, Request, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
@@ -77,6 +77,7 @@ impl Laws {
                 exchange.response.as_ref().map(|(_, response)| Answered::of(exchange.node.unwrap_or(0), response));
             registers.add(exchange, told.as_ref());
             let Some(model) = &mut model else { continue };
+            model.note_crash(exchange);
             note(model::NAME, Some(exchange), model.judge_order(exchange));
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
@@ -96,7 +97,9 @@ impl Laws {
             note(hooks::NAME, None, hooks::check_senders(&ending.messages));
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
-            note(rollouts::EVIDENCE, None, model.judge_passes(&exchanges, || trace.count("stages passed on evidence")));
+            let polls = Polls::new(&exchanges);
+            note(fleets::SHARE, None, model.judge_shares(&polls));
+            note(rollouts::EVIDENCE, None, model.judge_evidence(&polls, || trace.count("stages passed on evidence")));
             coverage::of_reviews(trace, model.actions(), &ending.messages);
             model.situations(&exchanges).for_each(|situation| trace.reach(coverage::number_of(situation)));
             let (lives, late) = history.applications();

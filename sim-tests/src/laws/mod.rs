@@ -15,6 +15,7 @@ pub mod emptied;
 mod expected;
 pub mod expiry;
 pub mod failover;
+pub mod fleets;
 pub mod groups;
 pub mod handover;
 mod history;

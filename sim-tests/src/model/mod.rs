@@ -68,6 +68,7 @@ use real_time::{Bound, Shown};
 pub use replay::Audited;
 use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
+pub use reviews::Polls;
 use serde_json::{Value, json};
 use state::{Cut, State};
 pub use tree::consul_name;
@@ -101,6 +102,8 @@ struct Learned {
     hashed: BTreeSet<usize>,
     /// The items of each tag of a poll.
     tagged: Lookup<String, Value>,
+    /// The node, the namespace and the instance of each reported crash.
+    crashes: BTreeSet<(u64, String, String)>,
 }
 
 /// What a cluster shows that was restored from a backup.
@@ -192,6 +195,15 @@ impl Model {
         }
         self.shown.add(&self.logs, exchange, told);
         judged
+    }
+
+    /// Takes note of a reported crash. Its client may not have waited for the response.
+    pub fn note_crash(&mut self, exchange: &Exchange) {
+        if let Op::Read(Read::Poll { namespace, report, .. }) = &exchange.request.op
+            && report["crashed"] == true
+        {
+            self.learned.crashes.insert((exchange.node.unwrap_or(0), namespace.clone(), report["name"].to_string()));
+        }
     }
 
     /// Whether a request has changed anything.

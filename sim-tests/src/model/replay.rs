@@ -30,8 +30,8 @@ pub struct Executions {
     pub level_raised: Option<LogId>,
     /// See [`Model::fired`].
     pub fired: Vec<(LogId, WallTime)>,
-    /// The attempts whose stages the leader has passed, each with the time of the run.
-    pub passed: Vec<(Duration, Value)>,
+    /// What leaders have decided about rollouts, each with the time of the run.
+    pub decisions: Vec<(Duration, reviews::Decision)>,
 }
 
 struct Replay<'a> {
@@ -128,8 +128,11 @@ impl Model {
                         let (caller, stamp) =
                             (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
                         if replay.home(change).is_some_and(|home| logs.owners(home, false, *at) == [*group]) {
-                            let passed = replay.writing(&caller, &stamp, checked).decide(change, step);
-                            replay.executions.passed.extend(passed.map_err(|what| (None, what))?.map(|it| (*seen, it)));
+                            let decided = replay.writing(&caller, &stamp, checked).decide(change, step);
+                            replay
+                                .executions
+                                .decisions
+                                .extend(decided.map_err(|what| (None, what))?.map(|it| (*seen, it)));
                         }
                     }
                     Does::Void { change, keys, request } => {

@@ -10,6 +10,7 @@ mod disks;
 mod drills;
 mod ending;
 mod faults;
+mod fleets;
 mod groups;
 mod handover;
 mod later;
@@ -83,7 +84,7 @@ pub fn run(
     runtime.set_time_limit(LONGEST_RUN);
     let laws = Laws::new(trace.clone(), after);
     laws.election_timeout(Duration::from_millis(schedule.knobs.election_timeout_ms.1));
-    if schedule.workload.has_rollouts() {
+    if schedule.workload.has_rollouts() || schedule.fleets.is_some() {
         laws.expect_rollouts();
     }
     let (history, issued) = (History::judged_by(laws.clone()), Arc::<Mutex<Vec<Operation>>>::default());
@@ -193,7 +194,7 @@ impl Course {
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
         } else {
-            self.laws.first_level(confman::base::Level::NEWEST);
+            self.laws.first_level(schedule.level());
         }
 
         self.phase("start");

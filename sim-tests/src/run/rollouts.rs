@@ -19,6 +19,8 @@ const PLACE: Place = FIRST_CLIENT + 964;
 pub(super) const FLEET: &str = "fleet";
 const INSTANCES: usize = 4;
 const GOOD: &str = "2";
+/// A stage waits this long for the successor of a canary that has left.
+const REPLACED_WITHIN: Duration = Duration::from_secs(35);
 
 struct Fleet<'a> {
     scan: Scan<'a>,
@@ -29,6 +31,9 @@ struct Fleet<'a> {
 
 impl Course {
     pub(super) async fn rolls_out(&self, scan: Scan<'_>) -> Result<(), Stopped> {
+        if let Some(fleets) = &self.schedule.fleets {
+            return self.rolls_out_to_fleets(scan, fleets).await;
+        }
         if !self.schedule.workload.has_rollouts() {
             return Ok(());
         }
@@ -84,7 +89,7 @@ type Broken = (&'static str, String);
 impl Fleet<'_> {
     /// Repeats a request until its response is as wanted.
     async fn until(&self, request: &Plain, wanted: &str, is_wanted: impl Fn(&Value) -> bool) -> Result<Value, Broken> {
-        let give_up_at = elapsed() + served::WITHIN * if self.is_calm { 1 } else { 3 };
+        let give_up_at = elapsed() + REPLACED_WITHIN + served::WITHIN * if self.is_calm { 1 } else { 3 };
         let mut node = self.scan.node;
         loop {
             match request.send(self.scan.cluster, PLACE, node, ADMIN_KEY).await {

@@ -17,11 +17,12 @@ pub enum DrillKind {
     Meetings,
     Budgets,
     Erasure,
+    Spread,
 }
 
 pub(super) fn add(schedule: &mut Schedule) {
     use DrillKind::*;
-    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure];
+    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread];
     schedule.drill = Some(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
 }

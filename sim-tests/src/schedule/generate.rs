@@ -92,11 +92,15 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
         faults,
         groups: None,
         liveness: None,
+        fleets: has(Feature::Fleets).then(|| super::fleets::draw(seed, 2)),
         lost: None,
         expect,
         checks: None,
         drill: None,
     };
+    if super::feature::FLEET_SEEDS.contains(&seed) && features.len() == 1 {
+        return super::fleets::instead_of(schedule);
+    }
     if has(Feature::Liveness) {
         schedule.workload.shares.extend(has(Feature::Rollouts).then_some((Share::Rollout, 100)));
         return super::liveness::instead_of(schedule, has_groups);

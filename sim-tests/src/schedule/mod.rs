@@ -14,6 +14,7 @@ mod draw;
 mod drill;
 mod fault;
 mod feature;
+mod fleets;
 mod generate;
 mod groups;
 pub mod limits;
@@ -36,6 +37,7 @@ pub use dense::STEP;
 pub use drill::DrillKind;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
+pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
 pub use generate::{generate, generate_with};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
 pub use liveness::{Backlog, Lasting, Liveness, Trouble, Way};
@@ -85,6 +87,9 @@ pub struct Schedule {
     /// The faults that stay, if the run is in liveness mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub liveness: Option<Liveness>,
+    /// The fleets that get a rollout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fleets: Option<Fleets>,
     /// The lost messages. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,
@@ -195,7 +200,7 @@ impl Schedule {
     }
 
     fn check(&self) -> Result<(), String> {
-        atlas::check(self).and(drill::check(self))
+        atlas::check(self).and(drill::check(self)).and(fleets::check(self))
     }
 
     fn add_fault(&mut self, when: When, for_ms: u64, who: Who, what: What) {

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule, What, When,
-    Where, Who, Workload,
+    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule,
+    What, When, Where, Who, Workload,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -49,8 +49,17 @@ pub fn fewer_checks(schedule: &Schedule) -> Vec<Schedule> {
     let candidates = [(Some(BTreeSet::new()), None), (schedule.checks.clone(), None)].into_iter().chain(each);
     candidates
         .map(|(checks, drill)| Schedule { checks, drill, ..schedule.clone() })
+        .chain(fewer_fleets(schedule))
         .filter(|it| it != schedule)
         .collect()
+}
+
+/// Removes all fleets, or either half of them.
+fn fewer_fleets(schedule: &Schedule) -> Vec<Schedule> {
+    let Some(fleets) = &schedule.fleets else { return Vec::new() };
+    let halves = fleets.all.chunks(fleets.all.len().div_ceil(2).max(1));
+    let halves = halves.map(|half| Some(Fleets { all: half.to_vec(), ..fleets.clone() }));
+    [None].into_iter().chain(halves).map(|fleets| Schedule { fleets, ..schedule.clone() }).collect()
 }
 
 /// Removes watchers and applications.

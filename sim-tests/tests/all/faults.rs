@@ -139,6 +139,7 @@ fn calm(faults: Vec<Fault>) -> Schedule {
         faults,
         expect: Expect::Holds,
         drill: None,
+        fleets: None,
         ..base
     }
 }

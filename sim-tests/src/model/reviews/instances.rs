@@ -1,21 +1,19 @@
-//! What an instance gets, and what its polls prove.
+//! What an instance gets.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::reads::rows_of;
-use super::rollouts::{bake, is_rolling};
+use super::rollouts::{fate, is_rolling};
 use super::{changes, items};
-use crate::history::{Answered, Exchange};
+use crate::model::Expected;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
-use crate::model::request::{Op, Read};
+use crate::model::request::Read;
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::written;
-use crate::model::{Expected, Model};
 
 /// By their keys.
 type Entries = BTreeMap<String, Value>;
@@ -30,7 +28,8 @@ impl State {
     pub fn overlay(&self, canary: &Value, sources: &[String], prefix: &str, cut: &Cut) -> Option<(Value, Entries)> {
         let first = Id::Change(String::new());
         let (_, change) = rows_of(self, &first, cut)
-            .find(|(_, it)| is_rolling(it) && items(&it["attempt"]["canaries"]).contains(canary))?;
+            .find(|(_, it)| is_rolling(it) && items(&it["attempt"]["canaries"]).contains(canary))
+            .filter(|(_, it)| fate(&it["attempt"], canary).is_none())?;
         let (rollout, time) = (&change["attempt"]["progress"]["rollout"], &change["attempt"]["startedAt"]);
         let mut entries = Entries::new();
         for source in sources.iter().rev() {
@@ -67,7 +66,11 @@ impl Reading<'_> {
         let must_have_it =
             self.request.is_linearizable || report["seen"].is_string() || told.body["rollout"].is_string();
         let canary = json!([namespace, report["name"], self.caller.principal]);
-        let mut expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it) {
+        // A node that has heard of a crash takes the overlay away before the leader does.
+        let tagged = self.learned.tagged.get(text(&report["seen"])).filter(|_| told.status == 204);
+        let is_spared = tagged.unwrap_or(&told.body)["rollout"].is_null()
+            && self.learned.crashes.contains(&(told.node, namespace.clone(), report["name"].to_string()));
+        let mut expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it && !is_spared) {
             None if !exists => Expected::absent(),
             None => Expected::ok(json!({ "items": Vec::from_iter(published.values()), "withheld": withheld })),
             Some((rollout, entries)) => {
@@ -128,55 +131,4 @@ impl Reading<'_> {
             .find(is_wrong)
             .map_or(Ok(()), |(_, it)| Err(format!("it must not list {it}")))
     }
-}
-
-impl Model {
-    /// Checks each stage that a leader has passed. It takes no time from a report: one process must have said that it runs
-    /// the overlay, at least the time of the stage after a node had first sent it.
-    pub fn judge_passes(&self, exchanges: &[Exchange], count: impl Fn()) -> Result<(), String> {
-        for (at, attempt) in &self.executions.passed {
-            let bake =
-                bake(attempt).ok_or_else(|| format!("the leader has passed a stage without a time: {attempt}"))?;
-            let (rollout, canaries) = (&attempt["progress"]["rollout"], items(&attempt["canaries"]));
-            let (mut healthy, mut failed) = (Vec::new(), 0);
-            for canary in canaries {
-                match evidence(exchanges.iter().filter(|it| it.began <= *at), canary, rollout) {
-                    (run_for, _) if run_for >= bake => healthy.push(canary),
-                    (_, has_left) => failed += u64::from(!has_left),
-                }
-            }
-            if 2 * healthy.len() <= canaries.len()
-                || Some(100 * failed) > attempt["plan"]["toleratePercent"].as_u64().map(|it| it * canaries.len() as u64)
-                || canaries.iter().any(|canary| healthy.iter().all(|it| it[0] != canary[0]))
-            {
-                return Err(format!(
-                    "a stage has passed at {at:.3?}, and only {} had run it: {attempt}",
-                    json!(healthy)
-                ));
-            }
-            count();
-        }
-        Ok(())
-    }
-}
-
-/// How long one process of a canary has run an overlay at most, and whether one has said goodbye.
-fn evidence<'a>(exchanges: impl Iterator<Item = &'a Exchange>, canary: &Value, rollout: &Value) -> (Duration, bool) {
-    let (mut got_at, mut longest, mut has_left) = (BTreeMap::new(), Duration::ZERO, false);
-    for exchange in exchanges {
-        let Op::Read(Read::Poll { namespace, report, .. }) = &exchange.request.op else { continue };
-        if canary[0] != *namespace || canary[1] != report["name"] {
-            continue;
-        }
-        let since = got_at.entry(text(&report["process"])).or_insert(Duration::MAX);
-        if report["applied"]["rollout"] == *rollout && report["rejected"]["rollout"] != *rollout {
-            longest = longest.max(exchange.began.saturating_sub(*since));
-        }
-        if exchange.response.as_ref().is_some_and(|(_, response)| Answered::of(0, response).body["rollout"] == *rollout)
-        {
-            *since = exchange.ended().min(*since);
-        }
-        has_left |= report["leaving"] == true;
-    }
-    (longest, has_left)
 }

@@ -11,6 +11,7 @@ mod meetings;
 mod members;
 mod repairs;
 mod settings;
+mod spread;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,6 +77,7 @@ impl Course {
             Kind::Meetings => drills::MEETINGS,
             Kind::Budgets => drills::COSTS,
             Kind::Erasure => drills::ERASURE,
+            Kind::Spread => drills::SPREAD,
         };
         self.laws.judge(
             elapsed(),
@@ -136,6 +138,7 @@ impl Drill {
             Kind::Meetings => Box::pin(meetings::check(self)).await,
             Kind::Budgets => Box::pin(budgets::check(self)).await,
             Kind::Erasure => Box::pin(erasure::check(self)).await,
+            Kind::Spread => Box::pin(spread::check(self)).await,
         }
     }
 

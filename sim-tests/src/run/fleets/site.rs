@@ -1,0 +1,200 @@
+//! The machines of a fleet: its instances, their supervisors, and the incidents.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures_util::future::{join, join_all};
+use madsim::task::JoinHandle;
+use rand::RngExt;
+use rand::rngs::StdRng;
+
+use super::process::{self, Exit};
+use crate::cluster::Cluster;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::fleets::{NEVER, Process};
+use crate::run::rollouts::FLEET;
+use crate::run::spawn;
+use crate::runtime::{elapsed, sleep};
+use crate::schedule::{Fleet, Incident};
+use crate::seed::stream;
+
+const FIRST_PLACE: Place = FIRST_CLIENT + 700;
+/// The shortest time from the end of a process to the start of its successor.
+const FORK_TIME: Duration = Duration::from_millis(200);
+
+pub(super) struct Site {
+    pub cluster: Cluster,
+    pub fleet: Fleet,
+    pub namespace: String,
+    pub place: Place,
+    state: Mutex<State>,
+}
+
+pub(super) struct State {
+    pub rng: StdRng,
+    pub instances: Vec<Instance>,
+    pub processes: Vec<Process>,
+    pub outage_until: Duration,
+    tasks: Vec<JoinHandle<()>>,
+}
+
+pub(super) struct Instance {
+    pub kind: Kind,
+    /// How all its processes must end now.
+    pub order: Option<Exit>,
+    /// How long its supervisor waits after that. `None` if it does not return.
+    pub pause: Option<Duration>,
+    pub burst_until: Duration,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Kind {
+    Server,
+    Unaffected,
+    Job,
+}
+
+impl Site {
+    pub fn new(cluster: &Cluster, fleet: &Fleet, number: u64) -> Arc<Site> {
+        let namespace = format!("{FLEET}-{}", fleet.name);
+        let state = Mutex::new(State {
+            rng: stream(cluster.world().seed, &namespace),
+            instances: Vec::new(),
+            processes: Vec::new(),
+            outage_until: Duration::ZERO,
+            tasks: Vec::new(),
+        });
+        Arc::new(Site { cluster: cluster.clone(), fleet: fleet.clone(), namespace, place: FIRST_PLACE + number, state })
+    }
+
+    pub fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("no panic under this lock")
+    }
+
+    pub fn processes(&self) -> Vec<Process> {
+        self.state().processes.clone()
+    }
+
+    /// Starts the first instances and the jobs.
+    pub fn open(self: &Arc<Self>) {
+        (0..self.fleet.instances).for_each(|_| self.add(Kind::Server));
+        (0..self.fleet.unaffected).for_each(|_| self.add(Kind::Unaffected));
+        let Some(interval) = self.fleet.jobs_every else { return };
+        let site = self.clone();
+        self.spawn(async move {
+            loop {
+                sleep(Duration::from_secs(interval)).await;
+                site.add(Kind::Job);
+            }
+        });
+    }
+
+    pub fn begin_incidents(self: &Arc<Self>) {
+        for (at, incident) in &self.fleet.incidents {
+            self.spawn(self.clone().suffer(Duration::from_secs(*at), *incident));
+        }
+    }
+
+    pub fn close(&self) {
+        let tasks = std::mem::take(&mut self.state().tasks);
+        tasks.iter().for_each(JoinHandle::abort);
+    }
+
+    /// Replaces an instance with one that has a new name.
+    pub fn replace(self: &Arc<Self>, instance: usize) {
+        if self.end(instance, Exit::Goodbye, None) {
+            self.add(Kind::Server);
+        }
+    }
+
+    /// Ends an instance, which its supervisor starts again.
+    pub fn restart(&self, instance: usize, exit: Exit) {
+        self.end(instance, exit, Some(self.restart_pause()));
+    }
+
+    /// Returns false if the instance is already gone.
+    fn end(&self, instance: usize, exit: Exit, pause: Option<Duration>) -> bool {
+        let instance = &mut self.state().instances[instance];
+        let exists = instance.pause.is_some();
+        if exists {
+            (instance.order, instance.pause) = (Some(exit), pause);
+        }
+        exists
+    }
+
+    fn restart_pause(&self) -> Duration {
+        Duration::from_secs(self.fleet.restart_pause).max(FORK_TIME)
+    }
+
+    fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        self.state().tasks.push(spawn(work));
+    }
+
+    fn add(self: &Arc<Self>, kind: Kind) {
+        let number = self.state().instances.len();
+        let pause = (kind != Kind::Job).then(|| self.restart_pause());
+        self.state().instances.push(Instance { kind, order: None, pause, burst_until: Duration::ZERO });
+        self.spawn(self.clone().supervise(number, kind));
+    }
+
+    async fn supervise(self: Arc<Self>, instance: usize, kind: Kind) {
+        let boot_ms = self.state().rng.random_range(0..2_000);
+        sleep(Duration::from_millis(boot_ms)).await;
+        let workers = if kind == Kind::Server { self.fleet.workers } else { 0 };
+        loop {
+            let workers = join_all((1..=workers).map(|slot| self.keep_worker(instance, slot)));
+            join(process::run(&self, instance, 0), workers).await;
+            let Some(pause) = self.state().instances[instance].pause else { return };
+            sleep(pause).await;
+            let own = &mut self.state().instances[instance];
+            if own.pause.is_none() {
+                return;
+            }
+            (own.order, own.pause) = (None, Some(self.restart_pause()));
+        }
+    }
+
+    async fn keep_worker(self: &Arc<Self>, instance: usize, slot: usize) {
+        while self.state().instances[instance].order.is_none() {
+            process::run(self, instance, slot).await;
+            sleep(FORK_TIME).await;
+        }
+    }
+
+    /// The servers that are not gone, with the canaries first.
+    fn servers(&self) -> Vec<usize> {
+        let State { instances, processes, .. } = &*self.state();
+        let mut all = Vec::from_iter(0..instances.len());
+        all.retain(|n| instances[*n].kind == Kind::Server && instances[*n].pause.is_some());
+        let holds = |process: &Process| process.held.last().is_some_and(|held| held.end == NEVER);
+        all.sort_by_key(|n| !processes.iter().any(|it| it.instance == *n && holds(it)));
+        all
+    }
+
+    async fn suffer(self: Arc<Self>, after: Duration, incident: Incident) {
+        sleep(after).await;
+        let (servers, seconds) = (self.servers(), Duration::from_secs);
+        match incident {
+            Incident::Deployment(time) => {
+                for server in &servers {
+                    self.replace(*server);
+                    sleep(seconds(time) / servers.len() as u32).await;
+                }
+            }
+            Incident::ScaleUp(count) => (0..count).for_each(|_| self.add(Kind::Server)),
+            Incident::ScaleDown(count) => {
+                for server in servers.into_iter().take(count) {
+                    self.end(server, Exit::Goodbye, None);
+                }
+            }
+            Incident::Restart(time) => {
+                for server in servers.into_iter().filter(|server| *server > 0) {
+                    self.end(server, Exit::Goodbye, Some(seconds(time)));
+                }
+            }
+            Incident::Kill => self.restart(servers[0], Exit::Silence),
+            Incident::Burst(time) => self.state().instances[servers[0]].burst_until = elapsed() + seconds(time),
+            Incident::Outage(time) => self.state().outage_until = elapsed() + seconds(time),
+        }
+    }
+}
