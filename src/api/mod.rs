@@ -40,7 +40,8 @@ pub use replica::vault::{Keys, Vault};
 pub(crate) use replica::write::trace::Tracer;
 pub use replica::write::{LeaderRequest, OnFollower};
 pub(crate) use rollouts::{
-    Details, End, Followed, History, Requests, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Running, Unreadable,
+    Details, End, Followed, History, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Requests,
+    Running, Unreadable,
 };
 pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::feed::Message;

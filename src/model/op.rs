@@ -197,8 +197,8 @@ impl Op {
             | Op::SkipMessage { .. }
             | Op::RotateHook { .. }
             | Op::SealHook { .. }
-            | Op::GiveUpTimer { .. }
-            | Op::Rollout { .. } => Level::TEAMS,
+            | Op::GiveUpTimer { .. } => Level::TEAMS,
+            Op::Rollout { step, .. } => step.level(),
             Op::SetNamespace { .. }
             | Op::DeleteNamespace { .. }
             | Op::Bootstrap { .. }
