@@ -44,7 +44,9 @@ pub(super) fn push(list: &mut Value, item: Value) {
 
 impl Writing<'_> {
     pub(in crate::model) fn propose(&mut self, draft: &Draft) -> Result<Expected, Expected> {
-        self.create(&draft.ops[0].0.0, draft, None)
+        let created = self.create(&draft.ops[0].0.0, draft, None)?;
+        // A dry run has no audit event that would tell its id and its digest.
+        Ok(if self.stamp.is_dry_run { created.with("id", some_text()).with("digest", some_text()) } else { created })
     }
 
     fn may_name_plan(&self, draft: &Draft) -> Result<(), Expected> {
