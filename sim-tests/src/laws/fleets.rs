@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::schedule::{Effect, Fleet, Harm, Victims};
+use crate::schedule::{Effect, Fleet, Harm, Incident, Victims};
 
 pub const STOPS: &str = "a harmful value is not published, reaches few instances, and leaves them in time";
 pub const PASSES: &str = "a value without an effect is published in time";
@@ -254,7 +254,8 @@ impl Outcome<'_> {
             _ => REPORTED_WITHIN,
         };
         let others = self.count(|it| it.instance > 0 && it.is_affected && !it.is_job && it.lived.end > self.ended_at);
-        let has_victims = victims == Victims::All || (victims == Victims::AllButFirst && percent == 100 && others > 0);
+        let has_others = others > 0 || self.fleet.incidents.iter().any(|it| matches!(it, (0, Incident::Restart(_))));
+        let has_victims = victims == Victims::All || (victims == Victims::AllButFirst && percent == 100 && has_others);
         has_victims && Duration::from_secs(after) + needs <= Duration::from_secs(bake)
     }
 }
