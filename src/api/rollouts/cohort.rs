@@ -38,8 +38,13 @@ pub(super) fn examine<'a>(
     for namespace in examiner.attempt.canaries.keys() {
         let cohort = cohorts.entry(namespace).or_default();
         let canaries = Vec::from_iter(rollout.canaries_of(namespace).map(|it| (collected.processes(&it.key), it)));
+        let mut habit_of_others = cohort.habit_of_others(examiner.rollout());
+        // After a deployment, no instance has run for long enough to show the habit of those that it has replaced.
+        for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate() == Some(Fate::Left)) {
+            habit_of_others.vanished = habit_of_others.vanished.max(left.record.habit.vanished);
+        }
         let examiner = Examiner {
-            habit_of_others: cohort.habit_of_others(examiner.rollout()),
+            habit_of_others,
             silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unsettled },
             ..*examiner
         };

@@ -69,8 +69,11 @@ impl<'a> Refill<'a> {
         let share_with = |more: usize| ((present + more) * usize::from(self.stage.percent)).div_ceil(100);
         let share = share_with(reserve.ready.len());
         let coming_share = share_with(reserve.ready.len() + reserve.starting + reserve.absent);
+        let is_unaffected = |it: Retirement| it.fate == Fate::Unaffected && it.stage == number;
+        let first_choice = self.canaries().filter(|it| it.record.added_in != Some(number));
+        let unaffected = first_choice.filter(|it| it.record.retirement.is_some_and(is_unaffected)).count();
         // A value that makes its processes leave must not walk through the fleet.
-        let room = (2 * at_first.max(share)).saturating_sub(placed + left);
+        let room = (2 * (at_first + unaffected).max(share)).saturating_sub(placed + left);
 
         let has_majority = 2 * placed > share;
         if has_majority {
@@ -82,7 +85,11 @@ impl<'a> Refill<'a> {
             Share::Awaited
         } else if wanted > 0 {
             // A canary that has returned has had the value already. A deployment ends the youngest instances last.
-            reserve.ready.sort_by_cached_key(|it| (self.cohort.canary(it.key).is_none(), it.processes.started_ago()));
+            reserve.ready.sort_by_cached_key(|candidate| {
+                let age = candidate.processes.started_ago();
+                let may_be_job = age < SETTLED_AFTER.get();
+                (self.cohort.canary(candidate.key).is_none(), may_be_job, age)
+            });
             Share::Add(reserve.ready[..wanted].iter().map(|candidate| candidate.key).collect())
         } else if room == 0 && share > 0 && !has_majority {
             Share::Exhausted

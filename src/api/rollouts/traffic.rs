@@ -37,7 +37,9 @@ impl Traffic {
     /// Counts a round, and records the past of new canaries. Also returns the number of new requests on the overlay.
     pub fn observe(&mut self, cohort: &mut Cohort<'_>, examiner: &Examiner<'_>, now: Monotonic) -> (Finding, u64) {
         let rollout = examiner.rollout();
-        let mut usual = windows::typical(cohort.other_processes().map(Processes::past));
+        // The past of an instance that has ended is from another time than that of a new canary.
+        let running = cohort.other_processes().filter(|processes| processes.running().next().is_some());
+        let mut usual = windows::typical(running.map(Processes::past));
         if usual.total() == 0 {
             usual = windows::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
         }

@@ -1,6 +1,7 @@
 //! How the processes of an instance end and are replaced. All times count back from the collection of the reports.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::collected::Processes;
@@ -52,9 +53,15 @@ impl<'a> Turnover<'a> {
     fn find_vanished(&mut self, by_start: &[&'a Report]) {
         let mut overdue = Vec::from_iter(by_start.iter().copied().filter(|report| report.is_overdue()));
         overdue.sort_by_key(|report| Reverse(report.age));
+        let goodbyes = BTreeSet::from_iter(by_start.iter().filter(|it| it.is_goodbye()).map(|it| it.age));
         for last in overdue {
+            // The successor of a recycled worker may have started during the last poll of a process that died with it.
+            let just_before = last.started_ago()..last.started_ago().saturating_add(HANDOVER_MAX.get());
+            let follows_goodbye = goodbyes.range(just_before).next().is_some();
+            let margin = if follows_goodbye { last.wait() } else { Duration::ZERO };
+            let started_ago = last.started_ago().saturating_add(margin);
             // A worker of the same generation still counts if it is the first one that had the overlay.
-            let ran_beside = |it: &Ending<'_>| last.started_ago() >= it.last.age && last.overlay() == it.last.overlay();
+            let ran_beside = |it: &Ending<'_>| started_ago >= it.last.age && last.overlay() == it.last.overlay();
             let successor = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age));
             if let Some(successor) = successor
                 && !self.vanished.last().is_some_and(ran_beside)
@@ -68,18 +75,24 @@ impl<'a> Turnover<'a> {
         let (mut last_name, mut last) = by_start[0];
         // The first goodbye since the last gap.
         let mut goodbye_ago = None;
+        // Whether a worker was replaced since the last gap. That excuses one short gap, and no series of them.
+        let mut has_recycled = false;
         for &(name, next) in by_start {
             let started_ago = next.started_ago();
             let follows_gap = !last.is_running() && started_ago < last.age.saturating_add(OVERLAP_MIN.get());
             if follows_gap && name != last_name {
+                let is_short = last.age.saturating_sub(started_ago) <= HANDOVER_MAX.get();
+                let is_handover = has_recycled && is_short && parent_of(last_name).is_none();
                 goodbye_ago = None;
+                has_recycled = false;
                 if parent_of(name).is_some() && parent_of(name) == parent_of(last_name) {
                     self.recycles = true;
-                } else if last.is_goodbye() {
+                } else if last.is_goodbye() && !is_handover {
                     self.restarted.push(Ending { last, replaced_ago: started_ago });
                 }
             }
-            self.recycles |= goodbye_ago > Some(started_ago);
+            has_recycled |= goodbye_ago > Some(started_ago);
+            self.recycles |= has_recycled;
             if next.is_goodbye() {
                 goodbye_ago = goodbye_ago.max(Some(next.age));
             }
@@ -87,9 +100,6 @@ impl<'a> Turnover<'a> {
                 last = next;
                 last_name = name;
             }
-        }
-        if self.recycles && parent_of(last_name).is_none() {
-            self.restarted.retain(|ending| ending.last.age.saturating_sub(ending.replaced_ago) > HANDOVER_MAX.get());
         }
     }
 

@@ -82,7 +82,10 @@ pub(super) fn length(bake: Option<Duration>) -> Duration {
 
 /// The past of a canary. `None` if it has too few requests to show a sick host.
 pub(super) fn past(own: Requests, of_others: Requests) -> Option<PastFailures> {
-    let past = PastFailures { own: (likely_max(own) * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
+    // A short past may lie within an outage of all instances, and would then look like that of a sick host.
+    let may_be_outage = own.total() < 2 * REQUESTS_MIN.get() && of_others.rate() > RECOVERY_MIN;
+    let rate = if may_be_outage { likely_max(own).min(of_others.rate()) } else { likely_max(own) };
+    let past = PastFailures { own: (rate * PER) as u16, of_others: (of_others.rate() * PER) as u16 };
     (own.total() >= 10 || own.failed > 0).then_some(past)
 }
 
