@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::object::{some, some_object};
-use super::whole::whole;
+use super::whole::unbounded;
 use super::{Entry, Pagination};
 
 /// The maximum number of characters of a name, a tag, or either side of a label.
@@ -29,7 +29,7 @@ pub struct InstanceReport {
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = NAME_CHARS_MAX), extend("examples" = ["9b1e44d0"])))]
     pub process: String,
     /// Greater with each report of the process.
-    #[serde(default, deserialize_with = "whole")]
+    #[serde(default, deserialize_with = "unbounded")]
     pub sequence: u64,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[cfg_attr(feature = "node", schemars(schema_with = "labels_schema"))]
@@ -73,9 +73,9 @@ pub struct InstanceReport {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Outcomes {
-    #[serde(deserialize_with = "whole")]
+    #[serde(deserialize_with = "unbounded")]
     pub ok: u64,
-    #[serde(deserialize_with = "whole")]
+    #[serde(deserialize_with = "unbounded")]
     pub failed: u64,
 }
 
@@ -93,7 +93,7 @@ pub struct AppliedValues {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub rollout: Option<String>,
     /// How long the process has run that rollout, or else that tag.
-    #[serde(default, deserialize_with = "whole")]
+    #[serde(default, deserialize_with = "unbounded")]
     pub for_ms: u64,
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::object::{objects, some};
-use super::whole::whole;
+use super::whole::{unbounded, whole};
 
 #[cfg(feature = "node")]
 const DURATION: &str = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$";
@@ -96,7 +96,7 @@ pub struct PublishRequest {
 #[non_exhaustive]
 pub struct AdvanceRequest {
     pub rollout: String,
-    #[serde(deserialize_with = "whole")]
+    #[serde(deserialize_with = "unbounded")]
     pub stage: u64,
 }
 

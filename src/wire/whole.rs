@@ -21,15 +21,22 @@ pub(crate) fn some_whole<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u6
     whole(from).map(Some)
 }
 
+/// Reads a whole number whose schema has no maximum. A larger one than `u64::MAX` counts as that.
+pub(crate) fn unbounded<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+    from.deserialize_u64(WholeVisitor { below: f64::INFINITY })
+}
+
 struct Whole(u64);
 
 impl<'de> Deserialize<'de> for Whole {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Whole, D::Error> {
-        from.deserialize_u64(WholeVisitor).map(Whole)
+        from.deserialize_u64(WholeVisitor { below: u64::MAX as f64 }).map(Whole)
     }
 }
 
-struct WholeVisitor;
+struct WholeVisitor {
+    below: f64,
+}
 
 impl Visitor<'_> for WholeVisitor {
     type Value = u64;
@@ -43,14 +50,14 @@ impl Visitor<'_> for WholeVisitor {
     }
 
     fn visit_f64<E: Error>(self, number: f64) -> Result<u64, E> {
-        let is_whole = number.fract() == 0.0 && (0.0..u64::MAX as f64).contains(&number);
+        let is_whole = number.fract() == 0.0 && (0.0..self.below).contains(&number);
         if is_whole { Ok(number as u64) } else { Err(E::invalid_value(Unexpected::Float(number), &self)) }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::wire::{SetQuotaRequest, TransferRequest};
+    use crate::wire::{InstanceReport, SetQuotaRequest, TransferRequest};
 
     #[test]
     fn a_whole_number_may_have_a_decimal_point_or_an_exponent() {
@@ -62,5 +69,11 @@ mod tests {
         assert_eq!(["5.5", "-1", "-1.0", "1e30", "\"5\"", "null"].map(node), [None; 6]);
         let limits = |text: &str| serde_json::from_str::<SetQuotaRequest>(text).expect("a quota").max_entries;
         assert_eq!([r#"{"maxEntries":5.0}"#, r#"{"maxEntries":null}"#, "{}"].map(limits), [Some(5), None, None]);
+    }
+
+    #[test]
+    fn a_counter_has_no_maximum() {
+        let text = r#"{"name":"a","process":"b","sequence":36893488147419103233}"#;
+        assert_eq!(serde_json::from_str::<InstanceReport>(text).expect("a report").sequence, u64::MAX);
     }
 }
