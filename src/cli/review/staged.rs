@@ -97,12 +97,12 @@ pub(in crate::cli) fn unless_required<T>(written: Result<T, Error>) -> Result<Op
     }
 }
 
-/// Like [`write`], for a command that has one transaction.
+/// Like [`write()`], for a command that has one transaction.
 pub(in crate::cli) fn run(options: &WriteOptions, txn: TxnRequest) -> Result<StagedWrite, Failure> {
     options.connection().run_linearizable(async |client| write(&client, txn, options.idempotency_key()).await)
 }
 
-/// Like [`write`], for a command that has one operation.
+/// Like [`write()`], for a command that has one operation.
 pub(in crate::cli) fn run_op(options: &WriteOptions, op: TxnOp) -> Result<StagedWrite, Failure> {
     run(options, TxnRequest { compare: Vec::new(), ops: vec![op] })
 }
@@ -123,7 +123,7 @@ pub(in crate::cli) async fn write(
     Ok(StagedWrite { change })
 }
 
-/// Like [`write`], but without stages if the transaction takes back the latest write of its entries.
+/// Like [`write()`], but without stages if the transaction takes back the latest write of its entries.
 pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest) -> Result<StagedWrite, Failure> {
     let draft = draft::replace_earlier(client, txn).await?;
     let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
