@@ -46,6 +46,13 @@ pub(super) struct Candidate<'a> {
     pub status: InstanceStatus,
 }
 
+/// What the state says about the selections that instances follow.
+pub(super) struct Eligibility {
+    pub targets: Targets,
+    /// The selections whose entries the change would change.
+    pub affected: BTreeSet<Followed>,
+}
+
 /// An instance that was picked.
 pub(super) struct Canary {
     pub key: InstanceKey,
@@ -86,7 +93,7 @@ impl RolloutView {
     }
 
     /// The instances that can be canaries if the change affects one of their selections.
-    pub(super) fn candidates<'a>(&self, collected: &'a CollectedReports, targets: &Targets<'_>) -> Vec<Candidate<'a>> {
+    pub(super) fn candidates<'a>(&self, collected: &'a CollectedReports, targets: &Targets) -> Vec<Candidate<'a>> {
         let mut candidates = Vec::new();
         let mut crashing = Vec::new();
         for (key, processes) in collected.instances.iter().filter(|(key, _)| self.admits(key)) {
@@ -107,6 +114,15 @@ impl RolloutView {
     pub(super) fn admits(&self, key: &InstanceKey) -> bool {
         let allows = |principals: &BTreeSet<String>| principals.is_empty() || principals.contains(&key.id.principal);
         self.reached.get(&key.namespace).is_some_and(allows) && self.plan.iter().all(|plan| allows(&plan.principals))
+    }
+}
+
+impl Eligibility {
+    /// The instances that could be canaries: the change would give them other entries.
+    pub fn candidates<'a>(&self, rollout: &RolloutView, collected: &'a CollectedReports) -> Vec<Candidate<'a>> {
+        let mut candidates = rollout.candidates(collected, &self.targets);
+        candidates.retain(|candidate| candidate.selections().any(|followed| self.affected.contains(followed)));
+        candidates
     }
 }
 

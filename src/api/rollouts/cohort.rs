@@ -61,7 +61,7 @@ impl<'a> Cohort<'a> {
         Some(&self.canaries[position])
     }
 
-    /// The processes of each instance that is no canary.
+    /// The processes of each instance that is not a canary.
     pub fn other_processes(&self) -> impl Iterator<Item = &'a Processes> {
         self.others.iter().map(|(_, processes)| *processes)
     }

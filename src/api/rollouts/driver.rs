@@ -1,20 +1,23 @@
 //! The leader drives rolling change requests: it collects reports, and proposes what `stage` and `pick` decide.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::canaries::RolloutView;
+use super::canaries::{Eligibility, RolloutView};
+use super::collected::CollectedReports;
 use super::pick::pick;
+use super::report::Report;
 use super::stage::{Decision, Round, Tracker};
 use super::store::ReportQuery;
-use super::timing::Disruptions;
+use super::timing::{Disruptions, Timing};
 use super::{Rollouts, serve};
 use crate::api::latest::{ApiHandle, WriteError};
 use crate::base::limits::limits;
 use crate::base::{Level, LogId};
 use crate::model::latest::{Applied, Denial, Op, OpenChange, Outcome};
-use crate::model::{ChangeState, Record, RolloutStep};
+use crate::model::{ChangeState, Record, RolloutStep, StageId};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -41,6 +44,13 @@ struct Driver<'a, L> {
     leadership: u64,
     disruptions: Disruptions,
     trackers: BTreeMap<LogId, Tracker>,
+}
+
+/// What all rollouts of a round are decided from.
+struct Facts {
+    collected: CollectedReports,
+    timing: Timing,
+    has_records: bool,
 }
 
 impl Rollouts {
@@ -83,23 +93,24 @@ impl<L: Leader> Driver<'_, L> {
         let has_records = self.leader.replica().level() >= Level::EVIDENCE;
         let collected = self.rollouts.collect(ReportQuery::all(namespaces)).await;
         let timing = self.disruptions.observe(&collected, waits, now, agreed);
-        for rollout in &rolling {
-            let Some(attempt) = &rollout.attempt else { continue };
-            let candidates = self.rollouts.candidates(rollout, &collected).await.ok();
-            let round = Round {
-                rollout,
-                attempt,
-                collected: &collected,
-                candidates: candidates.as_deref(),
-                timing: &timing,
-                has_records,
-            };
-            let id = attempt.progress.stage.rollout;
-            let mut tracker = earlier.remove(&id).unwrap_or_default();
-            self.execute(&round, tracker.decide(&round)).await;
-            self.trackers.insert(id, tracker);
+        let instances = collected.instances.len();
+        let bytes = instances * size_of::<Report>();
+        let facts = Arc::new(Facts { collected, timing, has_records });
+        for rollout in rolling {
+            let Some(stage) = rollout.attempt.as_ref().map(|attempt| attempt.progress.stage) else { continue };
+            let eligibility = self.rollouts.eligibility(&rollout, &facts.collected).await.ok();
+            let mut tracker = earlier.remove(&stage.rollout).unwrap_or_default();
+            let facts = facts.clone();
+            let decide = move || (facts.decide(&rollout, eligibility, &mut tracker), rollout, tracker);
+            // This task shares its thread with the heartbeats, and a large fleet takes longer than they may wait.
+            let (step, rollout, tracker) = host.compute(bytes, decide).await;
+            if let Some(step) = step {
+                self.execute(&rollout, stage, step).await;
+            }
+            self.trackers.insert(stage.rollout, tracker);
         }
-        let pause = PAUSE_PER_THOUSAND.get() * (collected.instances.len() / 1000) as u32;
+        host.compute(bytes, move || drop(facts)).await;
+        let pause = PAUSE_PER_THOUSAND.get() * (instances / 1000) as u32;
         host.sleep(pause.min(PAUSE_MAX.get())).await;
     }
 
@@ -125,25 +136,7 @@ impl<L: Leader> Driver<'_, L> {
             && open.id.group(&view.registry().routes) == replica.identity().group
     }
 
-    async fn execute(&self, round: &Round<'_>, decision: Decision) {
-        let rollout = round.rollout;
-        let stage = round.attempt.progress.stage;
-        let pick_for = |stage, is_patient| pick(rollout, stage, round.candidates?, round.collected, is_patient);
-        let step = match decision {
-            Decision::Wait => return,
-            Decision::Abort { why, records } if records.is_empty() => RolloutStep::Fail(stage, why),
-            Decision::Abort { why, records } => RolloutStep::FailWith(stage, why, records),
-            Decision::Revise { deadline, records } => RolloutStep::Revise(stage, deadline, records),
-            Decision::Amend { deadline, goodbyes } => RolloutStep::Amend(stage, deadline, goodbyes),
-            Decision::Pick { at, is_patient } => {
-                let Some(canaries) = pick_for(stage, is_patient) else { return };
-                RolloutStep::Pick(stage, at, canaries)
-            }
-            Decision::Pass { at, may_pick } => {
-                let next_canaries = if may_pick { pick_for(stage.next(), true) } else { None };
-                RolloutStep::Pass(stage, at, next_canaries)
-            }
-        };
+    async fn execute(&self, rollout: &RolloutView, stage: StageId, step: RolloutStep) {
         if step.spreads() && self.leader.void_revoked_approvals(&rollout.id).await.is_err() {
             return;
         }
@@ -160,7 +153,7 @@ impl<L: Leader> Driver<'_, L> {
         match self.leader.propose(op).await.map(|applied| applied.outcome) {
             Ok(Outcome::Denied(denial)) => return Some(*denial),
             Ok(Outcome::Reviewed { change, .. }) if change.change.state == ChangeState::Draft => {
-                tracing::warn!(change = rollout.id, "{}", change.change.notice.unwrap_or_default());
+                tracing::warn!(change = rollout.id, notice = change.change.notice, "a rollout was aborted");
                 self.rollouts.table().aborted.fetch_add(1, Ordering::Relaxed);
             }
             Ok(_) => {}
@@ -168,4 +161,44 @@ impl<L: Leader> Driver<'_, L> {
         }
         None
     }
+}
+
+impl Facts {
+    fn decide(
+        &self,
+        rollout: &RolloutView,
+        eligibility: Option<Eligibility>,
+        tracker: &mut Tracker,
+    ) -> Option<RolloutStep> {
+        let candidates = eligibility.map(|eligibility| eligibility.candidates(rollout, &self.collected));
+        let round = Round {
+            rollout,
+            attempt: rollout.attempt.as_ref()?,
+            collected: &self.collected,
+            candidates: candidates.as_deref(),
+            timing: &self.timing,
+            has_records: self.has_records,
+        };
+        step_for(&round, tracker.decide(&round))
+    }
+}
+
+/// The log entry that carries out a decision, if it needs one.
+fn step_for(round: &Round<'_>, decision: Decision) -> Option<RolloutStep> {
+    let rollout = round.rollout;
+    let stage = round.attempt.progress.stage;
+    let pick_for = |stage, is_patient| pick(rollout, stage, round.candidates?, round.collected, is_patient);
+    let step = match decision {
+        Decision::Wait => return None,
+        Decision::Abort { why, records } if records.is_empty() => RolloutStep::Fail(stage, why),
+        Decision::Abort { why, records } => RolloutStep::FailWith(stage, why, records),
+        Decision::Revise { deadline, records } => RolloutStep::Revise(stage, deadline, records),
+        Decision::Amend { deadline, goodbyes } => RolloutStep::Amend(stage, deadline, goodbyes),
+        Decision::Pick { at, is_patient } => RolloutStep::Pick(stage, at, pick_for(stage, is_patient)?),
+        Decision::Pass { at, may_pick } => {
+            let next_canaries = if may_pick { pick_for(stage.next(), true) } else { None };
+            RolloutStep::Pass(stage, at, next_canaries)
+        }
+    };
+    Some(step)
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 
 use super::Rollouts;
-use super::canaries::{Candidate, RolloutView};
+use super::canaries::{Candidate, Eligibility, RolloutView};
 use super::collected::{CollectedReports, DetailedReports, NodeReports};
 use super::pages::{self, InstancePage, Listing};
 use super::refill::is_recovering;
@@ -55,13 +55,12 @@ impl Rollouts {
         let mut readable = rollout.namespaces();
         readable.retain(may_read);
         let collected = self.collect(ReportQuery::all(readable.clone())).await;
-        let targets = self.targets(&collected).await?;
-        let candidates = self.candidates(&rollout, &collected).await?;
+        let eligibility = self.eligibility(&rollout, &collected).await?;
         let is_listed = |key: &InstanceKey| readable.contains(&key.namespace) && Some(key) > after.as_ref();
-        let listing = Listing { collected: &collected, targets: &targets, limit };
+        let listing = Listing { collected: &collected, targets: &eligibility.targets, limit };
         let mut page = listing.canaries(&rollout, rollout.canaries().filter(|canary| is_listed(&canary.key)), now);
         if !rollout.reached.is_empty() {
-            page.reporting = Some(pages::summarize(&rollout, &candidates));
+            page.reporting = Some(pages::summarize(&rollout, &eligibility.candidates(&rollout, &collected)));
         }
         Ok(page)
     }
@@ -77,7 +76,7 @@ impl Rollouts {
         // All instances may report to a node that misses one request.
         for _ in 0..2 {
             let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
-            let candidates = self.candidates(&rollout, &collected).await?;
+            let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
             if candidates.iter().any(|candidate| candidate.processes.have_labels(&first.labels)) {
                 return Ok(false);
             }
@@ -93,7 +92,7 @@ impl Rollouts {
         let newest = Wanted { linearizable: true, ..Wanted::default() };
         let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
         let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
-        let candidates = self.candidates(&rollout, &collected).await?;
+        let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
         let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
         // The last attempt may be the reason why no instance reports.
         let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
@@ -128,22 +127,22 @@ impl Rollouts {
         self.host().compute(bytes, move || CollectedReports::merge(by_node, query.limit)).await
     }
 
-    /// The instances that could be canaries: the change would give them other entries.
-    pub(super) async fn candidates<'a>(
+    pub(super) async fn eligibility(
         &self,
         rollout: &RolloutView,
-        collected: &'a CollectedReports,
-    ) -> Result<Vec<Candidate<'a>>, ReadError> {
+        collected: &CollectedReports,
+    ) -> Result<Eligibility, ReadError> {
         let targets = self.targets(collected).await?;
-        let mut candidates = rollout.candidates(collected, &targets);
-        let selections = BTreeSet::from_iter(candidates.iter().flat_map(Candidate::selections));
+        let mut selections = BTreeSet::new();
+        for (_, processes) in collected.instances.iter().filter(|(key, _)| rollout.admits(key)) {
+            selections.extend(processes.reports().filter(|report| report.is_fresh()).map(|report| &report.followed));
+        }
         let affected = self.fetch_affected(rollout, selections.into_iter().cloned().collect()).await?;
-        candidates.retain(|candidate| candidate.selections().any(|followed| affected.contains(followed)));
-        Ok(candidates)
+        Ok(Eligibility { targets, affected })
     }
 
     /// The targets are read after the reports, so that a process that is ahead of this node hardly ever looks outdated.
-    async fn targets<'a>(&self, collected: &'a CollectedReports) -> Result<Targets<'a>, ReadError> {
+    async fn targets(&self, collected: &CollectedReports) -> Result<Targets, ReadError> {
         let mut targets = Targets::default();
         for followed in Targets::needed_for(collected) {
             let mut position = self.position(&followed.namespace, &Wanted::default()).await?;
@@ -156,7 +155,7 @@ impl Rollouts {
                 }
             }
             let published_version = followed.version(&position.stamp, None, self.cluster_key());
-            targets.by_selection.insert(followed, Target { published_version, for_canaries });
+            targets.by_selection.insert(followed.clone(), Target { published_version, for_canaries });
         }
         Ok(targets)
     }

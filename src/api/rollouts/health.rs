@@ -54,7 +54,7 @@ pub(super) struct Examiner<'a> {
     pub attempt: &'a RolloutAttempt,
     /// It must not be later than the collection of the reports.
     pub now: WallTime,
-    /// The habit of the instances that are no canaries.
+    /// The habit of the instances that are not canaries.
     pub habit_of_others: Endings,
     pub silence: Silence,
     /// Below format level 5, no canary is replaced.

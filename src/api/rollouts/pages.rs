@@ -31,7 +31,7 @@ pub(crate) struct InstancePage {
 /// What a page is made from.
 pub(super) struct Listing<'a> {
     pub collected: &'a CollectedReports,
-    pub targets: &'a Targets<'a>,
+    pub targets: &'a Targets,
     pub limit: usize,
 }
 

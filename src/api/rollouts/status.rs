@@ -11,9 +11,9 @@ use crate::wire::InstanceStatus;
 
 /// What the processes of each selection should run.
 #[derive(Default)]
-pub(super) struct Targets<'a> {
+pub(super) struct Targets {
     /// It has a target for each of [`Targets::needed_for`].
-    pub by_selection: BTreeMap<&'a Followed, Target>,
+    pub by_selection: BTreeMap<Followed, Target>,
 }
 
 pub(super) struct Target {
@@ -40,7 +40,7 @@ impl From<InstanceStatus> for Verdict<'_> {
     }
 }
 
-impl Targets<'_> {
+impl Targets {
     /// The selections of all reports that can decide a status.
     pub fn needed_for(collected: &CollectedReports) -> BTreeSet<&Followed> {
         let reports = collected.instances.values().flat_map(Processes::reports);

@@ -14,7 +14,7 @@ use crate::model::Endings;
 limits! {
     /// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.
     OVERLAP_MIN: Duration = Duration::from_millis(250);
-    /// Workers that are replaced one by one sometimes end together. Such a gap is no restart.
+    /// Workers that are replaced one by one sometimes end together. Such a gap is not a restart.
     HANDOVER_MAX: Duration = Duration::from_secs(3);
     /// How long a server may take to start the next worker.
     BOOT_MAX: Duration = Duration::from_secs(10);
@@ -103,7 +103,7 @@ impl<'a> Turnover<'a> {
         }
     }
 
-    /// The endings per day on published values. A single one is no habit.
+    /// The endings per day on published values. A single one is not a habit.
     pub fn habit(&self, processes: &Processes, rollout: LogId) -> Endings {
         let until = processes.exposed_ago(rollout).unwrap_or_default();
         let per_day = |endings: &[Ending<'_>]| {

@@ -162,8 +162,10 @@ fn offer_of(published: Option<Layer>, effects: Effects) -> Offer {
 }
 
 /// Instance 0 should run the version `overlay`, and all others `published`.
-fn targets(followed: &Followed) -> Targets<'_> {
+fn targets(followed: &Followed) -> Targets {
     let offer = offer_of(None, Effects { selected: [].into(), sources: [].into() });
     let for_canaries = Some(CanaryTarget { offer: offer.into(), version: "overlay".into() });
-    Targets { by_selection: [(followed, Target { published_version: "published".into(), for_canaries })].into() }
+    Targets {
+        by_selection: [(followed.clone(), Target { published_version: "published".into(), for_canaries })].into(),
+    }
 }

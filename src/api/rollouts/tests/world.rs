@@ -157,7 +157,7 @@ impl World {
         let collected = &CollectedReports::merge(vec![(NodeId(1), Some(response))], usize::MAX);
         let followed = followed();
         let target = Target { published_version: "published".into(), for_canaries: None };
-        let candidates = self.rollout.candidates(collected, &Targets { by_selection: [(&followed, target)].into() });
+        let candidates = self.rollout.candidates(collected, &Targets { by_selection: [(followed, target)].into() });
         let attempt = &self.attempt().clone();
         let timing = &timing(self.time);
         let round = Round {
