@@ -140,11 +140,13 @@ struct Shared {
 
 /// Notices a view that is dropped by a panic: it must not say goodbye.
 #[derive(Clone)]
-struct Handle(Arc<Shared>);
+struct Handle {
+    shared: Arc<Shared>,
+}
 
 impl Drop for Handle {
     fn drop(&mut self) {
-        self.0.reporter.notice_panic();
+        self.shared.reporter.notice_panic();
     }
 }
 
@@ -163,7 +165,7 @@ impl<T> Live<T> {
     /// Whether the value follows the cluster. It is false after a start from the cache or a stale node, and after an
     /// error that keeps the value from changing, until the view has recovered.
     pub fn is_current(&self) -> bool {
-        self.0.0.is_current.load(Ordering::Relaxed) && self.1.has_changed().is_ok()
+        self.0.shared.is_current.load(Ordering::Relaxed) && self.1.has_changed().is_ok()
     }
 
     /// Reports that the application cannot work with the current value. If the value is of a rollout, that is aborted,
@@ -171,7 +173,7 @@ impl<T> Live<T> {
     ///
     /// All readers of the namespace can see `reason`, so it must quote no secret.
     pub fn reject(&self, reason: &str) {
-        self.0.0.reporter.judges(Err(reason));
+        self.0.shared.reporter.judges(Err(reason));
     }
 
     /// Counts a request that the application has served, and whether it has succeeded. A rollout is aborted if its
@@ -179,7 +181,7 @@ impl<T> Live<T> {
     ///
     /// It costs one atomic addition. The next report carries the counts.
     pub fn record(&self, ok: bool) {
-        self.0.0.reporter.record(ok);
+        self.0.shared.reporter.record(ok);
     }
 
     /// Waits for a newer value than this function last returned. `None` if the updates have been dropped.
@@ -223,7 +225,7 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
         warnings.extend(reporter.take_warning());
         warnings.extend(keep::<T>(&reporter, &update, shape, true).await.err());
         let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into() });
-        let live = Live(Handle(shared.clone()), receiver);
+        let live = Live(Handle { shared: shared.clone() }, receiver);
         Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update.entries), warnings }))
     }
 

@@ -1,7 +1,7 @@
 //! Repairs: the writes that need no stages, although a policy requires them.
 //!
 //! A repair takes back the latest write of its entries, so it restores values that all instances have run. Taking back a
-//! revert is no repair, because it restores the values that somebody had to remove.
+//! revert is not a repair, because it restores the values that somebody had to remove.
 
 use serde::{Deserialize, Serialize};
 

@@ -17,7 +17,7 @@ pub(crate) struct RolloutTerms {
     pub attempt_min_outcomes: u64,
     /// The policies whose required stages its last publishing was allowed to skip.
     pub waived: BTreeSet<Namespace>,
-    /// Whether it was created as a revert that is no repair, under required stages.
+    /// Whether it was created as a revert that is not a repair, under required stages.
     pub is_staged_revert: bool,
 }
 

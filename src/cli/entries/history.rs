@@ -237,7 +237,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     }
 }
 
-/// Makes a rollback that is no repair, where a policy requires stages.
+/// Makes a rollback that is not a repair, where a policy requires stages.
 fn rollback_in_stages(
     options: &WriteOptions,
     namespace: &str,

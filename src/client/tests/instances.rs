@@ -19,7 +19,7 @@ struct Nodes(Arc<Mutex<Cluster>>, String);
 struct Cluster {
     is_upgraded: bool,
     has_overlay: bool,
-    /// The second node is silent, and the third one is no node.
+    /// The second node is silent, and the third one is not a node.
     is_broken: bool,
     connections: usize,
     /// The accepted reports, with their times and nodes.

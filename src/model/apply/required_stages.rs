@@ -24,7 +24,7 @@ impl<V: View> Transition<'_, V> {
         None
     }
 
-    /// The outcome of a direct write of entries that is no repair, if these policies require stages.
+    /// The outcome of a direct write of entries that is not a repair, if these policies require stages.
     pub(super) fn refused_without_stages(&mut self, policies: &Policies) -> Refusal<V> {
         if let Op::Rollback { namespace, key, revision } = &self.command.write.op
             && policies.require_stages()

@@ -71,7 +71,7 @@ def recipe_with(text: str) -> str:
 
 
 async def counts_requests(t: Trial, host: str, name: str, *lines: str) -> None:
-    """Runs a server that responds with the status in the path, and has an error if that is no number."""
+    """Runs a server that responds with the status in the path, and has an error if that is not a number."""
     command = t.adapter.program(name)
     Path(command[-1]).write_text("\n".join(lines))
     server = await t.folder.spawn(*command, env=t.env)

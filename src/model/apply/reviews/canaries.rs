@@ -6,7 +6,7 @@ use crate::model::latest::View;
 use crate::model::{Canaries, CanaryRecords};
 
 impl<V: View> Transition<'_, V> {
-    /// Replaces the records of some canaries. An instance that is no canary yet becomes one.
+    /// Replaces the records of some canaries. An instance that is not a canary yet becomes one.
     pub(super) fn revise_canaries(&mut self, subject: &mut Subject, records: CanaryRecords) -> Result<(), V::Error> {
         // A namespace is in this map if one of its instances gets other values now, so that its mark wakes the polls.
         let mut added = Canaries::new();
@@ -30,7 +30,7 @@ impl<V: View> Transition<'_, V> {
 }
 
 impl Subject {
-    /// Ignores the records of instances that are no canaries.
+    /// Ignores the records of instances that are not canaries.
     pub(super) fn keep_records(&mut self, records: CanaryRecords) {
         for (namespace, mut records) in records {
             let Some(known) = self.attempt().canaries.get(&namespace) else { continue };

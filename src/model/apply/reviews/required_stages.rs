@@ -77,7 +77,7 @@ impl<V: View> Transition<'_, V> {
         Ok(self.policies_of(&change.draft)?.require_stages() && !change.is_repairable(self.view)?)
     }
 
-    /// Whether its publication counts as a revert, so that taking it back is no repair.
+    /// Whether its publication counts as a revert, so that taking it back is not a repair.
     pub(super) fn is_revert(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
         let is_waived = change.rollout.is_skipped && !change.rollout_terms.waived.is_empty();
         Ok(change.reverts.is_some() || (is_waived && change.restores_previous_values(self.view)?))

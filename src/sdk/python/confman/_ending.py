@@ -116,7 +116,7 @@ def has_raised(frame: FrameType) -> bool:
 
 
 def of_error(error: BaseException) -> Ending:
-    """Ctrl-C and cancellation are no failures."""
+    """Ctrl-C and cancellation are not failures."""
     if isinstance(error, BaseExceptionGroup):
         return "crashed" if "crashed" in map(of_error, error.exceptions) else "leaving"
     if not isinstance(error, SystemExit):
