@@ -48,7 +48,7 @@ const IMPORTS: &[(&str, &[&str])] = &[
         ],
     ),
     ("hooks", &["api", "wire", "model", "host"]),
-    ("oidc", &["model", "host", "config"]),
+    ("oidc", &["model", "host", "config", "metrics"]),
     (
         "api",
         &[
@@ -76,8 +76,6 @@ const IMPORTS: &[(&str, &[&str])] = &[
     ("model", &[]),
     ("host", &[]),
     ("base", &[]),
-    // A package of its own.
-    ("base2histogram", &[]),
 ];
 
 /// Modules whose tests may import anything. The tests of `host` run its fakes with the code that is built on `host`.

@@ -22,14 +22,14 @@ use confman::raft::{Member, RaftRole, RaftStatus, Standing, Vote};
 use confman::secrets::{MasterKey, MasterKeys};
 use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
 use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode};
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
-use crate::laws::durable::frames::Frames;
+use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
 use crate::laws::votes::VoteTap;
 use crate::laws::{plain_text, rollouts, sizes};
 use crate::runtime::MadRuntime;
@@ -144,6 +144,7 @@ impl SimNode for RealNode {
             reads: self.reads,
             ready: matches!(self.node.api.ready(), confman::api::Readiness::Ready { .. }),
             has_secrets: self.node.apply.view().cursor_key().is_some(),
+            log_time: apply.log_time.max(self.node.peers.heard().get()),
         }
     }
 
@@ -311,16 +312,14 @@ impl FrameTap for Tap {
                     _ => format!("term {term}, entries {first} to {}", first + entries - 1),
                 }
             }),
-            (FrameRole::Response, FrameKind::Append) => {
-                read::<AppendEntriesResponse<Types<MadRuntime>>>(&body).map(|response| match response {
-                    AppendEntriesResponse::Success => "accepted".to_owned(),
-                    AppendEntriesResponse::PartialSuccess(_) => "accepted in part".to_owned(),
-                    AppendEntriesResponse::Conflict => "refused, the logs differ".to_owned(),
-                    AppendEntriesResponse::HigherVote(vote) => format!("refused, term {}", vote.leader_id.term),
-                })
-            }
+            (FrameRole::Response, FrameKind::Append) => read::<AppendResponse>(&body).map(|response| match response {
+                AppendResponse::Success => "accepted".to_owned(),
+                AppendResponse::PartialSuccess(_) => "accepted in part".to_owned(),
+                AppendResponse::Conflict => "refused, the logs differ".to_owned(),
+                AppendResponse::HigherVote(vote) => format!("refused, term {}", vote.leader_id.term),
+            }),
             (FrameRole::Request, FrameKind::Vote | FrameKind::PreVote) => {
-                let request = read::<VoteRequest<Types<MadRuntime>>>(&body);
+                let request = read::<VoteRequest>(&body);
                 request.map(|request| format!("term {}", request.vote.leader_id.term))
             }
             (FrameRole::Response, FrameKind::Vote | FrameKind::PreVote) => {
@@ -341,7 +340,7 @@ impl FrameTap for Tap {
         let granted = match role {
             // A candidate has voted for itself.
             FrameRole::Request => {
-                let request = postcard::from_bytes::<VoteRequest<Types<MadRuntime>>>(message);
+                let request = postcard::from_bytes::<VoteRequest>(message);
                 request.ok().map(|request| request.vote)
             }
             FrameRole::Response => {

@@ -17,7 +17,7 @@ use super::{LogEntry, LogError};
 use crate::base::limits::LOG_BATCH_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex, Monotonic};
-use crate::host::Host;
+use crate::host::{Host, Pace};
 use crate::metrics::Durations;
 
 limits! {
@@ -63,6 +63,7 @@ pub struct Shared {
     pub timeline: Timeline,
     /// How long syncs take, with the write before them.
     pub sync_times: Arc<Durations>,
+    pub syncs: Pace,
     state: Mutex<State>,
 }
 
@@ -82,6 +83,7 @@ pub struct State {
     pub waiters: Vec<(LogIndex, oneshot::Sender<io::Result<()>>)>,
     /// When the flusher took the operations that it is writing.
     pub busy_since: Option<Monotonic>,
+    pub last_sync_time: Duration,
     /// Open segments, for reading.
     pub segments: BTreeMap<u32, Segment>,
     /// Why the log failed. A failure is final.
@@ -90,7 +92,14 @@ pub struct State {
 
 impl Shared {
     pub fn new(host: Host, group: GroupId, state: State) -> Shared {
-        Shared { host, group, timeline: Timeline::default(), sync_times: Arc::default(), state: Mutex::new(state) }
+        Shared {
+            host,
+            group,
+            timeline: Timeline::default(),
+            sync_times: Arc::default(),
+            syncs: Pace::default(),
+            state: Mutex::new(state),
+        }
     }
 
     pub fn lock(&self) -> MutexGuard<'_, State> {
@@ -278,6 +287,7 @@ impl Flusher {
         let began = clock.now();
         self.writer.write_and_sync().await?;
         let synced = clock.now();
+        self.shared.syncs.record(began, synced);
         self.shared.sync_times.record(synced.since(began));
         for queued in &self.unsynced {
             if let Op::Append { entries, .. } = &queued.op
@@ -295,6 +305,7 @@ impl Flusher {
             let limits = state.truncations.iter().copied();
             // A pending truncation has already removed the entries after its target.
             state.synced = limits.fold(meta.last, lower);
+            state.last_sync_time = synced.since(began);
             state.vote.clone_from(&meta.vote);
             state.take_satisfied()
         };

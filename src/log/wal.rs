@@ -1,6 +1,7 @@
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
@@ -55,6 +56,7 @@ impl Wal {
             truncations: VecDeque::new(),
             waiters: Vec::new(),
             busy_since: None,
+            last_sync_time: Duration::ZERO,
             segments: recovered.segments.into_iter().map(|(seq, (segment, _))| (seq, segment)).collect(),
             failed: None,
         };
@@ -172,6 +174,11 @@ impl Wal {
         self.submit_and_wait(Op::Purge(upto), |state| state.index.purge(upto)).await
     }
 
+    /// Like [`Wal::purge`], but does not wait for the disk.
+    pub(crate) fn begin_purge(&self, upto: LogId) {
+        self.submit(Op::Purge(upto), Box::new(drop), |state| state.index.purge(upto));
+    }
+
     /// Begins a new segment. A purge up to the returned index removes all earlier ones.
     pub(crate) async fn roll(&self) -> io::Result<LogIndex> {
         let highest = Arc::<std::sync::OnceLock<LogIndex>>::default();
@@ -207,6 +214,11 @@ impl Wal {
     /// Since when the log is writing and syncing the same operations. `None` if it has nothing to do.
     pub fn busy_since(&self) -> Option<Monotonic> {
         self.shared.lock().busy_since
+    }
+
+    /// How long the last complete sync took, with the write before it.
+    pub(crate) fn last_sync_time(&self) -> Duration {
+        self.shared.lock().last_sync_time
     }
 
     /// Returns once all entries up to and including `index` are durable on this node.
@@ -260,6 +272,11 @@ impl Wal {
     /// When the newest entries were appended, synced, committed and applied.
     pub fn timeline(&self) -> &Timeline {
         &self.shared.timeline
+    }
+
+    /// How long the last syncs took.
+    pub(crate) fn syncs(&self) -> &crate::host::Pace {
+        &self.shared.syncs
     }
 
     /// Adds what the log measures.

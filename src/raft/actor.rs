@@ -13,29 +13,33 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::age::{Age, Ageing};
 use super::members::{ChangeError, ChangeRequest, Changed, MemberChange};
 use super::membership_change::{MembershipChange, Waiter};
+use super::purge::Purges;
 use super::read_index::{ReadIndexError, ReadIndexHandle};
+use super::reserve::Reserve;
 use super::stamp;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftRole, RaftStatus, Standing};
 use super::types::{Reply, Types};
 use crate::apply::ApplyHandle;
-use crate::base::{Level, LogId, LogIndex, Monotonic, NodeId};
+use crate::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use crate::config::RaftConfig;
 use crate::host::Host;
 use crate::log::{Replication, Steps, Wal};
-use crate::model::GroupOp;
 use crate::model::latest::{Applied, Command, Op, Write};
-use crate::peer::PeerHandle;
+use crate::model::{GroupOp, Requester};
+use crate::peer::{MajorityClock, PeerHandle};
 
 /// The Raft actor of one group.
 #[derive(Clone)]
 pub struct RaftHandle {
     pub(super) host: Arc<Host>,
+    pub(super) clock: Arc<MajorityClock>,
     pub(super) inbox: mpsc::Sender<Msg>,
     pub(super) status: watch::Receiver<RaftStatus>,
     pub(super) publish: Arc<watch::Sender<RaftStatus>>,
     pub(super) reads: Arc<ReadIndexHandle>,
     pub(super) wal: Wal,
+    pub(super) network: Arc<super::network::Network>,
     pub(super) ageing: Arc<Ageing>,
     pub(super) config: Arc<RaftConfig>,
 }
@@ -85,15 +89,21 @@ pub(super) enum Msg {
 }
 
 impl RaftHandle {
-    /// Proposes a command, stamped with this node's clock. Only the leader can. Waits until the command is committed
-    /// and applied here, or until `deadline`.
+    /// Proposes a command, stamped with the time of a majority. Only the leader can. Waits until the command is
+    /// committed and applied here, or until `deadline`.
     pub(crate) fn propose_command(
         &self,
         command: Command,
         deadline: Monotonic,
     ) -> impl Future<Output = Result<Applied, ProposeError>> + Send + use<> {
         let (host, inbox) = (self.host.clone(), self.inbox.clone());
+        let unknown_clock = (!self.clock.is_known()).then(|| self.clock.clone());
         async move {
+            if let Some(clock) = unknown_clock
+                && Box::pin(host.until(deadline, clock.wait_until_known(&host))).await.is_none()
+            {
+                return Err(ProposeError::NotLeader);
+            }
             let (response, outcome) = oneshot::channel();
             match inbox.try_send(Msg::Propose { command, response }) {
                 Ok(()) => {}
@@ -143,8 +153,18 @@ impl RaftHandle {
         request: ChangeRequest,
         deadline: Monotonic,
     ) -> Result<Changed, ChangeError> {
+        self.change_membership_for(Requester::cluster(), request, deadline).await
+    }
+
+    /// Like [`RaftHandle::change_membership`], for an operator whom the audit log names.
+    pub(crate) async fn change_membership_for(
+        &self,
+        requester: Requester,
+        request: ChangeRequest,
+        deadline: Monotonic,
+    ) -> Result<Changed, ChangeError> {
         let (response, outcome) = oneshot::channel();
-        let waiter = Waiter { response: Some(response), deadline };
+        let waiter = Waiter { requester, response: Some(response), deadline };
         if self.inbox.send(Msg::Change { request, waiter }).await.is_err() {
             return Err(ChangeError::NotLeader);
         }
@@ -279,9 +299,12 @@ pub(super) struct Actor<R: AsyncRuntime> {
     pub(super) stamper: Arc<Mutex<stamp::Stamper>>,
     pub(super) apply: ApplyHandle,
     pub(super) node: NodeId,
+    pub(super) group: GroupId,
     pub(super) peers: PeerHandle,
     pub(super) config: RaftConfig,
     pub(super) has_groups: Arc<AtomicBool>,
+    pub(super) reserve: Arc<Reserve>,
+    pub(super) purges: Purges,
     pub(super) change: Option<RunningChange>,
     /// Begins when the running change has ended: for example the removal of the node that it waits for.
     pub(super) next_change: Option<(ChangeRequest, Waiter)>,
@@ -326,7 +349,7 @@ impl<R: AsyncRuntime> Actor<R> {
                 Next::Message(Msg::TransferLeadership) => self.transfer_leadership().await,
                 Next::Message(Msg::Change { request, waiter }) => self.change_members(request, waiter),
                 Next::Message(Msg::Campaign) => drop(self.raft.trigger().elect(true).await),
-                Next::Message(Msg::Purge(upto)) => self.purge(upto).await,
+                Next::Message(Msg::Purge(upto)) => self.purges.require(&self.raft, upto).await,
                 Next::Message(Msg::ShareHeartbeats) => self.has_groups.store(true, Ordering::Relaxed),
                 Next::Message(Msg::Stop { stopped }) => {
                     self.raft.shutdown().await.ok();
@@ -369,7 +392,7 @@ impl<R: AsyncRuntime> Actor<R> {
         if self.status.borrow().role != RaftRole::Leader {
             return waiter.respond(Err(ChangeError::NotLeader));
         }
-        let change = self.start_change(request.change.to_string(), request.change.learner());
+        let change = self.start_change(request.change.to_string(), request.change.learner(), waiter.requester.clone());
         let ended = self.change_ended.clone();
         self.host.spawn("raft-change", async move {
             change.run(request, waiter).await;
@@ -382,7 +405,8 @@ impl<R: AsyncRuntime> Actor<R> {
         if self.change.is_some() {
             return;
         }
-        let change = self.start_change("finishing a change of an earlier leader".to_owned(), None);
+        let change =
+            self.start_change("finishing a change of an earlier leader".to_owned(), None, Requester::cluster());
         let ended = self.change_ended.clone();
         self.host.spawn("raft-change", async move {
             change.finish().await;
@@ -390,17 +414,20 @@ impl<R: AsyncRuntime> Actor<R> {
         });
     }
 
-    fn start_change(&mut self, what: String, learner: Option<NodeId>) -> MembershipChange<R> {
+    fn start_change(&mut self, what: String, learner: Option<NodeId>, requester: Requester) -> MembershipChange<R> {
         let (cancel, cancelled) = watch::channel(false);
         let vacating = Arc::new(OnceLock::new());
         self.change = Some(RunningChange { what, learner, cancel, vacating: vacating.clone() });
         MembershipChange {
             vacating,
+            requester,
+            stamper: self.stamper.clone(),
             apply: self.apply.clone(),
             host: self.host.clone(),
             raft: self.raft.clone(),
             peers: self.peers.clone(),
             node: self.node,
+            group: self.group,
             status: self.status.clone(),
             election_timeout_max: self.config.election_timeout_max,
             cancelled,
@@ -427,16 +454,6 @@ impl<R: AsyncRuntime> Actor<R> {
         }
     }
 
-    async fn purge(&self, upto: LogIndex) {
-        let has_snapshot =
-            self.raft.metrics().borrow_watched().snapshot.as_ref().is_some_and(|last| last.index >= upto.0);
-        drop(if has_snapshot {
-            self.raft.trigger().purge_log(upto.0).await
-        } else {
-            self.raft.trigger().snapshot().await
-        });
-    }
-
     /// Returns an error if a member may be unable to read this write.
     fn is_too_new(&self, write: &Write) -> Option<ProposeError> {
         if write.level() == Level::FIRST || matches!(write.op, Op::RaiseLevel { .. }) {
@@ -458,12 +475,7 @@ impl<R: AsyncRuntime> Actor<R> {
     }
 
     async fn propose(&mut self, mut command: Command, response: oneshot::Sender<Result<Applied, ProposeError>>) {
-        // Operations that free space are never refused for lack of space. `Tick` is one of them: more history can be
-        // trimmed as log time passes.
-        let makes_room = matches!(command.write.op, Op::Trim { .. } | Op::Tick);
         let of_registry = if let Op::Group(op) = &command.write.op { Some(&**op) } else { None };
-        // A split or a move that has begun frees space when it ends.
-        let makes_room = makes_room || of_registry.is_some_and(|op| !matches!(op, GroupOp::Prepare(_)));
         if let Some(op) = of_registry
             && let Some(node) = self.change.as_ref().and_then(|change| change.vacating.get())
             && op.may_place_on(*node, self.apply.view().registry())
@@ -471,27 +483,14 @@ impl<R: AsyncRuntime> Actor<R> {
             response.send(Err(ProposeError::Overloaded)).ok();
             return;
         }
-        let refusal = {
-            let status = self.status.borrow();
-            let is_refused = status.storage_full && !makes_room;
-            is_refused.then_some(ProposeError::StorageFull { free_bytes: status.disk_free })
-        };
+        let refusal = self.reserve.refusal(&command.write.op).await;
         if let Some(refusal) = refusal.or_else(|| self.is_too_new(&command.write)) {
             response.send(Err(refusal)).ok();
             return;
         }
-        let (wall, now) = (self.host.clock.wall(), self.host.clock.now());
-        let stamp = {
-            let stamper = stamp::lock(&self.stamper);
-            if command.write.op == Op::Tick { stamper.stamp_tick(wall, now) } else { stamper.stamp(wall, now) }
-        };
-        if stamp.capped {
-            tracing::warn!(
-                clock = %self.host.clock.wall(), stamped = %stamp.at,
-                "this node's clock runs ahead of the cluster's log time: its timestamps are limited. Correct the clock"
-            );
-        }
-        command.stamp = stamp::not_before(stamp.at, self.peers.heard().get(), command.write.op == Op::Tick);
+        let is_tick = command.write.op == Op::Tick;
+        let stamp = stamp::lock(&self.stamper).next(self.peers.clock(), is_tick);
+        command.stamp = stamp::not_before(stamp, self.peers.heard().get(), is_tick);
         let reply = Reply::new(move |written: openraft::raft::ClientWriteResult<Types<R>>| {
             let outcome = match written {
                 Ok(written) => Ok(written.data),

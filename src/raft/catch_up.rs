@@ -13,7 +13,7 @@ use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic, NodeId};
 
 limits! {
-    /// A learner that neither responds nor makes progress for this long remains a learner.
+    /// A learner that makes no progress for this long remains a learner.
     CATCH_UP_STALL_MAX: Duration = Duration::from_secs(60);
     /// A request that waits for a learner gets its response this long before its deadline. The change continues.
     RESPONSE_MARGIN: Duration = Duration::from_millis(500);
@@ -51,15 +51,11 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         let mut round: Option<(Option<u64>, Monotonic)> = None;
         let mut progress = (None, self.host.clock.now());
         loop {
-            let (matched, last, last_ack) = {
+            let (matched, last) = {
                 let seen = metrics.borrow_and_update();
-                let (Some(matched), Some(last_acks)) = (&seen.replication, &seen.heartbeat) else {
-                    return Err(CatchUpError::NotLeader);
-                };
-                let (Some(matched), Some(last_ack)) = (matched.get(&node), last_acks.get(&node)) else {
-                    return Err(CatchUpError::Removed);
-                };
-                (matched.as_ref().map(|id| id.index), seen.last_log_index, *last_ack)
+                let replication = seen.replication.as_ref().ok_or(CatchUpError::NotLeader)?;
+                let matched = replication.get(&node).ok_or(CatchUpError::Removed)?;
+                (matched.as_ref().map(|id| id.index), seen.last_log_index)
             };
             let now = self.host.clock.now();
             let (target, began) = *round.get_or_insert((last, now));
@@ -70,7 +66,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 round = None;
                 continue;
             }
-            let signs = Some((matched, last_ack, self.peers.transfers(node).to_peer));
+            let signs = Some((matched, self.peers.transfers(node).to_peer));
             if progress.0 != signs {
                 progress = (signs, now);
             }

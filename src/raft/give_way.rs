@@ -4,6 +4,8 @@
 //! majority of fit voters has its log, it transfers the leadership. Otherwise it is silent for the time of an election,
 //! and leads on if nobody was elected. Afterwards it holds back: it does not campaign while others can lead. It also gets
 //! more patient each time, so that a fault of all nodes does not keep the leadership moving.
+//!
+//! A voter whose own disk is slow enough to explain the trouble is not fit. So a slow majority keeps its leader.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,8 +17,9 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{AsyncRuntime, Instant, RaftMetrics, ServerState};
 use tokio::sync::watch;
 
+use super::health::SLOW_SYNC;
 use super::network::Network;
-use super::ping::{Fitness, large_frames_pass, ping};
+use super::ping::{Pong, large_frames_pass, ping};
 use super::state_machine::StateMachine;
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
@@ -28,14 +31,16 @@ use crate::peer::PeerTarget;
 limits! {
     /// An entry may wait for the disk of the leader, or for its commit, for this many of the longest election timeouts.
     STUCK_AFTER: u32 = 4;
-    /// A commit has at least this time, in which a lost append is sent again...
+    /// A step of the store, or a commit, has at least this time, in which a lost append is sent again...
     COMMIT_WAIT_MIN: Duration = Duration::from_secs(3);
-    /// ...and this many times as much while a majority keeps receiving. The store has as long for one step.
+    /// ...and this many times as much while a majority keeps receiving.
     SLOW_FACTOR: u32 = 4;
     /// In the longest election timeouts: the lease, a timeout, and the extra wait of a candidate with a shorter log.
     SILENT_FOR: u32 = 5;
     /// How long a leader that has given way leaves elections to others, and stays more patient.
     HOLD_BACK: Duration = Duration::from_secs(60);
+    /// A slow disk explains a wait of this many of its syncs. The first commit of a term needs up to five.
+    SYNCS_PER_WAIT: u32 = 6;
     PATIENCE_MAX: u32 = 4;
     CHECK_INTERVAL: Duration = Duration::from_millis(200);
 }
@@ -81,6 +86,8 @@ type Mark = (Option<u64>, Monotonic);
 
 /// The progress of one term.
 struct Progress {
+    elected: Monotonic,
+    /// A trouble counts from this time on.
     began: Monotonic,
     /// The oldest noticed entry that is not committed.
     uncommitted: Option<Mark>,
@@ -92,7 +99,14 @@ struct Progress {
 
 impl Progress {
     fn new(began: Monotonic) -> Progress {
-        Progress { began, uncommitted: None, applied: None, matched: BTreeMap::new(), loses_large_frames: false }
+        Progress {
+            elected: began,
+            began,
+            uncommitted: None,
+            applied: None,
+            matched: BTreeMap::new(),
+            loses_large_frames: false,
+        }
     }
 
     fn observe<R: AsyncRuntime>(&mut self, seen: &RaftMetrics<Types<R>>, now: Monotonic) {
@@ -174,14 +188,17 @@ impl<R: AsyncRuntime> GiveWay<R> {
             if is_only_slow || self.trouble(&seen, &mut progress, patience) != Some(trouble) {
                 continue;
             }
-            // A node of an older version does not say whether its disk is full.
-            let needed = if trouble == Trouble::DiskFull { Fitness::Fit } else { Fitness::Unknown };
-            let fit = BTreeSet::from_iter(others.iter().filter(|(_, it)| **it >= needed).map(|(node, _)| *node));
+            let is_fit = |node: &NodeId| is_fit(others[node], trouble, self.waited(trouble, &seen, &progress, *node));
+            let fit = BTreeSet::from_iter(others.keys().copied().filter(is_fit));
+            let can_lead = |node: &&NodeId| !matches!(others[*node], Pong::Health(health) if health.store_hangs());
+            let successor = fit.iter().filter(can_lead).max_by_key(|node| progress.of(**node).0);
             let end = before.local_committed.map(|id| id.index);
             let is_up_to_date = |node| fit.contains(&node) && progress.of(node).0 >= end;
+            // A node whose store hangs still votes and stores entries.
+            let follows = |node| is_up_to_date(node) || (node == seen.id && trouble == Trouble::StoreHangs);
             if !is_of_replication
-                && is_majority(&seen, is_up_to_date)
-                && let Some(to) = fit.iter().max_by_key(|node| progress.of(**node).0)
+                && is_majority(&seen, follows)
+                && let Some(to) = successor.filter(|to| is_up_to_date(**to))
             {
                 tracing::warn!(to = to.0, "{trouble}: handing the leadership over");
                 self.raft.trigger().transfer_leader(*to).await.ok()?;
@@ -190,17 +207,36 @@ impl<R: AsyncRuntime> GiveWay<R> {
             }
             // The silent voters may reach each other. If all are silent, they do not hear this node either.
             let may_vote = |node| node != seen.id && (fit.contains(&node) || !others.contains_key(&node));
-            if !fit.is_empty() && is_majority(&seen, may_vote) {
+            let may_be_replaced = successor.is_some() || (is_of_replication && !fit.is_empty());
+            if may_be_replaced && is_majority(&seen, may_vote) {
                 tracing::warn!("{trouble}: pausing, so that the others can elect a leader");
                 self.wait_for_successor(vote, |end| *self.network.silence.lock() = Some((vote, end))).await;
                 return Some(());
             }
-            progress = Progress::new(self.now());
+            progress.began = self.now();
+            progress.loses_large_frames = false;
+        }
+    }
+
+    /// How long the trouble has lasted with this voter. `None` if slow disks cannot cause it.
+    fn waited(
+        &self,
+        trouble: Trouble,
+        seen: &RaftMetrics<Types<R>>,
+        progress: &Progress,
+        voter: NodeId,
+    ) -> Option<Duration> {
+        let now = self.now();
+        match trouble {
+            Trouble::DiskHangs => Some(now.since(self.network.wal.busy_since().unwrap_or(now))),
+            Trouble::NoCommit => progress.uncommitted.map(|(_, since)| now.since(since.max(progress.of(voter).1))),
+            Trouble::NoQuorum => Some(seen.last_quorum_acked.map_or(now.since(progress.elected), |at| at.elapsed())),
+            Trouble::DiskFull | Trouble::StoreHangs | Trouble::LargeFrames => None,
         }
     }
 
     fn trouble(&self, seen: &RaftMetrics<Types<R>>, progress: &mut Progress, patience: u32) -> Option<Trouble> {
-        let (Network { wal, peers, .. }, now) = (&*self.network, self.now());
+        let (Network { wal, peers, store, .. }, now) = (&*self.network, self.now());
         progress.observe(seen, now);
         let stuck = self.election_timeout_max * STUCK_AFTER.get();
         let commit_wait = stuck.max(COMMIT_WAIT_MIN.get());
@@ -213,8 +249,12 @@ impl<R: AsyncRuntime> GiveWay<R> {
             has_lasted(since, commit_wait * if is_majority(seen, receives) { SLOW_FACTOR.get() } else { 1 })
         };
         let has_lease = seen.last_quorum_acked.is_some_and(|at| at.elapsed() < self.election_timeout_max * patience);
+        // Apply also waits for the log, for disk space, and while a store is opened again.
+        let store_hangs = progress.applied.is_some_and(|(_, since)| {
+            has_lasted(since, commit_wait * if store.wait(now) >= commit_wait { 1 } else { SLOW_FACTOR.get() })
+        });
         if !is_majority(seen, |node| node != seen.id) {
-            None
+            store_hangs.then_some(Trouble::StoreHangs)
         } else if wal.busy_since().is_some_and(|since| has_lasted(since, stuck)) {
             Some(Trouble::DiskHangs)
         } else if progress.uncommitted.is_some_and(is_overdue) {
@@ -226,15 +266,12 @@ impl<R: AsyncRuntime> GiveWay<R> {
         } else if self.status.borrow().storage_full && has_lasted(progress.began, stuck) {
             Some(Trouble::DiskFull)
         } else {
-            progress
-                .applied
-                .filter(|(_, since)| has_lasted(*since, commit_wait * SLOW_FACTOR.get()))
-                .map(|_| Trouble::StoreHangs)
+            store_hangs.then_some(Trouble::StoreHangs)
         }
     }
 
-    /// The fitness of the other voters that respond.
-    async fn ask_others(&self, seen: &RaftMetrics<Types<R>>) -> BTreeMap<NodeId, Fitness> {
+    /// What the other voters say about themselves, if they respond.
+    async fn ask_others(&self, seen: &RaftMetrics<Types<R>>) -> BTreeMap<NodeId, Pong> {
         let Network { peers, group, .. } = &*self.network;
         let ask = |to: PeerTarget| async move {
             let deadline = self.now().after(self.election_timeout_max / 2 + peers.round_trip(to.node) * 5);
@@ -286,6 +323,19 @@ impl<R: AsyncRuntime> GiveWay<R> {
             }
         }
         self.raft.runtime_config().elect(true);
+    }
+}
+
+/// Whether a voter would store the entries of another leader. See [`GiveWay::waited`].
+fn is_fit(pong: Pong, trouble: Trouble, waited: Option<Duration>) -> bool {
+    match pong {
+        Pong::Unfit => false,
+        // A node of an older version does not say whether its disk is full.
+        Pong::Unknown => trouble != Trouble::DiskFull,
+        Pong::Health(health) => {
+            let explains = |waited: Duration| health.sync_time() >= SLOW_SYNC.get().max(waited / SYNCS_PER_WAIT.get());
+            !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
+        }
     }
 }
 

@@ -1,8 +1,7 @@
-//! The timers of Raft.
+//! The timer of heartbeats.
 //!
-//! openraft has one setting for the interval of heartbeats and for the deadline of their responses. It gets the deadline,
-//! and this task sends the heartbeats. The leaders on a node send theirs at the same instants, which lets them share
-//! writes to the network. The tick of openraft only starts elections, so it runs only while one may come.
+//! It replaces that of openraft, so that the leaders on a node send theirs at the same instants, and share writes to the
+//! network.
 //!
 //! In a cluster with several groups, a leader whose log does not grow omits every second heartbeat, if its lease still
 //! covers two of the others.
@@ -14,7 +13,6 @@ use openraft::AsyncRuntime;
 use tokio::sync::watch;
 
 use super::latest::Types;
-use super::publish::LeaderContact;
 use super::state_machine::StateMachine;
 use super::{RaftRole, RaftStatus};
 use crate::config::RaftConfig;
@@ -25,18 +23,14 @@ pub(super) async fn run<R: AsyncRuntime>(
     host: Host,
     raft: openraft::Raft<Types<R>, StateMachine<R>>,
     config: RaftConfig,
-    status: watch::Receiver<RaftStatus>,
-    leader_contact: Arc<LeaderContact>,
+    mut status: watch::Receiver<RaftStatus>,
     has_groups: Arc<AtomicBool>,
 ) {
     let mut last_log = None;
-    loop {
-        let (RaftStatus { role, last_log: newest, .. }, now) = (status.borrow().clone(), host.clock.now());
+    while status.wait_for(|status| status.role == RaftRole::Leader).await.is_ok() {
+        let newest = status.borrow().last_log;
         let is_idle = std::mem::replace(&mut last_log, newest) == newest;
-        // An election also waits for the lease of the leader, which is longer than the pause of this loop.
-        let is_led = role == RaftRole::Leader || leader_contact.is_recent(config.election_timeout_min, now);
-        raft.runtime_config().tick(!is_led);
-        if role == RaftRole::Stopped || (role == RaftRole::Leader && raft.trigger().heartbeat().await.is_err()) {
+        if raft.trigger().heartbeat().await.is_err() {
             return;
         }
         let may_omit = has_groups.load(Ordering::Relaxed) && config.heartbeat * 4 <= config.election_timeout_max;

@@ -3,13 +3,14 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
-use futures_util::{Stream, TryStreamExt, stream};
+use futures_util::{Stream, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend, RaftLogReader};
 
+use super::abstention::Abstention;
 use super::codec;
 use super::recent::RecentEntries;
-use super::types::{RaftEntry, RaftLogId, Types, Vote, log_id_of, raft_log_id};
+use super::types::{Payload, RaftEntry, RaftLogId, Types, Vote, log_id_of, raft_log_id};
 use crate::base::LogIndex;
 use crate::base::limits::APPEND_BYTES;
 use crate::host::Host;
@@ -22,16 +23,17 @@ pub(super) struct LogStore {
     host: Host,
     wal: Wal,
     recent: Arc<RecentEntries>,
+    pub(super) abstention: Arc<Abstention>,
 }
 
 impl LogStore {
     pub(super) fn new(host: Host, wal: Wal) -> LogStore {
-        LogStore { host, wal, recent: Arc::default() }
+        LogStore { host, wal, recent: Arc::default(), abstention: Arc::default() }
     }
 
     /// The entries from `from` up to but excluding `to`: at most `bytes_max` encoded bytes, but at least one entry if
     /// there is one.
-    async fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RaftEntry>> {
+    pub(super) async fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<RaftEntry>> {
         if let Some(entries) = self.recent.read(from, to, bytes_max) {
             return Ok(entries);
         }
@@ -61,30 +63,21 @@ impl<R: AsyncRuntime> RaftLogReader<Types<R>> for LogStore {
         self.wal.vote().map(|vote| codec::decode(&vote)).transpose()
     }
 
-    /// Reads the entries in pieces: a node that was down may have to apply more entries than fit in memory.
+    /// Returns blank entries with the ids of the real ones. openraft uses this only for the state machine, and keeps
+    /// the whole range in memory, whatever its size. So the state machine reads the contents itself, in pieces.
     async fn entries_stream<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
     ) -> impl Stream<Item = io::Result<RaftEntry>> + OptionalSend {
         let (from, to) = bounds(&range);
-        let pieces = stream::try_unfold((self.clone(), from), move |(log, from)| async move {
-            if from >= to {
-                return Ok(None);
-            }
-            let piece = log.read(from, to, APPEND_BYTES.get()).await?;
-            let next = piece.last().map(|last| last.log_id.index + 1);
-            Ok::<_, io::Error>(next.map(|next| (stream::iter(piece.into_iter().map(Ok)), (log, next))))
-        });
-        Box::pin(pieces.try_flatten())
+        let wal = self.wal.clone();
+        let ids = (from..to).map_while(move |index| wal.id_at(LogIndex(index)));
+        stream::iter(ids.map(|id| Ok(RaftEntry { log_id: raft_log_id(id), payload: Payload::Blank })))
     }
 
     /// Limits an append by bytes as well as by entries.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<RaftEntry>> {
-        let part = self.read(start, end, APPEND_BYTES.get()).await?;
-        // The entry may have been purged in the meantime. The others must not be sent as if they followed the entry
-        // before `start`.
-        let is_purged = part.first().is_some_and(|first| first.log_id.index != start);
-        Ok(if is_purged { Vec::new() } else { part })
+        self.read(start, end, APPEND_BYTES.get()).await
     }
 }
 
@@ -104,7 +97,8 @@ impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore {
 
     /// A vote overrides the appends before it. It is therefore a record of the same log, which is synced after them.
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
-        self.wal.save_vote(codec::encode(vote)).await
+        let save = self.wal.save_vote(codec::encode(vote));
+        self.abstention.while_saving(&*self.host.clock, self.wal.last_sync_time(), save).await
     }
 
     async fn save_committed(&mut self, committed: Option<RaftLogId>) -> io::Result<()> {
@@ -140,9 +134,12 @@ impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore {
         self.wal.truncate_after(last.map(|id| log_id_of(&id))).await
     }
 
+    /// Does not wait for the disk, because openraft handles no heartbeats meanwhile. A crash can undo the purge, but
+    /// only together with all later records.
     async fn purge(&mut self, upto: RaftLogId) -> io::Result<()> {
         self.recent.purge_before(upto.index + 1);
-        self.wal.purge(log_id_of(&upto)).await
+        self.wal.begin_purge(log_id_of(&upto));
+        Ok(())
     }
 }
 

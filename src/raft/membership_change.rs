@@ -1,27 +1,31 @@
 //! Executes changes of the members and of the leader, see [`super::members`].
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, join_all, select};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, RaftMetrics, ServerState};
 use tokio::sync::{oneshot, watch};
 
 use super::catch_up::{CatchUpError, response_deadline};
+use super::health::HANGS_AFTER;
 use super::members::{
     BaseMembership, ChangeError, ChangeRequest, Changed, Forceable, MemberChange, conflict, unused_id,
 };
+use super::ping::{Pong, ping};
 use super::probe::{ProbeError, probe};
+use super::stamp::Stamper;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
 use super::types::{RaftLogId, Types, log_id_of};
 use crate::apply::ApplyHandle;
-use crate::base::{LogId, Monotonic, NodeId, StorageId};
+use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId};
 use crate::host::Host;
-use crate::peer::{PeerError, PeerHandle};
+use crate::model::Requester;
+use crate::peer::{PeerError, PeerHandle, PeerTarget};
 
 /// Describes the risk of a forced change. Part of the message that refuses an unforced one.
 const FORCE: &str = "makes the change anyway; the cluster then accepts no writes until enough voters respond";
@@ -34,17 +38,21 @@ pub(super) struct MembershipChange<R: AsyncRuntime> {
     pub raft: openraft::Raft<Types<R>, StateMachine<R>>,
     pub peers: PeerHandle,
     pub node: NodeId,
+    pub group: GroupId,
     pub status: watch::Receiver<RaftStatus>,
     pub election_timeout_max: Duration,
     /// Becomes true if the change must no longer wait for a learner.
     pub cancelled: watch::Receiver<bool>,
     pub apply: ApplyHandle,
+    pub stamper: Arc<Mutex<Stamper>>,
+    pub requester: Requester,
     /// The node that is leaving its groups. No group may be given to it until the change has ended.
     pub vacating: Arc<OnceLock<NodeId>>,
 }
 
 /// The requester of a change, which waits until the deadline.
 pub(super) struct Waiter {
+    pub requester: Requester,
     pub response: Option<oneshot::Sender<Result<Changed, ChangeError>>>,
     pub deadline: Monotonic,
 }
@@ -345,8 +353,28 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         }
     }
 
-    /// The nodes among these that respond to a heartbeat sent after this call.
+    /// The nodes among these that respond, and whose log does not hang.
     pub(super) async fn responding(&self, nodes: &BTreeSet<NodeId>) -> Result<BTreeSet<NodeId>, ChangeError> {
+        let heard = self.heard(nodes).await?;
+        let hanging = join_all(heard.iter().map(|node| self.log_hangs(*node))).await;
+        Ok(heard.into_iter().zip(hanging).filter(|(_, hangs)| !hangs).map(|(node, _)| node).collect())
+    }
+
+    /// Such a node responds to heartbeats, but is of no use for a commit.
+    async fn log_hangs(&self, node: NodeId) -> bool {
+        let seen = self.metrics();
+        let matched = seen.replication.as_ref().and_then(|all| *all.get(&node)?);
+        let Some(member) = seen.membership_config.get_node(&node) else { return false };
+        if node == self.node || matched.map(|id| id.index) >= seen.last_log_index {
+            return false;
+        }
+        let to = PeerTarget { node, address: member.peer.clone() };
+        let pong = ping(&self.peers, &to, self.group, self.host.clock.now().after(self.election_timeout_max)).await;
+        matches!(pong, Some(Pong::Health(health)) if health.log_overdue() >= HANGS_AFTER.get())
+    }
+
+    /// The nodes among these that respond to a heartbeat sent after this call.
+    async fn heard(&self, nodes: &BTreeSet<NodeId>) -> Result<BTreeSet<NodeId>, ChangeError> {
         let began = self.host.clock.now();
         let until = began.after(self.election_timeout_max * 2);
         if self.raft.trigger().heartbeat().await.is_err() {
@@ -452,6 +480,10 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         if began_from.as_ref().map(log_id_of) != base.at {
             return conflict(MEMBERSHIP_CHANGED);
         }
+        // The second entry of a change of voters keeps the requester of the first, also under another leader.
+        if base.voters.len() == 1 {
+            self.append_requester().await?;
+        }
         let unchanged = [Precondition::LastMembershipLogId { last_membership_log_id: began_from }];
         let changed = Box::pin(self.raft.change_membership_if(change, retain, unchanged));
         let leadership_lost = Box::pin(self.leadership_lost());
@@ -474,6 +506,12 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 ClientWriteError::PreconditionFailed(_) if nothing_written() => conflict(MEMBERSHIP_CHANGED),
                 ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_)) if nothing_written() => {
                     conflict("the previous change is not committed yet: try again")
+                }
+                // This node has just been elected. The request is repeated.
+                ClientWriteError::ChangeMembershipError(ChangeMembershipError::UncommittedLeaderLog(_))
+                    if nothing_written() =>
+                {
+                    Err(ChangeError::NotLeader)
                 }
                 ClientWriteError::ChangeMembershipError(error) if nothing_written() => conflict(error.to_string()),
                 _ => Err(ChangeError::OutcomeUnknown),

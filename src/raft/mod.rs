@@ -10,7 +10,9 @@
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
 //! | `retries` | the pauses between attempts to replicate to a node that has failed |
 //! | `pipeline`, `turns` | several appends in flight: how the leader sends them, and their order at the follower |
-//! | `rivals` | avoids split votes on slow networks |
+//! | `voter` | responds to the requests of an election |
+//! | `rivals`, `abstention` | elections on slow networks, and on slow disks |
+//! | `health`, `apply_queue` | how fast logs and stores are; the work that waits for a store |
 //! | `give_way`, `ping` | a leader that cannot commit gives way; what it asks the others first |
 //! | `age` | how long ago a replica was last sure to be current |
 //! | `server` | passes frames of other nodes to openraft |
@@ -28,12 +30,16 @@
 //! openraft's runtime is a type parameter, `R`. It is used only in this module and in `Node::start`; the handles hide
 //! it.
 
+mod abstention;
 mod actor;
 mod age;
+mod apply_queue;
 mod birth;
 mod catch_up;
+mod clock_readings;
 mod codec;
 mod give_way;
+mod health;
 mod heartbeats;
 mod log_store;
 mod members;
@@ -47,12 +53,16 @@ mod ping;
 mod pipeline;
 mod probe;
 mod publish;
+mod purge;
 mod read_index;
 #[cfg(test)]
 mod read_index_tests;
 mod recent;
+mod requester;
+mod reserve;
 mod retries;
 mod rivals;
+mod rollbacks;
 mod server;
 #[cfg(test)]
 mod snapshot_tests;
@@ -61,6 +71,7 @@ mod start;
 mod state_machine;
 mod status;
 mod stored;
+mod symptoms;
 #[cfg(test)]
 mod test_cluster;
 #[cfg(test)]
@@ -70,6 +81,7 @@ mod turns;
 mod type_config;
 mod types;
 mod vacate;
+mod voter;
 
 pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
@@ -77,7 +89,7 @@ pub use birth::derive_replica;
 #[doc(hidden)]
 pub use members::Forceable;
 pub use members::{ChangeRequest, Changed, MemberChange};
-pub(crate) use ping::is_ping;
+pub(crate) use ping::{is_ping, large_frames_pass};
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
 pub use server::RaftServer;

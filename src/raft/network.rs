@@ -11,28 +11,34 @@ use openraft::alias::SnapshotOf;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse,
 };
 use openraft::{AsyncRuntime, OptionalSend};
 use serde::{Deserialize, Serialize};
 
+use super::abstention::Abstention;
 use super::codec::{self, Coded};
 use super::give_way::Silence;
-use super::pipeline::{self, AppendResult};
+use super::health::{CHECK_INTERVAL, SYNC_MAX, SlowDisks, StoreTimer};
+use super::pipeline;
+use super::publish::LeaderContact;
+use super::purge::Purges;
 use super::retries;
 use super::rivals::Rivals;
+use super::rollbacks::{self, Rollbacks};
 use super::status::Member;
-use super::types::{Types, Vote};
+use super::types::{AppendResponse, Types, Vote};
 use crate::base::limits::SNAPSHOT_CHUNK_BYTES;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
+use crate::config::RaftConfig;
 use crate::host::{BoxFuture, Host};
 use crate::log::{LogError, SnapshotFile, Wal};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
 limits! {
-    /// An append may wait for the disk of the other node. A lost frame costs this much time. Like the next limits, it
+    /// For an append, without the time of a slow disk. A lost frame costs this much time. Like the next limits, it
     /// excludes the time on the network: see [`PeerHandle::call`].
     APPEND_DEADLINE: Duration = Duration::from_secs(2);
     /// For one chunk of a snapshot, including the write at the other node.
@@ -41,6 +47,8 @@ limits! {
     /// second for each so many bytes. If it needs longer, it continues, refuses repeated chunks as busy, and responds
     /// immediately to the first one after the installation.
     INSTALL_BYTES_PER_S_MIN: u64 = 8 << 20;
+    /// A node whose store hangs leaves the election to others for this many of the longest election timeouts.
+    HUNG_STORE_WAITS: u32 = 8;
 }
 
 /// Creates openraft's connections to other nodes.
@@ -50,9 +58,35 @@ pub(super) struct Network {
     pub(super) group: GroupId,
     pub(super) peers: PeerHandle,
     pub(super) wal: Wal,
-    pub(super) heartbeat: Duration,
+    pub(super) config: RaftConfig,
     pub(super) silence: Arc<Silence>,
     pub(super) rivals: Arc<Rivals>,
+    pub(super) abstention: Arc<Abstention>,
+    pub(super) leader_contact: Arc<LeaderContact>,
+    pub(super) store: Arc<StoreTimer>,
+    pub(super) slow_disks: SlowDisks,
+    pub(super) rollbacks: Rollbacks,
+    pub(super) purges: Purges,
+}
+
+impl Network {
+    /// Fails while this node takes no part in new elections.
+    pub(super) fn check_abstention(&self) -> Result<(), String> {
+        if self.abstention.is_kept(self.host.clock.now()) {
+            return Err("an election is in progress".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Fails unless this node may ask for pre-votes.
+    fn check_candidacy(&self) -> Result<(), String> {
+        let now = self.host.clock.now();
+        let wait = self.config.election_timeout_max * HUNG_STORE_WAITS.get();
+        if self.store.hangs(now) && self.leader_contact.is_recent(wait, now) {
+            return Err("the store of this node hangs".to_owned());
+        }
+        self.check_abstention()
+    }
 }
 
 /// A connection of openraft to another node.
@@ -71,7 +105,8 @@ impl<R> std::ops::Deref for Client<R> {
     }
 }
 
-pub(super) type AppendResponse<R> = Result<AppendEntriesResponse<Types<R>>, RPCError<Types<R>>>;
+pub(super) type CallResult<T, R> = Result<T, RPCError<Types<R>>>;
+pub(super) type Appended<R> = CallResult<AppendResult<Types<R>>, R>;
 
 /// A part of a snapshot file.
 #[derive(Serialize, Deserialize)]
@@ -107,30 +142,42 @@ impl<R: AsyncRuntime> RaftNetworkFactory<Types<R>> for Arc<Network> {
     }
 }
 
-/// The time for a call. It ends just before openraft drops the call, so that the link counts the timeout.
-fn time_for(option: &RPCOption) -> Duration {
-    option.hard_ttl() * 15 / 16
-}
-
 impl<R: AsyncRuntime> Client<R> {
     pub(super) fn round_trip(&self) -> Duration {
         self.peers.round_trip(self.target.node)
     }
 
+    /// How long an append may wait for a slow disk of the other node: for the current sync, and for its own.
+    pub(super) fn disk_wait(&self) -> Duration {
+        self.slow_disks.sync_time(self.target.node) * 2
+    }
+
     /// Sends an encoded append of the log's replication.
-    pub(super) async fn append(&self, body: Bytes) -> AppendResponse<R> {
-        let within = APPEND_DEADLINE.get().max(self.heartbeat);
-        self.send(Lane::Append, FrameKind::Append, RPCTypes::AppendEntries, body, within).await
+    pub(super) async fn append(&self, body: Bytes) -> CallResult<AppendResponse, R> {
+        let usual = APPEND_DEADLINE.get().max(self.config.heartbeat);
+        let within = usual + self.disk_wait();
+        let send = std::pin::pin!(self.send(Lane::Append, FrameKind::Append, RPCTypes::AppendEntries, body, within));
+        if within == usual {
+            return send.await;
+        }
+        let lost = async {
+            while !self.disk_wait().is_zero() {
+                self.host.sleep(CHECK_INTERVAL.get()).await;
+            }
+            self.host.sleep(usual).await;
+            Err(NetworkError::from_string("no response, and the node no longer reports a slow disk").into())
+        };
+        select(send, Box::pin(lost)).await.factor_first().0
     }
 
     /// Sends a heartbeat. openraft sends no other one until it has the response, but the follower must hear from its
     /// leader at each interval. So it is repeated. The response to a later copy proves no less than that to the first.
-    async fn send_heartbeat(&self, heartbeat: AppendEntriesRequest<Types<R>>, within: Duration) -> AppendResponse<R> {
+    async fn send_heartbeat(&self, heartbeat: AppendEntriesRequest<Types<R>>) -> CallResult<AppendResponse, R> {
         let (body, clock) = (codec::encode(&heartbeat), &self.host.clock);
         if self.silence.is_kept(heartbeat.vote, clock.now()) {
             return Err(Unreachable::from_string("this leader gives way").into());
         }
-        let deadline = clock.now().after(within);
+        let deadline = clock.now().after(self.config.response_deadline());
         let send = || {
             self.send(
                 Lane::Control,
@@ -141,10 +188,10 @@ impl<R: AsyncRuntime> Client<R> {
             )
         };
         let copies = async {
-            let mut due = clock.now().after(self.heartbeat);
+            let mut due = clock.now().after(self.config.heartbeat);
             while due < deadline {
                 clock.sleep_until(due).await;
-                due = clock.now().after(self.heartbeat);
+                due = clock.now().after(self.config.heartbeat);
                 if let Some(Ok(response)) = self.host.until(due, Box::pin(send())).await {
                     return Ok(response);
                 }
@@ -240,42 +287,50 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
     type SnapshotData = SnapshotFile;
 
     /// Only heartbeats come here.
-    async fn append_entries(&mut self, rpc: AppendEntriesRequest<Types<R>>, option: RPCOption) -> AppendResponse<R> {
-        self.send_heartbeat(rpc, time_for(&option)).await
+    async fn append_entries(&mut self, rpc: AppendEntriesRequest<Types<R>>, _option: RPCOption) -> Appended<R> {
+        let prev = rpc.prev_log_id;
+        self.rollbacks.record_heartbeat(self.target.node, rpc.vote, prev);
+        let check = rollbacks::check(self, rpc.vote, prev);
+        Ok(check(self.send_heartbeat(rpc).await)?.result(prev, prev))
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         appends: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, AppendResult<R>>, RPCError<Types<R>>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Appended<R>>, RPCError<Types<R>>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types<R>>> + OptionalSend + Unpin + 'static,
     {
         if self.is_for_heartbeats {
             stream_append_sequential(self, appends, option)
         } else {
-            Box::pin(std::future::ready(Ok(pipeline::run(self, appends.boxed()))))
+            let results = pipeline::run(self, appends.boxed());
+            Box::pin(std::future::ready(Ok(self.purges.interruptible::<R>(self.target.node, results))))
         }
     }
 
     async fn vote(
         &mut self,
         rpc: VoteRequest<Types<R>>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<VoteResponse<Types<R>>, RPCError<Types<R>>> {
-        self.call(Lane::Control, FrameKind::Vote, RPCTypes::Vote, &rpc, time_for(&option)).await
+        // The voter syncs its vote. The next election does not wait for this call.
+        let within = self.config.response_deadline() + SYNC_MAX.get();
+        self.call(Lane::Control, FrameKind::Vote, RPCTypes::Vote, &rpc, within).await
     }
 
     async fn pre_vote(
         &mut self,
         rpc: VoteRequest<Types<R>>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<VoteResponse<Types<R>>, RPCError<Types<R>>> {
+        self.check_candidacy().map_err(NetworkError::from_string)?;
         let term = rpc.vote.leader_id.term;
         let before = self.rivals.count(term);
-        let response: VoteResponse<Types<R>> =
-            self.call(Lane::Control, FrameKind::PreVote, RPCTypes::Vote, &rpc, time_for(&option)).await?;
+        let response: VoteResponse<Types<R>> = self
+            .call(Lane::Control, FrameKind::PreVote, RPCTypes::PreVote, &rpc, self.config.response_deadline())
+            .await?;
         if response.vote_granted && self.rivals.count(term) != before {
             return Err(NetworkError::from_string("another candidate goes first").into());
         }
@@ -289,19 +344,32 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types<R>>, StreamingError<Types<R>>> {
-        let send = std::pin::pin!(self.send_snapshot(vote, snapshot.snapshot));
+        let last = snapshot.snapshot.meta().last.index;
+        let send = std::pin::pin!(self.purges.unless_outdated(last, self.send_snapshot(vote, snapshot.snapshot)));
         match select(std::pin::pin!(cancel), send).await {
             Either::Left((closed, _)) => Err(StreamingError::Closed(closed)),
-            Either::Right((sent, _)) => sent.map_err(StreamingError::from),
+            Either::Right((Some(sent), _)) => sent.map_err(StreamingError::from),
+            Either::Right((None, _)) => Err(NetworkError::from_string("a newer snapshot replaces this one").into()),
         }
     }
 
     async fn transfer_leader(
         &mut self,
         req: TransferLeaderRequest<Types<R>>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types<R>>, RPCError<Types<R>>> {
-        self.call(Lane::Control, FrameKind::TransferLeader, RPCTypes::TransferLeader, &req, time_for(&option)).await
+        if *req.to_node_id() == self.target.node {
+            // The successor syncs its log and its vote before anybody hears from it.
+            self.abstention.keep_for(self.host.clock.now(), self.disk_wait() * 2);
+        }
+        self.call(
+            Lane::Control,
+            FrameKind::TransferLeader,
+            RPCTypes::TransferLeader,
+            &req,
+            self.config.response_deadline(),
+        )
+        .await
     }
 
     fn backoff(&self) -> Option<Backoff> {

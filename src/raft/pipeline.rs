@@ -6,11 +6,7 @@
 //! **Commit notices** are the appends without entries that openraft sends after each commit. One costs as many frames as
 //! the write itself. So it waits a moment for the next entries, which replace it, but only after many writes without a
 //! pause: reads, watches and forwarded writes on the follower may be waiting for it.
-//!
-//! **No response may count for a later append.** openraft counts an append as sent when it is taken from its stream, and
-//! applies a response to all appends that end at the same entry. An old response would then confirm the leadership for
-//! a later time, and linearizable reads rely on that time. So such a response is not reported. To keep that rare, the
-//! stream is not read while entries are in flight, until the log has more.
+//! While entries are in flight, no notice is taken until the log has more.
 
 use std::collections::VecDeque;
 use std::future::pending;
@@ -19,13 +15,12 @@ use std::time::Duration;
 
 use futures_util::future::{Either, FutureExt, select, try_join};
 use futures_util::stream::{self, BoxStream, FuturesOrdered, StreamExt};
-use openraft::errors::RPCError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult};
+use openraft::raft::AppendEntriesRequest;
 use openraft::{AsyncRuntime, LogIdOptionExt};
 
 use super::codec;
-use super::network::{AppendResponse, Client};
-use super::types::{RaftLogId, Types};
+use super::network::{Appended, CallResult, Client};
+use super::types::{AppendResponse, RaftLogId, Types};
 use crate::base::limits::{APPEND_BYTES, BUSY_APPENDS, LINK_CALLS, limits};
 use crate::base::{LogIndex, Monotonic};
 use crate::host::BoxFuture;
@@ -43,20 +38,19 @@ limits! {
     LAN_PACE: Duration = Duration::from_millis(25);
     IN_FLIGHT_MAX: usize = 32;
     WINDOW_BYTES_MAX: usize = 4 << 20;
-    /// The window shrinks if a response takes this much longer than two round trips.
+    /// The window shrinks if a response takes this much longer than two round trips and the disk.
     QUEUE_DELAY_MAX: Duration = Duration::from_millis(200);
     /// An append of this size is worth a round trip that asks whether it is needed.
     ASK_FIRST_BYTES: usize = 16 << 10;
 }
 
 type Append<R> = AppendEntriesRequest<Types<R>>;
-pub(super) type AppendResult<R> = Result<StreamAppendResult<Types<R>>, RPCError<Types<R>>>;
 
 /// Sends the appends, and returns their results in order. If it ends early, openraft continues after the last result.
 pub(super) fn run<'a, R: AsyncRuntime>(
     client: &'a Client<R>,
     appends: BoxStream<'static, Append<R>>,
-) -> BoxStream<'a, AppendResult<R>> {
+) -> BoxStream<'a, Appended<R>> {
     let pipeline = Pipeline {
         client,
         appends: Some(appends),
@@ -77,7 +71,7 @@ struct Pipeline<'a, R: AsyncRuntime> {
     /// A notice that was taken, and when it is due. Any later append replaces it.
     notice: Option<(Append<R>, Monotonic)>,
     in_flight: VecDeque<Sent>,
-    responses: FuturesOrdered<BoxFuture<'a, AppendResponse<R>>>,
+    responses: FuturesOrdered<BoxFuture<'a, CallResult<AppendResponse, R>>>,
     /// Zero until the follower has accepted an append.
     window_bytes: usize,
     last_event: Monotonic,
@@ -92,18 +86,16 @@ struct Sent {
     at: Monotonic,
     /// The entries before it were still in flight.
     is_pipelined: bool,
-    /// A later append ends at the same entry.
-    is_superseded: bool,
 }
 
 enum Event<R: AsyncRuntime> {
-    Response(AppendResponse<R>),
+    Response(CallResult<AppendResponse, R>),
     Taken(Option<Append<R>>),
     NoticeDue,
 }
 
 impl<R: AsyncRuntime> Pipeline<'_, R> {
-    async fn next(&mut self) -> Option<AppendResult<R>> {
+    async fn next(&mut self) -> Option<Appended<R>> {
         while self.appends.is_some() || self.notice.is_some() || !self.in_flight.is_empty() {
             match self.next_event().await {
                 Event::Response(response) => {
@@ -143,6 +135,7 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
                 if bytes < APPEND_BYTES.get() / 2 {
                     let far = Some(client.round_trip()).filter(|round_trip| *round_trip >= LAN_ROUND_TRIP.get());
                     let pace = far.map_or(LAN_PACE.get(), |round_trip| round_trip / APPENDS_PER_ROUND_TRIP.get());
+                    let pace = pace.max(client.disk_wait() / APPENDS_PER_ROUND_TRIP.get());
                     client.host.clock.sleep_until(at.after(pace)).await;
                 }
                 // A failed sync stops the node.
@@ -170,12 +163,9 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
             let is_pause = self.in_flight.is_empty() && now.since(self.last_event) > NOTICE_DELAY.get();
             self.without_pause = if is_pause { 0 } else { self.without_pause + 1 };
         }
-        if append.entries.is_empty() {
-            self.in_flight.iter_mut().for_each(|sent| sent.is_superseded |= sent.last == append.prev_log_id);
-            if self.without_pause > BUSY_APPENDS.get() || self.last_entries().is_some() {
-                self.notice = Some((append, replaced.map_or(now.after(NOTICE_DELAY.get()), |(_, due)| due)));
-                return;
-            }
+        if append.entries.is_empty() && (self.without_pause > BUSY_APPENDS.get() || self.last_entries().is_some()) {
+            self.notice = Some((append, replaced.map_or(now.after(NOTICE_DELAY.get()), |(_, due)| due)));
+            return;
         }
         self.send(append).await;
     }
@@ -188,9 +178,10 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
         let value_bytes = append.entries.iter().map(codec::value_bytes).sum();
         let body = client.host.compute(value_bytes, move || codec::encode(&append)).await;
         let (bytes, is_pipelined) = (body.len(), self.last_entries().is_some());
-        self.in_flight.push_back(Sent { prev, last, bytes, at, is_pipelined, is_superseded: false });
+        self.in_flight.push_back(Sent { prev, last, bytes, at, is_pipelined });
+        let check = super::rollbacks::check(client, vote, prev);
         if self.window_bytes > 0 || bytes < ASK_FIRST_BYTES.get() {
-            return self.responses.push_back(Box::pin(client.append(body)));
+            return self.responses.push_back(Box::pin(client.append(body).map(check)));
         }
         // openraft searches for the end of the follower's log with full appends, and repeats one whose response was lost.
         let has = move |prev_log_id| {
@@ -198,34 +189,35 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
         };
         self.responses.push_back(Box::pin(async move {
             match try_join(has(prev), has(last)).await? {
-                (AppendEntriesResponse::Success, AppendEntriesResponse::Conflict) => client.append(body).await,
-                (AppendEntriesResponse::Success, of_last) => Ok(of_last),
-                (of_prev, _) => Ok(of_prev),
+                (AppendResponse::Success, AppendResponse::Conflict) => client.append(body).await,
+                (AppendResponse::Success, of_last) => Ok(of_last),
+                (of_prev, _) => check(Ok(of_prev)),
             }
         }));
     }
 
     /// Handles the response to the oldest append. Returns what openraft must learn of it.
-    fn complete(&mut self, response: AppendResponse<R>) -> Option<AppendResult<R>> {
+    fn complete(&mut self, response: CallResult<AppendResponse, R>) -> Option<Appended<R>> {
         let sent = self.in_flight.pop_front().expect("each response has its append");
         self.last_event = self.client.host.clock.now();
-        if matches!(response, Ok(AppendEntriesResponse::Success)) {
+        if matches!(response, Ok(AppendResponse::Success)) {
             self.accepted(sent);
-            return (!sent.is_superseded).then_some(Ok(Ok(sent.last)));
+            return Some(Ok(Ok(sent.last)));
         }
         (self.appends, self.notice) = (None, None);
         self.in_flight.clear();
         match response {
             // It has overtaken the append before it. openraft would conclude that the follower has lost entries.
-            Ok(AppendEntriesResponse::Conflict) if sent.is_pipelined => None,
-            response => Some(response.map(|response| response.into_stream_result(sent.prev, sent.last))),
+            Ok(AppendResponse::Conflict) if sent.is_pipelined => None,
+            response => Some(response.map(|response| response.result(sent.prev, sent.last))),
         }
     }
 
     fn accepted(&mut self, Sent { prev, last, bytes, at, .. }: Sent) {
         let (client, now) = (self.client, self.last_event);
         let took = now.since(at);
-        let is_late = took > QUEUE_DELAY_MAX.get() && took > QUEUE_DELAY_MAX.get() + client.round_trip() * 2;
+        let is_late =
+            took > QUEUE_DELAY_MAX.get() && took > QUEUE_DELAY_MAX.get() + client.round_trip() * 2 + client.disk_wait();
         let window = if is_late { self.window_bytes / 2 } else { self.window_bytes + bytes };
         self.window_bytes = window.min(WINDOW_BYTES_MAX.get()).max(APPEND_BYTES.get());
         if let Some(last) = last.filter(|_| last != prev) {

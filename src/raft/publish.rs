@@ -19,6 +19,7 @@ use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, Monotonic, Term};
 use crate::host::Host;
 use crate::log::{Snapshots, Wal};
+use crate::peer::MajorityClock;
 
 limits! {
     /// The pause between requesting a snapshot and checking the size of the log again.
@@ -35,6 +36,7 @@ pub(super) struct Publisher<R: AsyncRuntime> {
     pub(super) wal: Wal,
     pub(super) apply: ApplyHandle,
     pub(super) stamper: Arc<Mutex<Stamper>>,
+    pub(super) clock: Arc<MajorityClock>,
     pub(super) snapshots: Snapshots,
     pub(super) snapshot_log_bytes: u64,
     /// When a follower last had contact with the leader.
@@ -72,7 +74,7 @@ impl<R: AsyncRuntime> Publisher<R> {
                     seen.last_log_index,
                     seen.last_applied.as_ref().map(log_id_of),
                 );
-                stamp::lock(&self.stamper).observe(self.apply.status().log_time, self.host.clock.now(), was_caught_up);
+                stamp::lock(&self.stamper).follow(self.apply.status().log_time, &self.clock, was_caught_up);
                 self.publish_metrics(&seen, caught_up, &mut members_at, &mut led_at);
                 seen.last_applied.as_ref().map(log_id_of)
             };
@@ -210,6 +212,11 @@ pub(super) struct LeaderContact(AtomicU64);
 impl LeaderContact {
     pub(super) fn record(&self, now: Monotonic) {
         self.0.store(now.0.as_millis() as u64 + 1, Ordering::Relaxed);
+    }
+
+    /// Whether there was any contact since the start.
+    pub(super) fn is_any(&self) -> bool {
+        self.0.load(Ordering::Relaxed) != 0
     }
 
     pub(super) fn is_recent(&self, silence_max: Duration, now: Monotonic) -> bool {

@@ -1,7 +1,4 @@
 //! The pauses of a leader between attempts to replicate to a node that has failed.
-//!
-//! openraft takes a pause before the next append, however much later that is. If the node has caught up by a snapshot
-//! in the meantime, that would delay the first write after it.
 
 use std::time::Duration;
 

@@ -1,21 +1,24 @@
-use std::cmp::Reverse;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use openraft::AsyncRuntime;
+use futures_util::future::{Either, select};
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
+use openraft::raft::AppendEntriesRequest;
+use openraft::{AsyncRuntime, RaftMetrics};
 use tokio::sync::{Mutex, watch};
 
 use super::age::Ageing;
+use super::apply_queue::admitted_commit;
 use super::codec::{self, Coded};
+use super::health::Health;
 use super::network::{ChunkResponse, Network, SnapshotChunk};
-use super::publish::LeaderContact;
 use super::read_index::ReadIndexHandle;
+use super::reserve::{self, Reserve};
 use super::state_machine::{StateMachine, as_raft_snapshot};
 use super::turns::{Turn, Turns};
-use super::types::{Types, Vote, log_id_of};
-use super::{RaftStatus, ping};
+use super::types::{AppendResponse, Types, Vote};
+use super::voter::Voter;
+use super::{RaftStatus, clock_readings, ping};
 use crate::apply::DiskSpace;
 use crate::base::LogId;
 use crate::base::limits::COMPUTE_HERE_BYTES;
@@ -47,7 +50,7 @@ pub(super) struct Server<R: AsyncRuntime> {
     pub snapshots: Snapshots,
     pub host: Host,
     pub disk_space: DiskSpace,
-    pub leader_contact: Arc<LeaderContact>,
+    pub voter: Voter<R>,
     pub reads: ReadIndexHandle,
     pub may_vote: MayVote,
     pub network: Arc<Network>,
@@ -57,6 +60,9 @@ pub(super) struct Server<R: AsyncRuntime> {
     pub turns: Turns,
     /// The snapshot that is being received. A snapshot with another log id or size replaces it.
     pub incoming: Mutex<Option<Incoming>>,
+    /// The snapshot of the last chunk, accepted or not.
+    pub offered: watch::Sender<LogId>,
+    pub reserve: Arc<Reserve>,
 }
 
 /// See [`RaftSettings::votes_from`](super::RaftSettings::votes_from).
@@ -85,35 +91,17 @@ impl<R: AsyncRuntime> Serve for Server<R> {
         }
         Box::pin(async move {
             match kind {
-                FrameKind::Probe => {
-                    Ok(ping::answer(body, &self.status.borrow(), &self.network.wal, self.host.clock.now()))
+                FrameKind::Probe if body == reserve::REQUEST => Ok(self.reserve.response().await),
+                FrameKind::Probe if body == clock_readings::REQUEST => {
+                    Ok(clock_readings::response(self.host.clock.uncorrected_wall()))
                 }
+                FrameKind::Probe => Ok(ping::answer(body, Health::of(&self.network, &self.status.borrow()))),
                 FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
                     Err("this replica does not vote until it has the state of its group".to_owned())
                 }
-                FrameKind::Vote => {
-                    let request: VoteRequest<Types<R>> = decode(&body)?;
-                    Ok(codec::encode(&self.raft.vote(request).await.map_err(text)?))
-                }
-                FrameKind::PreVote => {
-                    let request: VoteRequest<Types<R>> = decode(&body)?;
-                    let term = request.vote.leader_id.term;
-                    let candidate =
-                        (request.last_log_id.as_ref().map(log_id_of), Reverse(request.vote.leader_id.voted_for));
-                    let response = self.raft.pre_vote(request).await.map_err(text)?;
-                    if response.vote_granted {
-                        self.network.rivals.granted(
-                            term,
-                            candidate,
-                            (self.network.wal.last(), Reverse(self.network.node)),
-                        );
-                    }
-                    Ok(codec::encode(&response))
-                }
-                FrameKind::TransferLeader => {
-                    let response = self.raft.handle_transfer_leader(decode(&body)?).await.map_err(text)?;
-                    Ok(codec::encode(&response))
-                }
+                FrameKind::Vote => Ok(codec::encode(&self.voter.vote(decode(&body)?).await?)),
+                FrameKind::PreVote => Ok(codec::encode(&self.voter.pre_vote(decode(&body)?).await?)),
+                FrameKind::TransferLeader => Ok(codec::encode(&self.voter.transfer(decode(&body)?).await?)),
                 FrameKind::ReadIndex => self.reads.respond(&body).await,
                 FrameKind::SnapshotChunk => Ok(codec::encode(&self.receive(decode(&body)?).await?)),
                 other => Err(format!("{other:?} is not a Raft request")),
@@ -123,18 +111,33 @@ impl<R: AsyncRuntime> Serve for Server<R> {
 }
 
 impl<R: AsyncRuntime> Server<R> {
-    async fn append(&self, request: AppendEntriesRequest<Types<R>>, turn: Option<Turn>) -> Result<Bytes, String> {
+    async fn append(&self, mut request: AppendEntriesRequest<Types<R>>, turn: Option<Turn>) -> Result<Bytes, String> {
         if self.ageing.is_closed() && !request.entries.is_empty() {
             return Err("this node is stopping".to_owned());
         }
-        // Entries may wait a long time for disk space. The leader is alive nevertheless.
-        if self.raft.metrics().borrow_watched().vote == request.vote {
-            self.leader_contact.record(self.host.clock.now());
+        let Network { leader_contact, abstention, wal, .. } = &*self.network;
+        let RaftMetrics { vote, last_applied, .. } = *self.raft.metrics().borrow_watched();
+        // The request may wait a long time, for example while a snapshot is installed. The leader is alive nevertheless.
+        if vote == request.vote {
+            abstention.end();
+            leader_contact.record(self.host.clock.now());
         }
+        if !self.reserve.accepts(&request.entries).await {
+            return Err("the disk of this node is full".to_owned());
+        }
+        if !request.entries.is_empty()
+            && let Ok(mut incoming) = self.incoming.try_lock()
+        {
+            // The log has overtaken an unfinished snapshot. Its file may have values that are erased later.
+            incoming.take_if(|held| last_applied.is_some_and(|applied| applied.index >= held.last.index.0));
+        }
+        request.leader_commit =
+            admitted_commit(request.leader_commit, request.prev_log_id, last_applied, |index| wal.id_at(index));
         let append = self.raft.append_entries(request);
-        let response = if let Some(turn) = turn { turn.begin(append).await } else { append.await }.map_err(text)?;
-        if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
-            self.leader_contact.record(self.host.clock.now());
+        let result = if let Some(turn) = turn { turn.begin(append).await } else { append.await }.map_err(text)?;
+        let response = AppendResponse::of(&result);
+        if !matches!(response, AppendResponse::HigherVote(_)) {
+            leader_contact.record(self.host.clock.now());
         }
         Ok(codec::encode(&response))
     }
@@ -143,6 +146,11 @@ impl<R: AsyncRuntime> Server<R> {
     /// one.
     async fn receive(&self, chunk: SnapshotChunk) -> Result<ChunkResponse, String> {
         let vote: Vote = decode(&chunk.vote)?;
+        self.offered.send_replace(chunk.last);
+        // openraft neither votes nor confirms a leader while a snapshot waits for the store.
+        if self.network.store.hangs(self.host.clock.now()) {
+            return Err("the store of this node hangs".to_owned());
+        }
         // The lock is held while a snapshot waits for disk space, and while openraft installs it. Chunks that arrive in
         // the meantime (repeated ones, or those of a new leader) must not queue up; the sender tries again.
         let mut incoming = self.incoming.try_lock().map_err(|_| "this node is busy with a snapshot: try again")?;
@@ -174,7 +182,7 @@ impl<R: AsyncRuntime> Server<R> {
             let meta = SnapshotMeta { last: chunk.last, membership: chunk.membership };
             // This also removes the partial file of an earlier attempt, so it comes before the wait for space.
             let receiver = self.snapshots.receive(meta).await.map_err(text)?;
-            self.disk_space.wait_for(chunk.total, "receiving a snapshot").await;
+            self.wait_for_space(chunk.last, chunk.total).await?;
             tracing::info!(snapshot = %chunk.last, bytes = chunk.total, "receiving a snapshot from the leader");
             *incoming = Some(Incoming { last: chunk.last, total: chunk.total, receiver, written: 0 });
         }
@@ -197,19 +205,21 @@ impl<R: AsyncRuntime> Server<R> {
         self.install(vote, file).await
     }
 
+    /// Gives up if the leader offers another snapshot, which may be smaller.
+    async fn wait_for_space(&self, snapshot: LogId, bytes: u64) -> Result<(), String> {
+        let mut offered = self.offered.subscribe();
+        let replaced = Box::pin(async { drop(offered.wait_for(|offered| *offered != snapshot).await) });
+        match select(Box::pin(self.disk_space.wait_for(bytes, "receiving a snapshot")), replaced).await {
+            Either::Left(_) => Ok(()),
+            Either::Right(_) => Err("the disk of this node is full".to_owned()),
+        }
+    }
+
     async fn install(&self, vote: Vote, file: SnapshotFile) -> Result<ChunkResponse, String> {
         let snapshot = as_raft_snapshot::<R>(file.clone()).map_err(text)?;
-        if self.raft.metrics().borrow_watched().last_log_index > Some(file.meta().last.index.0) {
-            // If openraft installs a snapshot of entries that it has, it does not apply the later ones until the next
-            // write. It skips a snapshot of committed entries, so these are committed first.
-            let last = snapshot.meta.last_log_id;
-            let commit = AppendEntriesRequest { vote, prev_log_id: last, entries: Vec::new(), leader_commit: last };
-            self.raft.append_entries(commit).await.map_err(text)?;
-        }
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
         if response.vote == vote {
-            // openraft responds immediately if it has the entries in memory, durable or not, and if it is already
-            // installing the same snapshot. The leader then assumes that they are durable, and panics if they are lost.
+            // openraft skips a snapshot of committed entries. The file then still has to get its name.
             self.snapshots.install(file).await.map_err(text)?;
         } else {
             // openraft has refused the snapshot, because this node has a newer vote than its sender.

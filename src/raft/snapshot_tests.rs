@@ -413,10 +413,22 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
         fake.files.set_contents(path, bytes);
         let identity = Identity { cluster: "c".into(), node: NodeId(1), storage: StorageId(1) };
         let peers = PeerHandle::start(&fake.host, identity, None, Arc::new(Nobody), Arc::new(Nobody));
-        let host = fake.host.clone();
-        let (wal, (heartbeat, silence, rivals)) = (storage(&fake::host()).await.wal, Default::default());
-        let mut network =
-            Arc::new(Network { host, node: NodeId(1), group: GROUP, peers, wal, heartbeat, silence, rivals });
+        let mut network = Arc::new(Network {
+            host: fake.host.clone(),
+            node: NodeId(1),
+            group: GROUP,
+            peers,
+            wal: storage(&fake::host()).await.wal,
+            config: super::test_cluster::default_config(),
+            silence: Arc::default(),
+            rivals: Arc::default(),
+            abstention: Arc::default(),
+            leader_contact: Arc::default(),
+            store: Arc::default(),
+            slow_disks: Default::default(),
+            rollbacks: Default::default(),
+            purges: Default::default(),
+        });
         let member = super::Member::default();
         let mut client =
             RaftNetworkFactory::<super::latest::Types<TokioRuntime>>::new_client(&mut network, NodeId(2), &member)
@@ -477,6 +489,23 @@ async fn a_follower_that_has_the_entries_of_a_snapshot_applies_the_later_ones() 
     tokio::time::sleep(Duration::from_secs(60)).await;
     assert_eq!(storage.apply.status().applied, Some(LogId::new(1, 15)));
     assert_eq!(fake.fatal_reason(), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restarted_follower_grants_pre_votes_until_it_hears_from_its_leader() {
+    type Types = super::latest::Types<TokioRuntime>;
+    let fake = fake::host();
+    let storage = storage(&fake).await;
+    storage.wal.save_vote(codec::encode(&Vote::new_committed(3, NodeId(2)))).await.unwrap();
+    let (_handle, server) = fresh_node(&fake, &storage).await;
+    let grants = async || {
+        let request = openraft::raft::VoteRequest::<Types>::new(Vote::new(4, NodeId(3)), None);
+        let response = server.handle(FrameKind::PreVote, codec::encode(&request)).await.unwrap();
+        codec::decode::<openraft::raft::VoteResponse<Types>>(&response).unwrap().vote_granted
+    };
+    assert!(grants().await);
+    server.handle(FrameKind::Append, append(None, Vec::new())).await.unwrap();
+    assert!(!grants().await);
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,8 @@ use std::time::Duration;
 
 use crate::base::limits::limits;
 use crate::base::{Monotonic, WallTime};
+use crate::host::Clock;
+use crate::peer::MajorityClock;
 
 limits! {
     /// How far a leader's clock may be ahead of the expected log time.
@@ -10,16 +12,19 @@ limits! {
     /// If log time is further ahead of the expected one than this, the node has missed some time. Must be clearly more
     /// than `AHEAD_MAX`: capped timestamps are ahead by that much, and slow writes by a little more.
     MISSED_MIN: Duration = Duration::from_secs(2 * 60);
+    /// The minimum time between two warnings about the clock.
+    WARN_EVERY: Duration = Duration::from_secs(10);
 }
 
-/// Creates timestamps for proposals. A clock that jumps ahead must not move log time forward permanently. A timestamp
-/// is therefore at most the log time that this node has seen, plus the monotonic time since then, plus a minute.
+/// Creates timestamps for proposals, from the clocks of a majority. Those can jump ahead together, for example with a
+/// wrong time server. A timestamp is therefore at most the log time that this node has seen, plus the monotonic time
+/// since then, plus a minute.
 ///
 /// The monotonic clock of a virtual machine may stand still while the machine is paused. Afterwards, the log time of
 /// the other nodes is far ahead of the expected one, and becomes the new reference. The same applies to a node that was
 /// disconnected, and receives the entries that it missed.
 ///
-/// Without a log time to compare with, the clock is used as it is, for example after a whole cluster was stopped for a
+/// Without a log time to compare with, the majority is trusted, for example after a whole cluster was stopped for a
 /// night. Entries that a node applies to catch up may be from before that night, so they do not count.
 #[derive(Default)]
 pub(super) struct Stamper {
@@ -27,6 +32,7 @@ pub(super) struct Stamper {
     last: WallTime,
     /// The highest log time of an entry that was new when it was applied, and when that was.
     seen: Option<(WallTime, Monotonic)>,
+    next_warning: Monotonic,
 }
 
 pub(super) fn lock(stamper: &Mutex<Stamper>) -> MutexGuard<'_, Stamper> {
@@ -34,20 +40,44 @@ pub(super) fn lock(stamper: &Mutex<Stamper>) -> MutexGuard<'_, Stamper> {
 }
 
 /// A timestamp, and whether it is earlier than the clock.
-pub(super) struct Stamp {
-    pub(super) at: WallTime,
-    pub(super) capped: bool,
+struct Stamp {
+    at: WallTime,
+    capped: bool,
 }
 
 impl Stamper {
-    /// Records the log time that this node has applied. Must be called soon after that, so that `now` is the time of
-    /// it. `caught_up` says whether the node was caught up before, so that the entries are new.
-    pub(super) fn observe(&mut self, log_time: WallTime, now: Monotonic, caught_up: bool) {
+    /// The timestamp for a proposal made now.
+    pub(super) fn next(&mut self, clock: &MajorityClock, is_tick: bool) -> WallTime {
+        // Log time stands still until the clocks of a majority have been read.
+        let agreed = clock.agreed().unwrap_or(self.last);
+        let now = clock.now();
+        let stamp = if is_tick { self.stamp_tick(agreed, now) } else { self.stamp(agreed, now) };
+        let own = clock.uncorrected_wall();
+        if now >= self.next_warning && (stamp.capped || own > stamp.at.after(AHEAD_MAX.get())) {
+            self.next_warning = now.after(WARN_EVERY.get());
+            tracing::warn!(
+                clock = %own, stamped = %stamp.at,
+                "this node's clock runs ahead of the cluster's log time: its timestamps are limited. Correct the clock"
+            );
+        }
+        stamp.at
+    }
+
+    /// Records the log time that this node has applied. Must be called soon after that. `caught_up` says whether the
+    /// node was caught up before, so that the entries are new.
+    pub(super) fn follow(&mut self, log_time: WallTime, clock: &MajorityClock, caught_up: bool) {
+        // After a night, one clock that is behind holds log time back until all nodes have started. With that time as
+        // its first reference, a leader would need another night to catch up.
+        let is_held_back = self.seen.is_none() && log_time.after(AHEAD_MAX.get()) < clock.latest();
+        self.observe(log_time, clock.now(), caught_up && !is_held_back);
+    }
+
+    fn observe(&mut self, log_time: WallTime, now: Monotonic, is_reference: bool) {
         if log_time <= self.last {
             return;
         }
         self.last = log_time;
-        if caught_up {
+        if is_reference {
             // A timestamp of this node that was capped must not raise the cap for the next one. Log time therefore
             // advances at most twice as fast as the monotonic clock, unless this node has missed some time.
             let most = self.seen.map(|(seen, at)| seen.after(now.since(at) * 2));
@@ -56,8 +86,8 @@ impl Stamper {
         }
     }
 
-    /// The timestamp for a proposal made now.
-    pub(super) fn stamp(&self, wall: WallTime, now: Monotonic) -> Stamp {
+    /// Limits the time of the clocks.
+    fn stamp(&self, wall: WallTime, now: Monotonic) -> Stamp {
         match self.seen {
             Some((seen, at)) => {
                 let most = seen.after(now.since(at)).after(AHEAD_MAX.get());
@@ -68,7 +98,7 @@ impl Stamper {
     }
 
     /// The timestamp for a `Tick`. Log time advances even if this node's clock is behind it.
-    pub(super) fn stamp_tick(&self, wall: WallTime, now: Monotonic) -> Stamp {
+    fn stamp_tick(&self, wall: WallTime, now: Monotonic) -> Stamp {
         let stamp = self.stamp(wall, now);
         Stamp { at: stamp.at.max(self.last.after(Duration::from_millis(1))), ..stamp }
     }
@@ -83,6 +113,9 @@ pub(super) fn not_before(stamp: WallTime, heard: WallTime, is_tick: bool) -> Wal
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::NodeId;
+    use crate::host::fake;
+    use crate::peer::ClockReading;
 
     fn at(seconds: u64) -> Monotonic {
         Monotonic(Duration::from_secs(seconds))
@@ -158,6 +191,27 @@ mod tests {
         stamper.observe(WallTime(1_000_000), at(0), true);
         stamper.observe(WallTime(1_000_000), at(500), true);
         assert!(!stamper.stamp(WallTime(1_500_000), at(500)).capped, "time passes in an idle cluster");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn after_a_night_log_time_waits_for_the_right_clocks_and_then_catches_up_at_once() {
+        let machine = fake::host();
+        let (evening, morning) = (WallTime(1_000_000), WallTime(50_000_000));
+        machine.clock.set_wall(morning);
+        let clock = MajorityClock::new(NodeId(1), machine.host.clock.clone());
+        clock.set_voters((1..=3).map(NodeId).collect(), |_| true);
+        let reading = |wall| ClockReading { wall, sent: clock.now(), received: clock.now() };
+        let mut stamper = Stamper::default();
+        stamper.follow(evening, &clock, false);
+        assert_eq!(stamper.next(&clock, false), evening);
+
+        clock.record(NodeId(2), reading(WallTime(0)));
+        let tick = stamper.next(&clock, true);
+        assert_eq!(tick, WallTime(evening.0 + 1));
+        stamper.follow(tick, &clock, true);
+
+        clock.record(NodeId(3), reading(morning));
+        assert_eq!(stamper.next(&clock, false), morning);
     }
 
     #[test]

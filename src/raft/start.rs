@@ -14,9 +14,13 @@ use super::give_way::GiveWay;
 use super::latest::Types;
 use super::network::Network;
 use super::read_index::{ReadIndexHandle, ReadIndexSettings};
+use super::reserve::Reserve;
 use super::server::Server;
 use super::state_machine::StateMachine;
-use super::{RaftHandle, RaftRole, RaftServer, RaftStatus, heartbeats, log_store, ping, publish, stamp};
+use super::voter::Voter;
+use super::{
+    RaftHandle, RaftRole, RaftServer, RaftStatus, apply_queue, clock_readings, health, heartbeats, publish, stamp,
+};
 use crate::apply::{ApplyHandle, DiskSpace};
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, NodeId};
@@ -68,18 +72,24 @@ pub async fn start<R: AsyncRuntime>(
 ) -> Result<(RaftHandle, RaftServer), String> {
     let may_vote = storage.wal.last() >= settings.votes_from;
     let config = openraft::Config { enable_elect: may_vote, ..openraft_config(&settings)? };
+    let state_machine = StateMachine::<R>::new(host.clone(), settings.storage.reserve_bytes, storage.clone());
+    let log_store = state_machine.log.clone();
     let network = Arc::new(Network {
         host: host.clone(),
         node: settings.node,
         group: settings.group,
         peers: peers.clone(),
         wal: storage.wal.clone(),
-        heartbeat: settings.raft.heartbeat,
+        config: settings.raft.clone(),
         silence: Arc::default(),
         rivals: Arc::default(),
+        abstention: log_store.abstention.clone(),
+        leader_contact: Arc::default(),
+        store: state_machine.timer.clone(),
+        slow_disks: Default::default(),
+        rollbacks: Default::default(),
+        purges: Default::default(),
     });
-    let log_store = log_store::LogStore::new(host.clone(), storage.wal.clone());
-    let state_machine = StateMachine::<R>::new(host.clone(), settings.storage.reserve_bytes, storage.clone());
     let raft = openraft::Raft::new(settings.node, Arc::new(config), network.clone(), log_store, state_machine)
         .await
         .map_err(|e| format!("cannot start consensus from the stored data: {e}"))?;
@@ -90,7 +100,7 @@ pub async fn start<R: AsyncRuntime>(
     let (publish, status) =
         watch::channel(RaftStatus { node: settings.node, caught_up: settings.is_newborn, ..RaftStatus::default() });
     let publish = Arc::new(publish);
-    let leader_contact = Arc::new(publish::LeaderContact::default());
+    let clock = peers.clock().clone();
     let stamper = Arc::new(Mutex::new(stamp::Stamper::default()));
     let ageing = Arc::new(Ageing::new(host.clock.clone(), &settings, storage.apply.subscribe()));
     let reads = ReadIndexHandle::start(
@@ -113,31 +123,28 @@ pub async fn start<R: AsyncRuntime>(
         wal: storage.wal.clone(),
         apply: storage.apply.clone(),
         stamper: stamper.clone(),
+        clock: clock.clone(),
         snapshots: storage.snapshots.clone(),
         snapshot_log_bytes: settings.storage.snapshot_log_bytes,
-        leader_contact: leader_contact.clone(),
+        leader_contact: network.leader_contact.clone(),
         silence_max: settings.raft.election_timeout_max * 2,
         publish: publish.clone(),
     };
     host.spawn("raft-status", publisher.run());
     host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
+    let reserve = Arc::new(Reserve::new(host, &settings.storage, status.clone()));
+    host.spawn("raft-reserve", reserve.clone().watch_voters(peers.clone(), settings.group));
+    host.spawn("raft-purges", network.purges.clone().enforce(host.clone(), raft.clone(), status.clone()));
     let (config, has_groups) = (settings.raft, Arc::new(AtomicBool::new(false)));
     host.spawn(
         "raft-heartbeats",
-        heartbeats::run(
-            host.clone(),
-            raft.clone(),
-            config.clone(),
-            status.clone(),
-            leader_contact.clone(),
-            has_groups.clone(),
-        ),
+        heartbeats::run(host.clone(), raft.clone(), config.clone(), status.clone(), has_groups.clone()),
     );
     if may_vote && !settings.is_newborn {
         host.spawn("raft-first-election", elect_early(host.clone(), raft.clone(), config.clone(), storage.wal.clone()));
     }
     if settings.group == GroupId::MAIN {
-        host.spawn("pings", ping::run(host.clone(), peers.clone(), status.clone()));
+        host.spawn("pings", clock_readings::run(host.clone(), peers.clone(), status.clone()));
     }
 
     let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX.get());
@@ -150,9 +157,12 @@ pub async fn start<R: AsyncRuntime>(
         stamper,
         apply: storage.apply,
         node: settings.node,
+        group: settings.group,
         peers,
         config: config.clone(),
         has_groups,
+        reserve: reserve.clone(),
+        purges: network.purges.clone(),
         change: None,
         next_change: None,
         change_ended,
@@ -167,24 +177,27 @@ pub async fn start<R: AsyncRuntime>(
         has_complaint: reads.has_complaint.clone(),
         election_timeout_max,
     };
+    host.spawn("raft-slow-disks", health::watch_followers(raft.clone(), network.clone(), status.clone()));
     host.spawn("raft-give-way", give_way.run());
     let (wal, votes_from) = (storage.wal.clone(), settings.votes_from);
     let server = RaftServer::new(Server {
+        voter: Voter { raft: raft.clone(), network: network.clone() },
         raft,
         snapshots: storage.snapshots,
         host: host.clone(),
         disk_space: DiskSpace::new(host.clone(), settings.storage.reserve_bytes),
-        leader_contact,
         reads: reads.clone(),
         may_vote: Box::new(move || wal.last() >= votes_from),
-        network,
+        network: network.clone(),
         status: status.clone(),
         ageing: ageing.clone(),
         turns: Default::default(),
         incoming: Default::default(),
+        offered: Default::default(),
+        reserve,
     });
     let (host, reads, config) = (host.clone().into(), reads.into(), config.into());
-    Ok((RaftHandle { host, inbox, status, publish, reads, wal: storage.wal, ageing, config }, server))
+    Ok((RaftHandle { host, clock, inbox, status, publish, reads, wal: storage.wal, network, ageing, config }, server))
 }
 
 fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> {
@@ -193,7 +206,7 @@ fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> 
         cluster_name: settings.cluster.clone(),
         // `heartbeats` sends them.
         enable_heartbeat: false,
-        heartbeat_interval: raft.heartbeat_deadline().as_millis() as u64,
+        heartbeat_interval: raft.heartbeat.as_millis() as u64,
         election_timeout_min: raft.election_timeout_min.as_millis() as u64,
         election_timeout_max: raft.election_timeout_max.as_millis() as u64,
         max_payload_entries: raft.append_entries_max,
@@ -201,8 +214,8 @@ fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> 
         // `publish` requests snapshots by bytes, not by entries.
         snapshot_policy: SnapshotPolicy::Never,
         enable_pre_vote: Some(true),
-        // A leader that lost the unsynced end of its log must not become leader of the same term again: followers may
-        // hold other entries under the log ids that it would reuse.
+        state_machine_channel_size: Some(apply_queue::COMMITS_MAX.get()),
+        // A restarted leader would campaign without a pre-vote, and could depose its successor.
         enable_leader_restore: Some(false),
         // A node deletes its replica when the group moves away, and the group may return. See `votes_from`.
         allow_log_reversion: Some(settings.group != GroupId::MAIN),
@@ -211,8 +224,8 @@ fn openraft_config(settings: &RaftSettings) -> Result<openraft::Config, String> 
     config.validate().map_err(|e| format!("invalid [raft] settings: {e}"))
 }
 
-/// Asks for pre-votes twice before the first election timeout, so that a cluster whose nodes all start is back sooner.
-/// Nodes that have a leader refuse. The only voter does not wait at all.
+/// Asks for pre-votes a few times before the first election timeout, so that a cluster whose nodes all start is back sooner.
+/// openraft skips this on former followers, and nodes that have a leader refuse. The only voter does not wait at all.
 async fn elect_early<R: AsyncRuntime>(
     host: Host,
     raft: openraft::Raft<Types<R>, StateMachine<R>>,
@@ -222,9 +235,9 @@ async fn elect_early<R: AsyncRuntime>(
     let (vote, mut rng) = (wal.vote(), host.entropy.fork("first-election"));
     let voters =
         raft.with_raft_state(|state| state.membership_state.effective().voter_ids().count()).await.unwrap_or(0);
-    for _ in 0..voters.min(2) {
+    for _ in 0..voters.min(3) {
         if voters > 1 {
-            host.sleep(rng.random_range(config.election_timeout_min..config.election_timeout_max) * 3 / 8).await;
+            host.sleep(rng.random_range(config.election_timeout_min..config.election_timeout_max) / 4).await;
         }
         if wal.vote() != vote || raft.trigger().elect(true).await.is_err() {
             return;

@@ -1,3 +1,4 @@
+use std::collections::VecDeque;
 use std::io;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -10,20 +11,24 @@ use openraft::{AsyncRuntime, EntryPayload, OptionalSend, RaftSnapshotBuilder};
 
 use super::GroupStorage;
 use super::codec;
+use super::health::StoreTimer;
+use super::log_store::LogStore;
 use super::types::{
     RaftEntry, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of, raft_log_id,
 };
 use crate::apply::latest::{ApplyEntry, ApplyPayload};
 use crate::apply::{ApplyError, ApplyHandle, DiskSpace, RowSource};
-use crate::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES};
+use crate::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES, TXN_OPS_MAX};
 use crate::base::{LogId, LogIndex};
 use crate::host::{BoxFuture, Host, Row, StoreError};
 use crate::log::{LogError, SnapshotFile, SnapshotMeta, SnapshotRows, Snapshots, Step, Wal};
-use crate::model::latest::Applied;
+use crate::model::latest::{Applied, Op};
 
 /// openraft's state machine. Passes committed entries to the Apply actor in batches, and builds and installs snapshot
 /// files.
 pub(super) struct StateMachine<R> {
+    pub(super) log: LogStore,
+    pub(super) timer: Arc<StoreTimer>,
     wal: Wal,
     apply: ApplyHandle,
     snapshots: Snapshots,
@@ -39,6 +44,8 @@ impl<R> StateMachine<R> {
     pub(super) fn new(host: Host, reserve_bytes: u64, storage: GroupStorage) -> StateMachine<R> {
         let GroupStorage { wal, apply, snapshots } = storage;
         StateMachine {
+            log: LogStore::new(host.clone(), wal.clone()),
+            timer: Arc::default(),
             wal,
             apply,
             snapshots,
@@ -52,6 +59,15 @@ impl<R> StateMachine<R> {
 }
 
 impl<R: AsyncRuntime> StateMachine<R> {
+    /// Reads the entry with this id. `ahead` keeps some of the `following` entries for the next calls.
+    async fn load(&self, id: RaftLogId, following: usize, ahead: &mut VecDeque<RaftEntry>) -> io::Result<RaftEntry> {
+        if ahead.front().is_none_or(|entry| entry.log_id != id) {
+            *ahead = self.log.read(id.index, id.index + 1 + following as u64, APPEND_BYTES.get()).await?.into();
+        }
+        let entry = ahead.pop_front().filter(|entry| entry.log_id == id);
+        entry.ok_or_else(|| io::Error::other(format!("the committed entry {} is not in the log", log_id_of(&id))))
+    }
+
     /// Commits a batch to the store, then responds.
     async fn apply_batch(&mut self, batch: &mut Batch<R>) -> io::Result<()> {
         let (Some(first), Some(last)) = (batch.entries.first(), batch.entries.last()) else { return Ok(()) };
@@ -64,7 +80,8 @@ impl<R: AsyncRuntime> StateMachine<R> {
         let entries = std::mem::take(&mut batch.entries);
         let responders = std::mem::take(&mut batch.responders);
         batch.bytes = 0;
-        let applied = match self.apply.apply_batch(entries).await {
+        batch.operations = 0;
+        let applied = match self.timer.measure(&*self.host.clock, self.apply.apply_batch(entries)).await {
             Err(ApplyError::NotCommitted(error)) => self.recover(error, first, last).await?,
             applied => applied.map_err(io::Error::other)?.into_iter().map(Some).collect(),
         };
@@ -181,6 +198,8 @@ struct Batch<R: AsyncRuntime> {
     entries: Vec<ApplyEntry>,
     responders: Vec<Option<ApplyResponder<Types<R>>>>,
     bytes: usize,
+    /// Each operation can replace the largest value, which is in memory until the commit.
+    operations: usize,
 }
 
 impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
@@ -200,11 +219,21 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
     where
         Strm: Stream<Item = io::Result<EntryResponder<Types<R>>>> + Unpin + OptionalSend,
     {
-        let mut batch = Batch { entries: Vec::new(), responders: Vec::new(), bytes: 0 };
+        let mut batch = Batch { entries: Vec::new(), responders: Vec::new(), bytes: 0, operations: 0 };
+        let mut ahead = VecDeque::new();
         while let Some(next) = entries.next().await {
-            let (entry, responder) = next?;
+            let (mut entry, responder) = next?;
+            // See `LogStore::entries_stream`.
+            if matches!(entry.payload, EntryPayload::Blank) {
+                entry = self.load(entry.log_id, entries.size_hint().0, &mut ahead).await?;
+            }
             let entry = apply_entry(entry);
             if let ApplyPayload::Command(command) = &entry.payload {
+                let operations = if let Op::Txn(txn) = &command.write.op { txn.ops().len() } else { 1 };
+                if batch.operations + operations > TXN_OPS_MAX {
+                    self.apply_batch(&mut batch).await?;
+                }
+                batch.operations += operations;
                 batch.bytes += command.value_bytes();
             }
             batch.entries.push(entry);
@@ -227,6 +256,7 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<R> {
         self.building.store(true, Ordering::Release);
         SnapshotBuilder {
+            wal: self.wal.clone(),
             apply: self.apply.clone(),
             snapshots: self.snapshots.clone(),
             disk_space: DiskSpace::new(self.host.clone(), self.reserve_bytes),
@@ -289,6 +319,7 @@ impl RowSource for Rows {
 
 /// Builds a snapshot file from a view, in the background.
 pub(super) struct SnapshotBuilder<R> {
+    wal: Wal,
     apply: ApplyHandle,
     snapshots: Snapshots,
     disk_space: DiskSpace,
@@ -315,9 +346,12 @@ impl<R> SnapshotBuilder<R> {
     /// Returns the applied state, and the current snapshot. Waits while the disk is full, because an error would stop
     /// consensus on this node.
     async fn build(&self) -> io::Result<(SnapshotMeta, SnapshotFile)> {
+        let expected_bytes = self.snapshots.current().map_or(0, |file| file.bytes()) + 2 * self.wal.bytes_after(None);
+        let mut is_tight = self.disk_space.room_bytes().await <= expected_bytes;
         loop {
-            let last_bytes = self.snapshots.current().map_or(0, |file| file.bytes());
-            self.disk_space.wait_for(last_bytes, "building a snapshot").await;
+            if is_tight {
+                self.disk_space.wait_for_snapshot(&self.apply).await;
+            }
             let (parts, view, range) = match self.apply.snapshot_view() {
                 Ok(taken) => taken,
                 Err(ApplyError::Reopening) => {
@@ -337,6 +371,7 @@ impl<R> SnapshotBuilder<R> {
                 }
                 Err(error) if error.is_disk_full() => {
                     tracing::warn!(%error, "the disk is full: building a snapshot waits for space");
+                    is_tight = true;
                     self.disk_space.pause().await;
                 }
                 Err(error) => {

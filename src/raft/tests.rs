@@ -3,7 +3,6 @@
 use std::io;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
@@ -14,7 +13,7 @@ use super::GroupStorage;
 use super::codec;
 use super::log_store::LogStore;
 use super::state_machine::{SnapshotBuilder, StateMachine};
-use super::types::{RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of};
+use super::types::{Payload, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of};
 use crate::apply::latest::{ApplyEntry, ApplyPayload};
 use crate::apply::{ApplyHandle, ApplySettings};
 use crate::base::{GroupId, LogId};
@@ -42,7 +41,7 @@ impl WithoutGaps {
     async fn fill_up_to(&self, id: LogId) {
         let next = |last: Option<LogId>| last.map_or(0, |last| last.index.0 + 1);
         let missing: Vec<LogEntry> = (next(self.wal.last())..=id.index.0)
-            .map(|index| LogEntry { id: LogId::new(id.term.0, index), payload: Bytes::from_static(b"any") })
+            .map(|index| LogEntry { id: LogId::new(id.term.0, index), payload: codec::encode(&Payload::Blank) })
             .collect();
         self.wal.append(missing, Box::new(|synced| synced.expect("the fake disk works")));
         let blanks: Vec<ApplyEntry> = (next(self.apply.status().applied)..id.index.0)

@@ -11,10 +11,9 @@ limits! {
 }
 
 impl RaftConfig {
-    /// How long the response to a heartbeat may take. openraft calls this its heartbeat interval, and requires it to be
-    /// below the election timeout.
-    pub(super) fn heartbeat_deadline(&self) -> Duration {
-        self.election_timeout_min.saturating_sub(Duration::from_millis(1))
+    /// How long the response to a heartbeat or a pre-vote may take.
+    pub(super) fn response_deadline(&self) -> Duration {
+        self.election_timeout_min
     }
 
     /// A replica is stale if it has not been sure to be current for this long. An ordinary failover takes less.

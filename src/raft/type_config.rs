@@ -15,6 +15,8 @@ macro_rules! type_config {
             type Term = u64;
             type LeaderId = $crate::raft::LeaderId;
             type Vote = $crate::raft::Vote;
+            type Membership = openraft::Membership<$crate::base::NodeId, $crate::raft::Member>;
+            type MembershipEdit = openraft::ChangeMembers<$crate::base::NodeId, $crate::raft::Member>;
             type Payload = $crate::raft::PayloadOf<$command>;
             type Entry = $crate::raft::EntryOf<$command>;
             type AsyncRuntime = R;

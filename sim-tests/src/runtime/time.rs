@@ -114,6 +114,14 @@ impl openraft_rt::Instant for MadInstant {
     fn now() -> MadInstant {
         MadInstant(BEGINNING + elapsed())
     }
+
+    fn checked_add(&self, by: Duration) -> Option<MadInstant> {
+        self.0.checked_add(by).map(MadInstant)
+    }
+
+    fn checked_sub(&self, by: Duration) -> Option<MadInstant> {
+        self.0.checked_sub(by).map(MadInstant)
+    }
 }
 
 impl Add<Duration> for MadInstant {

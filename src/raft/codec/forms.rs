@@ -10,8 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use openraft::entry::RaftEntry as _;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, EntryPayload};
 use serde::{Deserialize, Serialize};
@@ -19,11 +18,13 @@ use serde::{Deserialize, Serialize};
 use super::{Coded, Plain, read, write};
 use crate::base::{Level, LogId, NodeId};
 use crate::model::latest::Command;
+use crate::raft::health::Health;
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;
-use crate::raft::types::{self, LeaderId, Payload, RaftEntry, Types, log_id_of, raft_log_id};
+use crate::raft::types::{self, AppendResponse, LeaderId, Payload, RaftEntry, Types, log_id_of, raft_log_id};
 
+impl Plain for Health {}
 impl Plain for SnapshotChunk {}
 impl Plain for ChunkResponse {}
 impl Plain for ReadIndexRequest {}
@@ -48,7 +49,7 @@ forms! {
     [] types::StoredMembership => StoredMembershipForm;
     [<R: AsyncRuntime>] VoteRequest<Types<R>> => VoteRequestForm;
     [<R: AsyncRuntime>] VoteResponse<Types<R>> => VoteResponseForm;
-    [<R: AsyncRuntime>] AppendEntriesResponse<Types<R>> => AppendResponseForm;
+    [] AppendResponse => AppendResponseForm;
     [<R: AsyncRuntime>] TransferLeaderRequest<Types<R>> => TransferRequestForm;
 }
 
@@ -214,26 +215,24 @@ enum AppendResponseForm {
     HigherVote(VoteForm),
 }
 
-impl<R: AsyncRuntime> From<&AppendEntriesResponse<Types<R>>> for AppendResponseForm {
-    fn from(response: &AppendEntriesResponse<Types<R>>) -> AppendResponseForm {
+impl From<&AppendResponse> for AppendResponseForm {
+    fn from(response: &AppendResponse) -> AppendResponseForm {
         match response {
-            AppendEntriesResponse::Success => AppendResponseForm::Success,
-            AppendEntriesResponse::PartialSuccess(upto) => {
-                AppendResponseForm::PartialSuccess(upto.as_ref().map(log_id_of))
-            }
-            AppendEntriesResponse::Conflict => AppendResponseForm::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => AppendResponseForm::HigherVote(vote.into()),
+            AppendResponse::Success => AppendResponseForm::Success,
+            AppendResponse::PartialSuccess(upto) => AppendResponseForm::PartialSuccess(upto.as_ref().map(log_id_of)),
+            AppendResponse::Conflict => AppendResponseForm::Conflict,
+            AppendResponse::HigherVote(vote) => AppendResponseForm::HigherVote(vote.into()),
         }
     }
 }
 
-impl<R: AsyncRuntime> From<AppendResponseForm> for AppendEntriesResponse<Types<R>> {
-    fn from(form: AppendResponseForm) -> AppendEntriesResponse<Types<R>> {
+impl From<AppendResponseForm> for AppendResponse {
+    fn from(form: AppendResponseForm) -> AppendResponse {
         match form {
-            AppendResponseForm::Success => AppendEntriesResponse::Success,
-            AppendResponseForm::PartialSuccess(upto) => AppendEntriesResponse::PartialSuccess(upto.map(raft_log_id)),
-            AppendResponseForm::Conflict => AppendEntriesResponse::Conflict,
-            AppendResponseForm::HigherVote(vote) => AppendEntriesResponse::HigherVote(vote.into()),
+            AppendResponseForm::Success => AppendResponse::Success,
+            AppendResponseForm::PartialSuccess(upto) => AppendResponse::PartialSuccess(upto.map(raft_log_id)),
+            AppendResponseForm::Conflict => AppendResponse::Conflict,
+            AppendResponseForm::HigherVote(vote) => AppendResponse::HigherVote(vote.into()),
         }
     }
 }
@@ -250,7 +249,7 @@ impl<R: AsyncRuntime> From<&VoteRequest<Types<R>>> for VoteRequestForm {
         VoteRequestForm {
             vote: (&request.vote).into(),
             last_log: request.last_log_id.as_ref().map(log_id_of),
-            is_transfer: request.leadership_transfer,
+            is_transfer: request.leadership_transfer_from.is_some(),
         }
     }
 }
@@ -258,7 +257,9 @@ impl<R: AsyncRuntime> From<&VoteRequest<Types<R>>> for VoteRequestForm {
 impl<R: AsyncRuntime> From<VoteRequestForm> for VoteRequest<Types<R>> {
     fn from(form: VoteRequestForm) -> VoteRequest<Types<R>> {
         let mut request = VoteRequest::new(form.vote.into(), form.last_log.map(raft_log_id));
-        request.leadership_transfer = form.is_transfer;
+        // A transfer comes from the leader of the term before. The voter knows which node that is.
+        let from = VoteForm { term: form.vote.term.saturating_sub(1), node: None, committed: true };
+        request.leadership_transfer_from = form.is_transfer.then(|| from.into());
         request
     }
 }
@@ -361,6 +362,7 @@ mod pinned {
             pins.check::<VoteRequestForm>("VoteRequest");
             pins.check::<VoteResponseForm>("VoteResponse");
             pins.check::<TransferRequestForm>("TransferRequest");
+            pins.check::<Health>("Health");
             pins.check::<SnapshotChunk>("SnapshotChunk");
             pins.check::<ChunkResponse>("ChunkResponse");
             pins.check::<ReadIndexRequest>("ReadIndexRequest");

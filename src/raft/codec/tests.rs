@@ -12,10 +12,9 @@ use crate::model::{Key, Namespace, ValueType};
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;
-use crate::raft::types::{LeaderId, Membership, StoredMembership, Types, Vote};
+use crate::raft::types::{AppendResponse, LeaderId, Membership, StoredMembership, Types, Vote};
 
 type AppendRequest = openraft::raft::AppendEntriesRequest<Types<TokioRuntime>>;
-type AppendResponse = openraft::raft::AppendEntriesResponse<Types<TokioRuntime>>;
 type VoteRequest = openraft::raft::VoteRequest<Types<TokioRuntime>>;
 type VoteResponse = openraft::raft::VoteResponse<Types<TokioRuntime>>;
 type TransferRequest = openraft::raft::TransferLeaderRequest<Types<TokioRuntime>>;
@@ -79,7 +78,7 @@ fn sent_bytes_do_not_change() {
     check(&AppendResponse::Conflict, "0302");
     check(&AppendResponse::HigherVote(vote()), "0303ac02010201");
     let mut request = VoteRequest::new(vote(), Some(id(5)));
-    request.leadership_transfer = true;
+    request.leadership_transfer_from = Some(vote());
     check(&request, "03ac0201020101020501");
     check(&VoteResponse { vote: vote(), vote_granted: true, last_log_id: None }, "03ac020102010100");
     check(&TransferRequest::new(vote(), NodeId(3), Some(id(9))), "03ac0201020103010209");

@@ -5,8 +5,9 @@ use bytes::Bytes;
 use confman::base::LogId;
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::latest::Types;
-use confman::raft::log_id_of;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use confman::raft::{Vote, log_id_of};
+use openraft::raft::{AppendEntriesRequest, VoteResponse};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::host::net::Place;
@@ -15,6 +16,21 @@ use crate::runtime::MadRuntime;
 
 /// The maximum number of pending requests. Beyond it, the oldest is dropped, and its response is not checked.
 const ASKED_MAX: usize = 10_000;
+
+/// The response to an append, as it is sent.
+#[derive(Deserialize)]
+pub enum AppendResponse {
+    Success,
+    PartialSuccess(Option<LogId>),
+    Conflict,
+    HigherVote(Vote),
+}
+
+/// The beginning of a request for a vote, as it is sent.
+#[derive(Deserialize)]
+pub struct VoteRequest {
+    pub vote: Vote,
+}
 
 /// Reports the votes, acknowledgments and commits in the frames that nodes send.
 pub struct Frames {
@@ -42,7 +58,7 @@ impl Frames {
             (FrameKind::Append, FrameRole::Response) => self.append_answer(from, (link, call), &body),
             (FrameKind::Vote, FrameRole::Request) => {
                 // A candidate has voted for itself.
-                let request: Option<VoteRequest<Types<MadRuntime>>> = read(&body);
+                let request: Option<VoteRequest> = read(&body);
                 if let Some(vote) = request.map(|request| request.vote) {
                     self.laws.vote_leaves(from, vote.leader_id.term, vote.leader_id.voted_for.0);
                 }
@@ -75,13 +91,13 @@ impl Frames {
 
     fn append_answer(&self, follower: Place, call: (u64, u64), body: &Bytes) {
         let asked = self.asked.lock().expect("no panic under this lock").remove(&call);
-        let (Some(asked), Some(answer)) = (asked, read::<AppendEntriesResponse<Types<MadRuntime>>>(body)) else {
+        let (Some(asked), Some(answer)) = (asked, read::<AppendResponse>(body)) else {
             return;
         };
         let upto = match answer {
-            AppendEntriesResponse::Success => Some(asked.upto),
-            AppendEntriesResponse::PartialSuccess(upto) => upto.map(|upto| log_id_of(&upto)),
-            AppendEntriesResponse::Conflict | AppendEntriesResponse::HigherVote(_) => None,
+            AppendResponse::Success => Some(asked.upto),
+            AppendResponse::PartialSuccess(upto) => upto,
+            AppendResponse::Conflict | AppendResponse::HigherVote(_) => None,
         };
         if let Some(upto) = upto {
             self.laws.append_acknowledged(follower, asked.term, upto);
